@@ -116,8 +116,12 @@ impl MemoryUse {
 
     /// Returns the largest body of `client`, if it has more than `size` bytes.
     fn find_larger_body(&self, client: IpAddr, size: usize) -> Option<(IpAddr, u64)> {
-        let bodies = self.by_client.get(&client)?.bodies.iter();
-        let (number, (bytes, _)) = bodies.max_by_key(|(_, (bytes, _))| *bytes)?;
+        let (number, (bytes, _)) = self
+            .by_client
+            .get(&client)?
+            .bodies
+            .iter()
+            .max_by_key(|(_, (bytes, _))| *bytes)?;
         (*bytes > size).then_some((client, *number))
     }
 
@@ -154,8 +158,9 @@ impl MemoryShare {
             return Err(HttpError::Overloaded);
         }
         while !memory.can_reserve(self.client, missing) {
-            let body = memory.find_body_of_others(self.client, missing);
-            let body = body.or_else(|| memory.find_larger_body(self.client, size));
+            let body = memory
+                .find_body_of_others(self.client, missing)
+                .or_else(|| memory.find_larger_body(self.client, size));
             let (client, body) = body.ok_or(HttpError::Overloaded)?;
             memory.evict(client, body);
         }
@@ -232,7 +237,9 @@ async fn read_all(
     limit: usize,
     mut share: MemoryShare,
 ) -> Result<ReceivedBody, HttpError> {
-    let (mut first, mut all, mut size) = (Bytes::new(), Vec::new(), 0_usize);
+    let mut first = Bytes::new();
+    let mut all = Vec::new();
+    let mut size = 0_usize;
     while let Some(frame) = body.frame().await {
         let Ok(data) = frame.map_err(|_| HttpError::IncompleteBody)?.into_data() else {
             continue;

@@ -88,7 +88,8 @@ impl ValidatingWebhook {
         }
         let kind = ResourceKind::parse(&request.kind)?;
         let stored = request.old_object?;
-        let (metadata, old_spec) = (ResourceMetadata::of(&stored).ok()?, spec(&stored).ok()?);
+        let metadata = ResourceMetadata::of(&stored).ok()?;
+        let old_spec = spec(&stored).ok()?;
         let subject = ValidationSubject {
             kind,
             // The deletion of a collection has no name in its requests.

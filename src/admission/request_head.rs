@@ -20,8 +20,10 @@ pub(super) fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError>
     if parts.headers.contains_key(TRANSFER_ENCODING) {
         return Err(HttpError::TransferEncoding);
     }
-    let media_type = parts.headers.get(CONTENT_TYPE);
-    let media_type = media_type.map_or(&b""[..], |value| value.as_bytes());
+    let media_type = parts
+        .headers
+        .get(CONTENT_TYPE)
+        .map_or(&b""[..], |value| value.as_bytes());
     let essence = media_type
         .split(|byte| *byte == b';')
         .next()

@@ -79,7 +79,8 @@ pub(super) struct InvalidReview {
 pub(super) fn decode(body: &[u8]) -> Result<AdmissionRequest<'_>, InvalidReview> {
     let text = std::str::from_utf8(body).unwrap_or_else(|_| valid_utf8_prefix(body));
     let mut scanner = Scanner::new(text);
-    let (mut version, mut kind) = (None, None);
+    let mut version = None;
+    let mut kind = None;
     let mut fields = RequestFields::default();
     let scanned = scanner.members(|key, scanner| match key {
         "apiVersion" => set_once(&mut version, scanner.value()?),
@@ -168,7 +169,8 @@ impl<'a> RequestFields<'a> {
 
     /// Returns the request, or the name of a field with an invalid value.
     fn request(&self, uid: Cow<'a, str>) -> Result<AdmissionRequest<'a>, &'static str> {
-        let (mut group, mut kind) = (None, None);
+        let mut group = None;
+        let mut kind = None;
         if let Some(text) = self.kind {
             let scanned = Scanner::new(text).members(|key, scanner| match key {
                 "group" => set_once(&mut group, scanner.value()?),
@@ -208,7 +210,8 @@ impl<'a> ReviewObject<'a> {
         if !scanner.is_at_object() {
             return scanner.value().map(|_| None);
         }
-        let (mut metadata, mut spec) = (None, None);
+        let mut metadata = None;
+        let mut spec = None;
         scanner.members(|key, scanner| match key {
             "metadata" => set_once(&mut metadata, scanner.value()?),
             "spec" => set_once(&mut spec, scanner.value()?),

@@ -468,8 +468,11 @@ impl WebhookRoute {
 
 /// Returns the address of the client, which the server adds to the request.
 fn client(request: &http::Request<Body>) -> IpAddr {
-    let client = request.extensions().get().copied();
-    client.unwrap_or(Ipv4Addr::UNSPECIFIED.into())
+    request
+        .extensions()
+        .get()
+        .copied()
+        .unwrap_or(Ipv4Addr::UNSPECIFIED.into())
 }
 
 fn encode(uid: &str, decision: &Decision) -> Result<Vec<u8>, HttpError> {

@@ -172,7 +172,8 @@ impl WaitingReviews {
 
     /// Removes the first review of the address that will have used the least time afterwards.
     fn take(&mut self) -> Option<(IpAddr, ReviewStep)> {
-        let (least_used, is_full) = (self.least_used, self.clients.len() > MAX_CLIENTS);
+        let least_used = self.least_used;
+        let is_full = self.clients.len() > MAX_CLIENTS;
         self.clients.retain(|_, client| {
             !client.waiting.is_empty() || (client.used > least_used && !is_full)
         });
@@ -292,16 +293,17 @@ mod tests {
     async fn the_turns_do_not_wait_for_other_tasks() {
         let turns = ReviewTurns::default();
         let (sender, receiver) = mpsc::channel();
-        let reviews = (1..=32).map(|last| {
-            let sender = sender.clone();
-            Box::pin(turns.run(
-                client(last),
-                0,
-                in_a_minute(),
-                async move { sender.send(()) },
-            ))
-        });
-        let mut reviews: Vec<_> = reviews.collect();
+        let mut reviews: Vec<_> = (1..=32)
+            .map(|last| {
+                let sender = sender.clone();
+                Box::pin(turns.run(
+                    client(last),
+                    0,
+                    in_a_minute(),
+                    async move { sender.send(()) },
+                ))
+            })
+            .collect();
         for review in &mut reviews {
             review.now_or_never();
         }

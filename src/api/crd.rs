@@ -139,7 +139,8 @@ where
     Spec: JsonSchema,
     Status: JsonSchema,
 {
-    let (kind, plural) = (K::kind(&()), K::plural(&()));
+    let kind = K::kind(&());
+    let plural = K::plural(&());
     let columns: Vec<Value> = columns.iter().map(column).collect();
     let mut version = json!({
         "name": VERSION,

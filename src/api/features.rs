@@ -94,14 +94,15 @@ impl Features {
             .gates
             .keys()
             .filter(|name| !known.contains(&name.as_str()));
-        let warnings = unknown.map(|name| {
-            format!(
-                "spec.featureGates: {} is unknown; use one of {}",
-                quote(name),
-                known.join(", ")
-            )
-        });
-        warnings.collect()
+        unknown
+            .map(|name| {
+                format!(
+                    "spec.featureGates: {} is unknown; use one of {}",
+                    quote(name),
+                    known.join(", ")
+                )
+            })
+            .collect()
     }
 }
 

@@ -112,8 +112,7 @@ fn is_invisible(character: char) -> bool {
 
 /// Replaces each run of white space and control characters by one blank.
 pub fn one_line(text: &str) -> String {
-    let words = text.split(|c: char| c.is_whitespace() || is_control(c));
-    words
+    text.split(|c: char| c.is_whitespace() || is_control(c))
         .filter(|word| !word.is_empty())
         .collect::<Vec<_>>()
         .join(" ")
@@ -136,8 +135,10 @@ pub fn error_chain(error: &(dyn Error + 'static)) -> String {
 
 /// Returns the message of a panic.
 pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
+    panic
+        .downcast_ref::<&str>()
+        .copied()
+        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
         .unwrap_or("no message")
 }
 

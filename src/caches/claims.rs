@@ -152,7 +152,8 @@ mod tests {
     async fn many_reviews_read_in_turns_and_wait_for_a_limited_time() {
         let api = FakeApi::default();
         api.set_silent(true);
-        let (reader, sources) = (ClaimReader::new(&api.client()), templates(1));
+        let reader = ClaimReader::new(&api.client());
+        let sources = templates(1);
         let began = Instant::now();
         let reviews = (0..2 * MAX_WAITING).map(|_| async {
             reader.read("default", &sources).await;
@@ -173,7 +174,8 @@ mod tests {
     async fn a_cluster_without_the_api_has_no_claims() {
         let api = FakeApi::default();
         api.set_unknown("resource.k8s.io", true);
-        let (reader, sources) = (ClaimReader::new(&api.client()), templates(2));
+        let reader = ClaimReader::new(&api.client());
+        let sources = templates(2);
         let objects = reader.read("default", &sources).await;
         assert!(objects.devices("default", &sources).gaps.is_empty());
         assert_eq!(api.requests("GET").len(), 1);

@@ -40,8 +40,7 @@ pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>
 
 /// Returns whether Kubernetes has found no node for the pods of a `DaemonSet`.
 pub fn has_no_node(daemon_set: &DaemonSet) -> bool {
-    let status = daemon_set.status.as_ref();
-    status.is_some_and(|status| {
+    daemon_set.status.as_ref().is_some_and(|status| {
         status.observed_generation.is_some() && status.desired_number_scheduled == 0
     })
 }

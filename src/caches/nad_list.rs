@@ -44,11 +44,13 @@ pub(super) struct NadLister {
 impl NadLister {
     /// Sends the requests with `client`. `watched` contains the NADs that the watch has shown.
     pub(super) fn new(client: &Client, caches: &Caches, watched: &SharedIndex<Nads>) -> Self {
-        let (client, watched) = (client.clone(), watched.clone());
+        let client = client.clone();
+        let watched = watched.clone();
         let resource_keys = Arc::clone(&caches.resource_keys);
         Self {
             list: SharedCall::new(move || {
-                let (client, watched) = (client.clone(), watched.clone());
+                let client = client.clone();
+                let watched = watched.clone();
                 let resource_keys = Arc::clone(&resource_keys);
                 async move { list(&client, &resource_keys, &watched).await }
             }),

@@ -9,8 +9,10 @@ impl Cache<StoredPool> {
     /// Returns the pools that select nodes.
     pub fn node_pools(&self) -> Vec<Pool> {
         self.read(|pools| {
-            let pools = pools.values();
-            pools.filter_map(|pool| pool.nodes.clone()).collect()
+            pools
+                .values()
+                .filter_map(|pool| pool.nodes.clone())
+                .collect()
         })
     }
 }

@@ -22,8 +22,10 @@ impl RecentPolicies {
     pub(crate) fn at(&self, now: Instant) -> Vec<Arc<ParsedPolicy>> {
         let mut admitted = self.0.lock();
         admitted.retain(|(_, since)| now.duration_since(*since) < KEEP_FOR);
-        let policies = admitted.iter().map(|(policy, _)| Arc::clone(policy));
-        policies.collect()
+        admitted
+            .iter()
+            .map(|(policy, _)| Arc::clone(policy))
+            .collect()
     }
 
     /// Adds a policy, and forgets its earlier version.

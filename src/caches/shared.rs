@@ -240,10 +240,10 @@ impl Caches {
                 errors.push(error.to_string());
             }
         }
-        let texts = blocked
+        blocked
             .into_iter()
-            .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")));
-        texts.collect()
+            .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")))
+            .collect()
     }
 }
 

@@ -130,7 +130,8 @@ mod tests {
 
     fn key_ids(certificate: &Certificate) -> (Option<Vec<u8>>, Option<Vec<u8>>) {
         let (_, x509) = parse_x509_certificate(certificate.der()).unwrap();
-        let (mut subject, mut authority) = (None, None);
+        let mut subject = None;
+        let mut authority = None;
         for extension in x509.extensions() {
             match extension.parsed_extension() {
                 ParsedExtension::SubjectKeyIdentifier(id) => subject = Some(id.0.to_vec()),

@@ -47,9 +47,11 @@ impl Certificate {
             not_before: moment(x509.validity().not_before.timestamp())?,
             not_after: moment(x509.validity().not_after.timestamp())?,
         };
-        let (subject, issuer) = (common_name(x509.subject()), common_name(x509.issuer()));
-        let (is_ca, can_sign, can_serve_tls) =
-            (x509.is_ca(), can_sign(&x509), can_serve_tls(&x509));
+        let subject = common_name(x509.subject());
+        let issuer = common_name(x509.issuer());
+        let is_ca = x509.is_ca();
+        let can_sign = can_sign(&x509);
+        let can_serve_tls = can_serve_tls(&x509);
         Ok(Self {
             der,
             validity,
@@ -174,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_signature_identifies_one_of_several_cas_with_the_same_name() {
-        let (one, other) = (ca(), ca());
+        let one = ca();
+        let other = ca();
         let issued = serving_certificate(&one);
         assert!(issued.certificate().is_signed_by(one.certificate()));
         assert!(!issued.certificate().is_signed_by(other.certificate()));

@@ -75,8 +75,10 @@ pub struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObject>>);
 impl LiveWebhookConfiguration {
     /// The CAs that the API server uses. Empty if there is no bundle.
     pub fn bundle(&self) -> Bundle {
-        let pem = self.ca_bundle.as_deref();
-        pem.map(Bundle::from_live).unwrap_or_default()
+        self.ca_bundle
+            .as_deref()
+            .map(Bundle::from_live)
+            .unwrap_or_default()
     }
 }
 
@@ -87,7 +89,8 @@ impl PublishedWebhooks {
         configurations: impl IntoIterator<Item = WebhookConfiguration>,
     ) -> Self {
         let watch = |configuration: WebhookConfiguration| {
-            let (kind, name) = (configuration.kind(), configuration.name());
+            let kind = configuration.kind();
+            let name = configuration.name();
             let cache = LiveObject::watch_named(caches.reflectors(), kind, "", name);
             (configuration, cache)
         };

@@ -164,8 +164,9 @@ impl ServerCertVerifier for ApiServerVerifier {
         _: &[u8],
         _: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let certificates = [end_entity].into_iter().chain(intermediates);
-        let certificates: Result<Vec<_>, _> = certificates
+        let certificates: Result<Vec<_>, _> = [end_entity]
+            .into_iter()
+            .chain(intermediates)
             .map(|one| Certificate::parse(one.clone().into_owned()))
             .collect();
         let certificates = certificates.map_err(|_| CertificateError::BadEncoding)?;
@@ -219,7 +220,8 @@ mod tests {
     #[tokio::test]
     async fn a_call_succeeds_only_with_a_trusted_certificate_and_an_answer() {
         let new = || CertificateWithKey::new_ca(time::now(), HOUR).unwrap();
-        let (ca, untrusted_ca) = (new(), new());
+        let ca = new();
+        let untrusted_ca = new();
         let bundle = |ca: &CertificateWithKey| [ca.certificate().clone()].into_iter().collect();
         let call = async |address, bundle| {
             let result = call_webhook(address, &operator_service(), "/mutate", bundle).await;

@@ -45,8 +45,9 @@ pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> 
 /// Returns the flag with which a word begins, and the number of its words.
 fn find_flag<'a>(known: &'a Command, word: &str) -> Option<(&'a Arg, usize)> {
     known.get_arguments().find_map(|flag| {
-        let long = word.strip_prefix(&format!("--{}", flag.get_long()?));
-        let long = long.filter(|value| value.is_empty() || value.starts_with('='));
+        let long = word
+            .strip_prefix(&format!("--{}", flag.get_long()?))
+            .filter(|value| value.is_empty() || value.starts_with('='));
         let value = long.or_else(|| word.strip_prefix(&format!("-{}", flag.get_short()?)))?;
         let has_next = value.is_empty() && !flag.is_require_equals_set();
         Some((flag, 1 + usize::from(has_next)))

@@ -202,8 +202,9 @@ fn change_commands(
 }
 
 fn complete(arguments: &[OsString]) -> Result<ExitCode> {
-    let words = arguments.iter().skip(1);
-    let words: Vec<String> = words
+    let words: Vec<String> = arguments
+        .iter()
+        .skip(1)
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
     let completions = completion::complete(&command::<KubectlPlugin>(), &words);

@@ -139,7 +139,8 @@ impl<'a> ResourceRef<'a> {
             return Ok(None);
         };
         let api = self.kind.api(client, self.namespace);
-        let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
+        let params = patch_params();
+        let patch = Patch::Json::<()>(patch);
         let patched = patch_as_text(&api, self.name, &params, &patch);
         found(call("change the finalizers of", self, patched).await)
     }

@@ -34,11 +34,12 @@ impl FirstLists {
             .0
             .iter()
             .filter(|(_, cache)| !cache.health().is_filled());
-        let names = missing.map(|(name, cache)| match cache.health().error() {
-            Some(error) => format!("{name} ({error})"),
-            None => name.clone(),
-        });
-        names.collect()
+        missing
+            .map(|(name, cache)| match cache.health().error() {
+                Some(error) => format!("{name} ({error})"),
+                None => name.clone(),
+            })
+            .collect()
     }
 
     /// Calls `on_listed` after each of these lists.

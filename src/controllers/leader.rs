@@ -311,7 +311,8 @@ mod tests {
         let shutdown = CancellationToken::new();
         let context = (reflectors, Arc::clone(&reconciled));
         let controller = run::<Recorder>(context, leadership, Arc::default(), shutdown.clone());
-        let (watches, controller) = (tokio::spawn(watches), tokio::spawn(controller));
+        let watches = tokio::spawn(watches);
+        let controller = tokio::spawn(controller);
         let news = async || {
             sleep(Duration::from_secs(20)).await;
             std::mem::take(&mut *reconciled.lock())
@@ -389,7 +390,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn periodic_keys_are_spread_and_wait_for_other_work() {
-        let (queue, start) = (Queue::new(PERIOD), Instant::now());
+        let queue = Queue::new(PERIOD);
+        let start = Instant::now();
         queue.add(0);
         let work = async {
             sleep(PERIOD).await;

@@ -105,8 +105,9 @@ pub(crate) fn tasks_with_period(
     ) -> NamedTask {
         let metrics = Arc::clone(&context.metrics);
         let failures = context.failures().clone();
-        let (context, leadership, shutdown) =
-            (context.clone(), leadership.clone(), shutdown.clone());
+        let context = context.clone();
+        let leadership = leadership.clone();
+        let shutdown = shutdown.clone();
         let run = run_with_period::<C>(context, leadership, metrics, failures, shutdown, period);
         (C::NAME, run.boxed())
     }

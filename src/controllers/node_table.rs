@@ -208,8 +208,8 @@ impl NodeTable {
     /// Returns the nodes whose phase is a failure, sorted by name.
     pub(super) fn failed(&self) -> Vec<(Box<str>, StateWithVerdict)> {
         let rows = self.rows.lock();
-        let failed = rows.failed.iter();
-        failed
+        rows.failed
+            .iter()
             .filter_map(|name| Some((name.clone(), rows.get(name)?)))
             .collect()
     }
@@ -297,7 +297,8 @@ impl NodeTable {
         if daemon.is_none() && !self.config.health().is_filled() {
             return NodeTimes::default();
         }
-        let (state, now) = (&row.state, time::now());
+        let state = &row.state;
+        let now = time::now();
         let mut history = match known {
             Some((history, _)) => history,
             // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.

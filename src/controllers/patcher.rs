@@ -65,7 +65,8 @@ impl<T: Send + Sync + 'static> Patcher<T> {
         name: &str,
         patch: Value,
     ) -> Result<(), Error> {
-        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let params = patch_params();
+        let patch = Patch::Merge(patch);
         let written = patch_as_text(&self.api, name, &params, &patch);
         let written = self.slots.call(verb, self.describe(name), written);
         self.cache.record_written_text(&written.await?);

@@ -110,16 +110,20 @@ impl PodHealth {
     /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node, or if its node does not report.
     pub(super) fn new(pod: &Pod) -> Option<Self> {
         let app = pod.metadata.labels.as_ref()?.get("app")?;
-        let mut components = Component::ALL.into_iter();
-        let component = components.find(|component| component.daemon_set() == Some(app))?;
+        let component = Component::ALL
+            .into_iter()
+            .find(|component| component.daemon_set() == Some(app))?;
         let status = pod.status.as_ref()?;
         let waits_for_config =
             pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(status).is_none();
         if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
             return None;
         }
-        let mut conditions = status.conditions.iter().flatten();
-        let ready = conditions.find(|condition| condition.type_ == "Ready");
+        let ready = status
+            .conditions
+            .iter()
+            .flatten()
+            .find(|condition| condition.type_ == "Ready");
         let is_ready = ready.is_some_and(|ready| ready.status == "True");
         let is_crashing = container_statuses(status).any(is_crashing);
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
@@ -176,11 +180,14 @@ impl PodHealth {
 
 /// Returns whether the container has restarted several times, and its last run was short and ended with an error.
 fn is_crashing(container: &ContainerStatus) -> bool {
-    let last = container.last_state.as_ref();
-    let last = last.and_then(|state| state.terminated.as_ref());
+    let last = container
+        .last_state
+        .as_ref()
+        .and_then(|state| state.terminated.as_ref());
     container.restart_count > 1
         && last.is_some_and(|last| {
-            let (started, finished) = (last.started_at.as_ref(), last.finished_at.as_ref());
+            let started = last.started_at.as_ref();
+            let finished = last.finished_at.as_ref();
             let ran = started
                 .zip(finished)
                 .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
@@ -240,7 +247,9 @@ impl FailingPods {
         } else {
             format!("{reason}: {}", one_line(message))
         };
-        let (failing, total, cause) = (self.failing, self.total, shorten(&cause, MAX_CAUSE_BYTES));
+        let failing = self.failing;
+        let total = self.total;
+        let cause = shorten(&cause, MAX_CAUSE_BYTES);
         let text = format!("{failing} of {total} pods are not ready: {cause}");
         if *fails_at_gate {
             format!("{text}. {GATE_ADVICE}")
@@ -256,15 +265,19 @@ pub(super) fn find_failing<'a>(
     was_ready: bool,
     now: Timestamp,
 ) -> (Vec<FailingPods>, Option<Timestamp>) {
-    let (mut found, mut changes_at) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut changes_at = None;
     for component in Component::ALL {
-        let (mut total, mut failing) = (0, Vec::new());
+        let mut total = 0;
+        let mut failing = Vec::new();
         for (name, pod) in pods.clone().filter(|(_, pod)| pod.component == component) {
             total += 1;
             let from = pod.fails_from(was_ready);
             let until = pod.recovers_at();
-            let next = from.into_iter().chain(until);
-            let next = next.filter(|at| from.is_some() && *at > now);
+            let next = from
+                .into_iter()
+                .chain(until)
+                .filter(|at| from.is_some() && *at > now);
             changes_at = changes_at.into_iter().chain(next).min();
             if from.is_some_and(|from| from <= now) && until.is_none_or(|until| now < until) {
                 failing.push((name, pod));
@@ -428,7 +441,8 @@ mod tests {
         let ended =
             |code: i32, reason: &str| json!({"terminated": {"exitCode": code, "reason": reason}});
         let waits = |reason: &str| json!({"waiting": {"reason": reason}});
-        let (runs, none) = (json!({"running": {}}), json!({}));
+        let runs = json!({"running": {}});
+        let none = json!({});
         for (name, state, last, is_named) in [
             (GATE_CONTAINER, ended(1, "Error"), &none, true),
             (

@@ -286,8 +286,9 @@ pub async fn patch_as_text<K: Resource + Clone>(
     params: &PatchParams,
     patch: &Patch<impl Serialize>,
 ) -> Result<String, kube::Error> {
-    let request = Request::new(api.resource_url()).patch(name, params, patch);
-    let request = request.map_err(kube::Error::BuildRequest)?;
+    let request = Request::new(api.resource_url())
+        .patch(name, params, patch)
+        .map_err(kube::Error::BuildRequest)?;
     api.clone().into_client().request_text(request).await
 }
 
@@ -435,7 +436,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn waiting_for_a_slot_does_not_count_as_call_time() {
         let slots = CallSlots::new(2);
-        let (running, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let running = AtomicUsize::new(0);
+        let most = AtomicUsize::new(0);
         let slow = || async {
             most.fetch_max(
                 running.fetch_add(1, Ordering::Relaxed) + 1,

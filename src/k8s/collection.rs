@@ -169,7 +169,8 @@ impl Collection {
         client: &Client,
         name: &str,
     ) -> Result<T, CallError> {
-        let (request, params) = (Request::new(&self.path), GetParams::default());
+        let request = Request::new(&self.path);
+        let params = GetParams::default();
         let request = if self.has_metadata_only {
             request.get_metadata(name, &params)
         } else {
@@ -189,7 +190,8 @@ impl Collection {
         client: &Client,
         mut take: impl FnMut(Vec<RawObject>),
     ) -> Result<u64, CallError> {
-        let (mut size, mut continue_token) = (self.page_size, None);
+        let mut size = self.page_size;
+        let mut continue_token = None;
         let mut missing = self.enough;
         loop {
             let started = Instant::now();
@@ -270,7 +272,8 @@ impl Collection {
             bookmarks: true,
             ..WatchParams::default()
         };
-        let (request, version) = (Request::new(&self.path), version.to_string());
+        let request = Request::new(&self.path);
+        let version = version.to_string();
         let request = if self.has_metadata_only {
             request.watch_metadata(&params, &version)
         } else {
@@ -314,8 +317,9 @@ mod tests {
         let list = async |request: Request<Body>| {
             let uri = request.uri().clone();
             let parameter = |name: &str| {
-                let mut parameters = uri.query()?.split('&');
-                parameters.find_map(|it| it.strip_prefix(name)?.parse::<u64>().ok())
+                uri.query()?
+                    .split('&')
+                    .find_map(|it| it.strip_prefix(name)?.parse::<u64>().ok())
             };
             let first = parameter("continue=").unwrap_or_default();
             let end = (first + parameter("limit=").unwrap()).min(100);

@@ -58,8 +58,11 @@ pub(crate) async fn connect_with(
 ) -> Result<(Client, String)> {
     let target = Target::find(kubeconfig, flags).await?;
     // The URL can begin with a password.
-    let server = target.config.cluster_url.authority();
-    let server = server.and_then(|it| it.as_str().rsplit('@').next());
+    let server = target
+        .config
+        .cluster_url
+        .authority()
+        .and_then(|it| it.as_str().rsplit('@').next());
     let mut name = format!("the API server {}", server.unwrap_or_default());
     if let Some(context) = &target.context {
         name = format!("{name} of the context {context}");
@@ -85,8 +88,11 @@ struct Target {
 impl Target {
     async fn find(paths: &[PathBuf], flags: &Overrides) -> Result<Self> {
         let merged = merge(paths)?;
-        let name = flags.context.as_ref().or(merged.current_context.as_ref());
-        let name = name.filter(|name| !name.is_empty());
+        let name = flags
+            .context
+            .as_ref()
+            .or(merged.current_context.as_ref())
+            .filter(|name| !name.is_empty());
         let config = match (name, &flags.server) {
             (None, Some(_)) if flags.user.is_some() || flags.cluster.is_some() => {
                 bail!("--user and --cluster need a context. Name one with --context")
@@ -115,8 +121,11 @@ impl Target {
             "server in the kubeconfig must begin with https:// or http://"
         );
         kubeconfig::trim_token(&mut config.auth_info);
-        let context = merged.contexts.iter().find(|it| Some(&it.name) == name);
-        let context = context.and_then(|it| it.context.as_ref());
+        let context = merged
+            .contexts
+            .iter()
+            .find(|it| Some(&it.name) == name)
+            .and_then(|it| it.context.as_ref());
         let cluster = flags.cluster.as_ref().or(context.map(|it| &it.cluster));
         let cluster = merged.clusters.iter().find(|it| Some(&it.name) == cluster);
         let proxy = cluster.and_then(|it| it.cluster.as_ref()?.proxy_url.as_deref());

@@ -5,8 +5,10 @@ use k8s_openapi::api::core::v1::Event;
 
 /// Returns when an Event happened last. One object can count repeated Events.
 pub(crate) fn last_seen(event: &Event) -> Option<Timestamp> {
-    let series = event.series.as_ref();
-    let repeated = series.and_then(|series| series.last_observed_time.as_ref());
+    let repeated = event
+        .series
+        .as_ref()
+        .and_then(|series| series.last_observed_time.as_ref());
     let precise = repeated.or(event.event_time.as_ref()).map(|time| time.0);
     let last = event.last_timestamp.as_ref().map(|time| time.0);
     let created = event.metadata.creation_timestamp.as_ref();
@@ -30,7 +32,8 @@ mod tests {
 
     #[test]
     fn the_last_repetition_counts() {
-        let (first, last) = ("2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z");
+        let first = "2026-01-01T00:00:00Z";
+        let last = "2026-01-02T00:00:00Z";
         for event in [
             json!({ "metadata": { "creationTimestamp": last } }),
             json!({ "metadata": {}, "eventTime": first, "lastTimestamp": last }),

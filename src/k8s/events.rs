@@ -86,7 +86,8 @@ impl Events {
         let send = async move {
             while let Some(event) = waiting.recv().await {
                 if let Err(error) = create(&client, &event).await {
-                    let (reason, note) = (&event.reason, &event.note);
+                    let reason = &event.reason;
+                    let note = &event.note;
                     warn!(reason, note, %error, "failed to publish an Event");
                 }
                 let count = dropped.swap(0, Ordering::Relaxed);

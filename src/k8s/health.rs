@@ -260,7 +260,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_watch_is_stale_until_the_server_sends_something() {
-        let (health, start) = (WatchHealth::new(), Instant::now());
+        let health = WatchHealth::new();
+        let start = Instant::now();
         health.record_activity(start);
         health.mark_filled();
         assert!(health.is_live(after(start, 89_999)));
@@ -271,7 +272,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_cache_is_not_live_until_the_missed_events_have_arrived() {
-        let (health, start) = (WatchHealth::new(), Instant::now());
+        let health = WatchHealth::new();
+        let start = Instant::now();
         health.record_activity(start);
         health.mark_filled();
         // The watch is renewed.

@@ -102,8 +102,9 @@ impl ListPage {
     /// Decodes a table whose rows contain the objects.
     pub(super) fn from_table(text: &str) -> Result<Self, serde_json::Error> {
         let rows = member(text, "rows").ok_or_else(|| serde::de::Error::missing_field("rows"));
-        let rows = elements(rows?)?.into_iter();
-        let items = rows.map(|row| member(row, "object").unwrap_or_default());
+        let items = elements(rows?)?
+            .into_iter()
+            .map(|row| member(row, "object").unwrap_or_default());
         Self::with_items(text, items.collect())
     }
 

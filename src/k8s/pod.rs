@@ -21,8 +21,11 @@ pub(crate) fn is_creating(reason: &str) -> bool {
 /// Returns the pod of a DaemonSet for a node. `app` is the value of the label `app`.
 pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a Pod> {
     pods.iter().find(|pod| {
-        let labels = pod.metadata.labels.as_ref();
-        let own = labels.and_then(|labels| labels.get("app"));
+        let own = pod
+            .metadata
+            .labels
+            .as_ref()
+            .and_then(|labels| labels.get("app"));
         own.is_some_and(|own| own == app) && is_for_node(pod, node)
     })
 }
@@ -57,14 +60,19 @@ pub(crate) fn node_of(pod: &Pod) -> Option<&str> {
 
 /// Returns the status of each init container, and then of each other container.
 pub(crate) fn container_statuses(status: &PodStatus) -> impl Iterator<Item = &ContainerStatus> {
-    let init_containers = status.init_container_statuses.iter().flatten();
-    init_containers.chain(status.container_statuses.iter().flatten())
+    status
+        .init_container_statuses
+        .iter()
+        .flatten()
+        .chain(status.container_statuses.iter().flatten())
 }
 
 /// Returns reason and message of a pod that waits for a node or for the start of a container.
 pub(crate) fn waiting_cause(status: &PodStatus) -> Option<(&Option<String>, &Option<String>)> {
-    let mut conditions = status.conditions.iter().flatten();
-    let unscheduled = conditions
+    let unscheduled = status
+        .conditions
+        .iter()
+        .flatten()
         .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
         .map(|condition| (&condition.reason, &condition.message));
     let waiting = container_statuses(status)
@@ -84,8 +92,11 @@ pub(crate) fn has_labels(pod: &Pod, labels: &BTreeMap<String, String>) -> bool {
 
 /// Returns whether a pod is ready, and not being deleted.
 pub(crate) fn is_ready(pod: &Pod) -> bool {
-    let conditions = pod.status.iter().flat_map(|status| &status.conditions);
-    let mut conditions = conditions.flatten();
+    let mut conditions = pod
+        .status
+        .iter()
+        .flat_map(|status| &status.conditions)
+        .flatten();
     pod.metadata.deletion_timestamp.is_none()
         && conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }
@@ -93,8 +104,11 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
 /// Returns why a pod does not run, if its status says so.
 pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
     let (reason, message) = waiting_cause(pod.status.as_ref()?)?;
-    let parts = [reason, message].into_iter().flatten();
-    let parts: Vec<String> = parts.map(|part| one_line(part)).collect();
+    let parts: Vec<String> = [reason, message]
+        .into_iter()
+        .flatten()
+        .map(|part| one_line(part))
+        .collect();
     Some(shorten(&parts.join(": "), MAX_REASON_BYTES).into_owned())
 }
 

@@ -76,8 +76,10 @@ impl Reflectors {
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
     ) -> Cache<T> {
         let mut caches = self.0.caches.lock();
-        let known = caches.iter().filter(|known| known.collection == collection);
-        let mut known = known.filter_map(|known| known.cache.downcast_ref::<Cache<T>>());
+        let mut known = caches
+            .iter()
+            .filter(|known| known.collection == collection)
+            .filter_map(|known| known.cache.downcast_ref::<Cache<T>>());
         if let Some(cache) = known.next() {
             return cache.clone();
         }

@@ -60,7 +60,9 @@ fn clean(bytes: Vec<u8>) -> String {
     let text = String::from_utf8(bytes)
         .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
     // `cleaned` replaces the text before `copied`.
-    let (mut cleaned, mut copied, mut at) = (String::new(), 0, 0);
+    let mut cleaned = String::new();
+    let mut copied = 0;
+    let mut at = 0;
     while let Some(found) = memchr::memmem::find(&text.as_bytes()[at..], KEY.as_bytes()) {
         at += found + KEY.len();
         // A label or an annotation can have the same name.
@@ -152,7 +154,8 @@ mod tests {
         let page = |list: &str| {
             format!(r#"{{"managedFields":{list}}},"#).repeat(50_000) + &" ".repeat(20 << 20)
         };
-        let (text, started) = (page("[1]"), tokio::time::Instant::now());
+        let text = page("[1]");
+        let started = tokio::time::Instant::now();
         assert!(clean(text.into()) == page("[]"));
         assert!(started.elapsed().as_secs() < 20, "{:?}", started.elapsed());
     }

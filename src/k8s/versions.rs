@@ -276,7 +276,8 @@ mod tests {
         fn list(&mut self, writes: u8) {
             self.versions.begin_list();
             self.events.clear();
-            let (listed, version) = (self.stored.clone(), self.version);
+            let listed = self.stored.clone();
+            let version = self.version;
             for number in 0..writes {
                 let state = self.change(&key(number));
                 self.answers.push_back((key(number), state, true));

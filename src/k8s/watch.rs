@@ -112,10 +112,11 @@ struct Reflector {
 
 impl Reflector {
     async fn run(&self) -> Infallible {
-        let (health, what) = (self.cache.health(), self.collection.name());
+        let health = self.cache.health();
+        let what = self.collection.name();
         // Lists can succeed while watches fail, for example behind a proxy.
-        let (mut list_pauses, mut watch_pauses) =
-            (WatchBackoff::default(), WatchBackoff::default());
+        let mut list_pauses = WatchBackoff::default();
+        let mut watch_pauses = WatchBackoff::default();
         let mut missing: Option<MissingKind> = None;
         let mut next_list = Instant::now();
         loop {
@@ -197,7 +198,8 @@ impl Reflector {
     async fn watch(&self, mut version: u64, pauses: &mut WatchBackoff) {
         let mut was_short = false;
         loop {
-            let (began, first_version) = (Instant::now(), version);
+            let began = Instant::now();
+            let first_version = version;
             if let Err(error) = self.watch_once(&mut version).await {
                 self.record_error(&error);
                 // An API server that was unavailable can return with a restored backup of etcd. It would accept a watch from a

@@ -51,8 +51,10 @@ async fn follow_with<C>(
     let started = Instant::now();
     loop {
         sleep(PERIOD).await;
-        let silence = config.health().silence(Instant::now());
-        let silence = silence.unwrap_or_else(|| started.elapsed());
+        let silence = config
+            .health()
+            .silence(Instant::now())
+            .unwrap_or_else(|| started.elapsed());
         let is_cut_off = silence >= SILENCE && {
             let request = list_config(new_client(), namespace);
             let answer =
@@ -105,7 +107,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_a_process_that_is_cut_off_by_itself_is_unhealthy() {
         // The same server, as the old client and as a new one see it.
-        let (old, new) = (FakeApi::default(), FakeApi::default());
+        let old = FakeApi::default();
+        let new = FakeApi::default();
         let (reflectors, run) = Reflectors::new(old.client());
         let config = Caches::new(reflectors, "sriov").config();
         tokio::spawn(run);

@@ -38,8 +38,9 @@ pub(crate) struct ServedWebhook {
 
 impl ServedWebhook {
     pub(super) fn is_enabled(&self, config: &SriovOperatorConfigSpec) -> bool {
-        let mut configurations = self.configurations.iter();
-        configurations.any(|configuration| configuration.component().is_enabled(config))
+        self.configurations
+            .iter()
+            .any(|configuration| configuration.component().is_enabled(config))
     }
 }
 
@@ -57,7 +58,8 @@ pub(crate) struct Readiness {
 impl Readiness {
     /// Returns the checks of `/readyz`.
     pub(crate) fn checks(&self, leaving: CancellationToken) -> HealthChecks {
-        let (published, this) = (self.published.clone(), self.clone());
+        let published = self.published.clone();
+        let this = self.clone();
         let AdmissionStores {
             caches,
             cluster,

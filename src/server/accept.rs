@@ -309,7 +309,8 @@ impl Server {
     /// Waits until the client closes the connection, because dropping the stream discards the rest of the last response. The
     /// connection keeps its permit in this time, so that this data counts toward the limits.
     async fn wait_for_close(&self, stream: TcpStream, permit: &ConnectionPermit) {
-        let (mut rest, mut nowhere) = (stream.take(MAX_DISCARDED), sink());
+        let mut rest = stream.take(MAX_DISCARDED);
+        let mut nowhere = sink();
         tokio::select! {
             _ = timeout(CLOSE_WITHIN, copy(&mut rest, &mut nowhere)) => {}
             _ = self.wait_for_end(permit, EVICTED_CLOSE_WITHIN) => {}

@@ -236,7 +236,8 @@ impl ConnectionPermit {
         }
         drop(connections);
         if is_first {
-            let (listener, address) = (self.shared.listener, self.address);
+            let listener = self.shared.listener;
+            let address = self.address;
             info!(listener, %address, "answered the first request of a client address");
         }
     }
@@ -340,7 +341,8 @@ mod tests {
     #[test]
     fn without_file_descriptors_new_connections_are_evicted_first() {
         let limit = ConnectionLimit::new("test", 4, 4);
-        let (served, new) = (limit.admit(address(1)), limit.admit(address(2)));
+        let served = limit.admit(address(1));
+        let new = limit.admit(address(2));
         served.record_use();
         limit.evict_one();
         assert!(new.is_evicted() && !served.is_evicted());

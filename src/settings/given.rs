@@ -104,12 +104,14 @@ where
     V: AsRef<OsStr>,
 {
     let command = Settings::command();
-    let flags = variables.into_iter().filter_map(|(name, value)| {
-        let mut settings = command.get_arguments();
-        let setting = settings.find(|setting| setting.get_env() == Some(name.as_ref()))?;
-        flag(setting, value.as_ref())
-    });
-    flags.collect()
+    variables
+        .into_iter()
+        .filter_map(|(name, value)| {
+            let mut settings = command.get_arguments();
+            let setting = settings.find(|setting| setting.get_env() == Some(name.as_ref()))?;
+            flag(setting, value.as_ref())
+        })
+        .collect()
 }
 
 /// Returns the settings among the arguments of a container. Ignores unknown flags, because another version can have them.

@@ -397,7 +397,8 @@ fn the_first_certificate_mode_that_applies_wins() {
 
 #[test]
 fn a_ca_bundle_is_pem_or_base64_and_files_may_be_joined() {
-    let (first, second) = (ca(), ca());
+    let first = ca();
+    let second = ca();
     let both = format!("{first}{second}");
     let encoded = base64(&both);
     for value in [

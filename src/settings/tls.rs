@@ -104,8 +104,9 @@ impl CipherSuite {
     }
 
     fn to_rustls(self) -> Option<SupportedCipherSuite> {
-        let suites = aws_lc_rs::ALL_CIPHER_SUITES.iter().copied();
-        suites
+        aws_lc_rs::ALL_CIPHER_SUITES
+            .iter()
+            .copied()
             .filter(|suite| !IS_FIPS || suite.fips())
             .find(|suite| {
                 let name = suite.suite().as_str().unwrap_or_default();
@@ -148,8 +149,10 @@ impl Curve {
     fn from_setting(name: &str) -> Result<Self, String> {
         let curve = Self::from_name(name)?;
         if curve.is_forbidden() {
-            let allowed = CURVES.into_iter().filter(|name| !Self(name).is_forbidden());
-            let allowed: Vec<_> = allowed.collect();
+            let allowed: Vec<_> = CURVES
+                .into_iter()
+                .filter(|name| !Self(name).is_forbidden())
+                .collect();
             return Err(format!(
                 "must be one of {} in FIPS mode",
                 allowed.join(", ")
@@ -163,8 +166,9 @@ impl Curve {
     }
 
     fn to_rustls(self) -> Option<&'static dyn SupportedKxGroup> {
-        let groups = aws_lc_rs::ALL_KX_GROUPS.iter().copied();
-        groups
+        aws_lc_rs::ALL_KX_GROUPS
+            .iter()
+            .copied()
             .filter(|group| !IS_FIPS || group.fips())
             .find(|group| {
                 let name = group.name().as_str().unwrap_or_default();
@@ -277,10 +281,18 @@ impl TlsOptions {
 
     /// Returns the arguments that pass the options on to `sriov-operator webhook`, except those that it would reject.
     pub fn webhook_arguments(&self) -> Vec<String> {
-        let suites = self.cipher_suites.iter().filter(|it| !it.is_forbidden());
-        let suites: Vec<&str> = suites.map(|suite| suite.0).collect();
-        let curves = self.curves.iter().filter(|it| !it.is_forbidden());
-        let curves: Vec<&str> = curves.map(|curve| curve.0).collect();
+        let suites: Vec<&str> = self
+            .cipher_suites
+            .iter()
+            .filter(|it| !it.is_forbidden())
+            .map(|suite| suite.0)
+            .collect();
+        let curves: Vec<&str> = self
+            .curves
+            .iter()
+            .filter(|it| !it.is_forbidden())
+            .map(|curve| curve.0)
+            .collect();
         let mut arguments = arguments(&suites, self.min_version);
         if !curves.is_empty() {
             arguments.push(format!("--tls-curve-preferences={}", curves.join(",")));

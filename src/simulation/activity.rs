@@ -49,7 +49,8 @@ pub(super) struct NodeActivity {
 
 impl Activity {
     pub(super) fn record(&mut self, world: &World, change: &ObjectChange) {
-        let (kind, now) = (change.path.plural(), Some(Instant::now()));
+        let kind = change.path.plural();
+        let now = Some(Instant::now());
         if !is_part_of_rollout(change) {
             return;
         }
@@ -57,7 +58,8 @@ impl Activity {
         let Some(server) = node_of(change).and_then(|name| world.server(name)) else {
             return;
         };
-        let (before, after) = (&*change.before, &*change.after);
+        let before = &*change.before;
+        let after = &*change.after;
         let node = self.nodes.entry(server.name.clone()).or_default();
         node.last_write = now;
         if kind == "nodes" {
@@ -79,7 +81,8 @@ impl Activity {
             node.record_state(change);
         }
         node.record_drain(world, server, change);
-        let (old, new) = (phases(before), phases(after));
+        let old = phases(before);
+        let new = phases(after);
         for phase in new.iter().filter(|phase| !old.contains(phase)) {
             world.journal.count(
                 format!("phase: {kind} {} {}", phase.0, phase.1).replace("sriovnetwork", ""),
@@ -104,7 +107,9 @@ impl Activity {
 
 impl NodeActivity {
     fn record_state(&mut self, change: &ObjectChange) {
-        let (before, after, now) = (&*change.before, &*change.after, Some(Instant::now()));
+        let before = &*change.before;
+        let after = &*change.after;
+        let now = Some(Instant::now());
         self.state = Arc::clone(&change.after);
         if before.generation() != after.generation() {
             self.drains.clear();

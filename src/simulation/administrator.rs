@@ -134,7 +134,8 @@ pub(super) fn difference(before: &Intent, after: &Intent) -> String {
             .chain(others.map(|(name, text)| (name.to_owned(), text)))
             .collect()
     }
-    let (old, new) = (parts(before), parts(after));
+    let old = parts(before);
+    let new = parts(after);
     let changed = new.iter().filter(|part| !old.contains(part));
     let deleted = old
         .iter()
@@ -260,10 +261,8 @@ fn delete_policy(world: &World, intent: &mut Intent) {
 }
 
 fn change_pool(world: &World, intent: &mut Intent) {
-    let (name, new) = (
-        world.random.pick(&["a", "b", "all"]),
-        new_pool(&world.random),
-    );
+    let name = world.random.pick(&["a", "b", "all"]);
+    let new = new_pool(&world.random);
     let max_unavailable = new.max_unavailable;
     intent.pools.entry(name).or_insert(new).max_unavailable = max_unavailable;
 }

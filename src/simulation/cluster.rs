@@ -162,7 +162,8 @@ pub(super) fn start(
 ) -> Rc<RefCell<Activity>> {
     let activity = Rc::new(RefCell::new(Activity::default()));
     let mut changes = world.api.observe();
-    let (observed, seen) = (Rc::clone(world), Rc::clone(&activity));
+    let observed = Rc::clone(world);
+    let seen = Rc::clone(&activity);
     spawn_local(async move {
         while let Some(change) = changes.next().await {
             observed.journal.write(&change);

@@ -160,10 +160,8 @@ impl ConfigDaemon {
         needs_drain: bool,
         needs_reboot: bool,
     ) -> Option<Requeue> {
-        let (request, progress) = (
-            state.annotation(DESIRED_STATE),
-            state.annotation(CURRENT_STATE),
-        );
+        let request = state.annotation(DESIRED_STATE);
+        let progress = state.annotation(CURRENT_STATE);
         if state.is_in_drain() {
             // A drain for a reboot evicts more pods, so the latest version ends the other drain first.
             if needs_reboot && request != REBOOT_REQUIRED && !self.world.platform.has_old_daemons()
@@ -194,7 +192,8 @@ impl ConfigDaemon {
     }
 
     async fn apply(&mut self, state: &Value, needs_reboot: bool) -> Requeue {
-        let (spec, is_old) = (&state["spec"], self.world.platform.has_old_daemons());
+        let spec = &state["spec"];
+        let is_old = self.world.platform.has_old_daemons();
         self.server.change(|truth| {
             truth.work.attempts += 1;
             truth.is_failing |= truth.work.attempts > 3;
@@ -402,6 +401,9 @@ fn trigger(state: &Value) -> (&str, u64, &Value) {
 }
 
 fn needs_iommu(spec: &Value) -> bool {
-    let nics = spec["interfaces"].items().iter();
-    nics.flat_map(|nic| nic["vfGroups"].items()).any(is_vfio)
+    spec["interfaces"]
+        .items()
+        .iter()
+        .flat_map(|nic| nic["vfGroups"].items())
+        .any(is_vfio)
 }

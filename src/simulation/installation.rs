@@ -213,17 +213,16 @@ pub(super) fn prepare_for_commands(world: &World) {
         "/apis/coordination.k8s.io/v1/namespaces/sriov/leases",
         lease,
     );
-    let (nodes, pods) = (world.api.list(NODES), world.api.list(PODS));
+    let nodes = world.api.list(NODES);
+    let pods = world.api.list(PODS);
     for daemon_set in world.api.list(DAEMON_SETS) {
         let selected = || nodes.iter().filter(|node| selects(&daemon_set, node));
         let own = pods.iter().filter(|pod| {
             pod["metadata"]["ownerReferences"][0]["uid"] == daemon_set.uid()
                 && selected().any(|node| pod["spec"]["nodeName"] == node.name())
         });
-        let (scheduled, ready) = (
-            own.clone().count(),
-            own.filter(|pod| pod.is("Ready")).count(),
-        );
+        let scheduled = own.clone().count();
+        let ready = own.filter(|pod| pod.is("Ready")).count();
         let status = json!({
             "desiredNumberScheduled": selected().count(), "currentNumberScheduled": scheduled, "updatedNumberScheduled": scheduled,
             "numberReady": ready, "numberMisscheduled": 0, "observedGeneration": daemon_set.generation(),

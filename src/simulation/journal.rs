@@ -87,31 +87,28 @@ fn clock() -> impl Display {
 
 /// Returns the object of a write, and the new value of each field that has changed.
 pub(super) fn describe(change: &ObjectChange) -> String {
-    let (kind, after) = (
-        change.path.plural().replace("sriovnetwork", ""),
-        &change.after,
-    );
+    let kind = change.path.plural().replace("sriovnetwork", "");
+    let after = &change.after;
     let object = format!("{kind}/{}", change.path.name);
     if after.is_null() {
         return format!("{object} deleted");
     }
     if kind == "events" {
-        let (about, reason) = (
-            after["involvedObject"]["name"].text(),
-            after["reason"].text(),
-        );
+        let about = after["involvedObject"]["name"].text();
+        let reason = after["reason"].text();
         return format!("event/{about} {reason}: {}", after["message"].text());
     }
     if change.before.is_null() && ["pods", "daemonsets"].contains(&&*kind) {
         return format!("{object} created");
     }
-    let (mut old, mut new) = (BTreeMap::new(), BTreeMap::new());
+    let mut old = BTreeMap::new();
+    let mut new = BTreeMap::new();
     flatten(&change.before, "", &mut old);
     flatten(after, "", &mut new);
     let changed = new
         .iter()
-        .filter(|(path, text)| old.get(*path) != Some(text));
-    let changed = changed.map(|(path, text)| format!("{path}={text}"));
+        .filter(|(path, text)| old.get(*path) != Some(text))
+        .map(|(path, text)| format!("{path}={text}"));
     let removed = old.keys().filter(|path| !new.contains_key(*path));
     let fields: Vec<String> = changed
         .chain(removed.map(|path| format!("-{path}")))

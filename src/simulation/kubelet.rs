@@ -106,10 +106,8 @@ impl Kubelet {
             self.set_ready("Unknown");
             self.stop_pods();
         }
-        let (boots_at, is_unplugged) = (
-            self.server.truth().boots_at,
-            self.server.truth().is_unplugged,
-        );
+        let boots_at = self.server.truth().boots_at;
+        let is_unplugged = self.server.truth().is_unplugged;
         let is_member = self.server.truth().membership == Membership::Member;
         if is_member && !is_unplugged && self.has_reached("boot", boots_at.unwrap()) {
             self.boot();
@@ -199,7 +197,8 @@ impl Kubelet {
     }
 
     fn sync_pod(&mut self, pod: &Value) {
-        let (name, app) = (pod.name(), pod.label("app"));
+        let name = pod.name();
+        let app = pod.label("app");
         if is_terminating(pod) {
             let seconds = if owner(pod)["kind"] == "DaemonSet" {
                 1..=6
@@ -293,7 +292,8 @@ impl Kubelet {
     }
 
     fn lose_setting(&mut self) {
-        let (server, state) = (Rc::clone(&self.server), self.world.state(&self.server));
+        let server = Rc::clone(&self.server);
+        let state = self.world.state(&self.server);
         let truth = server.truth();
         if truth.fault != Some(ServerFault::LosesSetting) || truth.work.is_open {
             return;
@@ -351,8 +351,11 @@ impl Kubelet {
 
     /// Returns true if the passes have asked for this step for a random time in the range.
     fn is_due(&mut self, step: &str, seconds: RangeInclusive<u64>) -> bool {
-        let known = self.earlier_timers.get(step).copied();
-        let due = known.unwrap_or_else(|| Instant::now() + self.server.random.seconds(seconds));
+        let due = self
+            .earlier_timers
+            .get(step)
+            .copied()
+            .unwrap_or_else(|| Instant::now() + self.server.random.seconds(seconds));
         self.has_reached(step, due)
     }
 

@@ -32,7 +32,8 @@ pub(super) fn install(world: &World) {
 
 /// Gives the pool a new configuration. A paused pool also gets it.
 pub(super) fn render(world: &World) {
-    let (name, writer) = (world.unique_name("rendered"), world.api.writer(MANAGER));
+    let name = world.unique_name("rendered");
+    let writer = world.api.writer(MANAGER);
     let owner = json!({ "apiVersion": API_VERSION, "kind": "MachineConfigPool", "name": POOL, "uid": pool(world).uid() });
     let config = json!({ "apiVersion": API_VERSION, "kind": "MachineConfig", "metadata": { "name": name, "ownerReferences": [owner] } });
     writer.create(MACHINE_CONFIGS, config);
@@ -76,7 +77,8 @@ pub(super) async fn run(world: Rc<World>) {
         if !is_relevant || !has_pending_update(&world) {
             continue;
         }
-        let (pool, nodes) = (pool(&world), world.api.list(NODES));
+        let pool = pool(&world);
+        let nodes = world.api.list(NODES);
         if nodes
             .iter()
             .any(|node| node.is_cordoned() || !node.is("Ready"))
@@ -99,7 +101,8 @@ async fn update(world: &World, server: &Server, target: &str) {
     world
         .journal
         .count("phase: machine config operator reboots a node");
-    let (name, writer) = (&server.name, world.api.writer(MANAGER));
+    let name = &server.name;
+    let writer = world.api.writer(MANAGER);
     let mut begin = annotation_patch(DESIRED_CONFIG, target);
     begin["spec"] = json!({ "unschedulable": true });
     writer.merge(NODES, name, &begin);

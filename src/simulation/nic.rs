@@ -161,7 +161,8 @@ impl Nic {
 
     /// Gives the NIC the settings of its entry in the spec. Returns false if the NIC refuses them.
     pub(super) fn configure(&mut self, spec: &Value) -> bool {
-        let (num_vfs, mtu) = (spec["numVfs"].number(), spec["mtu"].number());
+        let num_vfs = spec["numVfs"].number();
+        let mtu = spec["mtu"].number();
         if num_vfs > self.total_vfs || mtu > MAX_MTU {
             return false;
         }

@@ -125,8 +125,9 @@ impl ObjectFields for Value {
     }
 
     fn condition(&self, type_: &str) -> &Value {
-        let mut conditions = self["status"]["conditions"].items().iter();
-        conditions
+        self["status"]["conditions"]
+            .items()
+            .iter()
             .find(|it| it["type"] == type_)
             .unwrap_or(&Value::Null)
     }
@@ -150,8 +151,9 @@ impl ObjectFields for Value {
 
 /// Returns the entry of a NIC in the spec or the status of a node state, or null.
 pub(super) fn interface<'a>(part: &'a Value, address: &str) -> &'a Value {
-    let mut entries = part["interfaces"].items().iter();
-    entries
+    part["interfaces"]
+        .items()
+        .iter()
         .find(|it| it["pciAddress"] == address)
         .unwrap_or(&Value::Null)
 }

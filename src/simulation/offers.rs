@@ -26,7 +26,8 @@ pub(super) struct RunningPlugin {
 
 impl RunningPlugin {
     pub(super) fn start(world: &World, server: &Server, pod: &Value) -> Self {
-        let (state, mut vfs) = (world.state(server), BTreeMap::new());
+        let state = world.state(server);
+        let mut vfs = BTreeMap::new();
         for nic in &server.truth().nics {
             let entry = interface(&state["spec"], &nic.address());
             for (id, vf) in nic.vfs.iter().enumerate() {
@@ -84,7 +85,8 @@ impl RunningPlugin {
             .api
             .read(DRA_POLICIES, &server.name)
             .unwrap_or_default();
-        let (all_attributes, mut resources) = (world.api.list(DRA_ATTRIBUTES), Vec::new());
+        let all_attributes = world.api.list(DRA_ATTRIBUTES);
+        let mut resources = Vec::new();
         for config in policy["spec"]["configs"].items() {
             let labels = config["deviceAttributesSelector"]["matchLabels"]
                 .as_object()
@@ -94,8 +96,10 @@ impl RunningPlugin {
                 continue;
             };
             let resource = attributes["spec"]["attributes"][RESOURCE_ATTRIBUTE]["string"].text();
-            let addresses = config["resourceFilters"][0]["pciAddresses"].items().iter();
-            let found = addresses.filter(|address| self.vfs.contains_key(address.text()));
+            let found = config["resourceFilters"][0]["pciAddresses"]
+                .items()
+                .iter()
+                .filter(|address| self.vfs.contains_key(address.text()));
             resources.extend(found.map(|_| resource.to_owned()));
         }
         resources
@@ -110,11 +114,12 @@ pub(super) fn publish(world: &World, server: &Server, plugin: Option<&RunningPlu
     let is_dra = plugin.is_some_and(|plugin| plugin.is_dra);
     // The kubelet keeps the name of a resource that has no devices left.
     let node = world.node(server);
-    let known = node["status"]["allocatable"]
+    let mut allocatable: Value = node["status"]["allocatable"]
         .as_object()
         .into_iter()
-        .flatten();
-    let mut allocatable: Value = known.map(|(resource, _)| (resource, "0")).collect();
+        .flatten()
+        .map(|(resource, _)| (resource, "0"))
+        .collect();
     if is_dra {
         world
             .api

@@ -30,7 +30,8 @@ fn recorded_steps(recording: &Value) -> Vec<String> {
         .split(|entry| entry["field"] == "generation");
     let mut pods = Vec::new();
     let steps = changes.nth(1).unwrap().iter().filter_map(|entry| {
-        let (object, value) = (entry["object"].text(), entry["value"].text());
+        let object = entry["object"].text();
+        let value = entry["value"].text();
         match (object, entry["field"].text()) {
             ("nodeState", "syncStatus") | ("node", "desired-state") => Some(value),
             ("node", "bootID") => Some("boot"),
@@ -48,7 +49,8 @@ fn recorded_steps(recording: &Value) -> Vec<String> {
 }
 
 fn own_step(change: &ObjectChange) -> Option<String> {
-    let (before, after) = (&*change.before, &*change.after);
+    let before = &*change.before;
+    let after = &*change.after;
     let has_new = |pointer| {
         after.pointer(pointer).is_some() && before.pointer(pointer) != after.pointer(pointer)
     };
@@ -87,7 +89,8 @@ fn recorded_node() -> Rc<World> {
 
 /// Applies the first change of a recording. Returns the steps, and the server afterwards.
 async fn replay(recording: &Value, fault: Option<ServerFault>) -> (Vec<String>, Rc<Server>) {
-    let (world, steps) = (recorded_node(), Rc::new(RefCell::new(Vec::new())));
+    let world = recorded_node();
+    let steps = Rc::new(RefCell::new(Vec::new()));
     let seen = Rc::clone(&steps);
     cluster::start(&world, move |_, _, change| {
         seen.borrow_mut().extend(own_step(change));
@@ -106,7 +109,8 @@ async fn replay(recording: &Value, fault: Option<ServerFault>) -> (Vec<String>, 
     }
     sleep(ROLLOUT).await;
     steps.take();
-    let (server, change) = (Rc::clone(&world.servers[0]), &recording["change"][0]);
+    let server = Rc::clone(&world.servers[0]);
+    let change = &recording["change"][0];
     server.change(|truth| truth.fault = fault);
     match change["action"].text() {
         "apply" => apply(change["policy"].text(), &change["spec"]),

@@ -88,7 +88,8 @@ fn describe_cluster(world: &World) {
     let journal = &world.journal;
     journal.step("cluster", format_args!("{:?}", world.platform));
     for server in &world.servers {
-        let (truth, pace) = (server.truth(), &server.pace);
+        let truth = server.truth();
+        let pace = &server.pace;
         let vendors: Vec<&str> = truth.nics.iter().map(|nic| nic.vendor).collect();
         journal.step(
             &server.name,
@@ -163,7 +164,8 @@ fn choose_weights(world: &World) -> Vec<(u64, (&'static str, Disturbance))> {
 }
 
 async fn disturb(world: &Rc<World>, activity: &RefCell<Activity>) {
-    let (random, weights) = (&world.random, choose_weights(world));
+    let random = &world.random;
+    let weights = choose_weights(world);
     sleep(random.seconds(random.weighted(&[(1, 0..=60), (3, 300..=900)]))).await;
     let mut left = random.number(10..=20);
     while left > 0 {

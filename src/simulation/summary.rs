@@ -57,11 +57,9 @@ impl Summary {
     pub(super) fn of_seeds(seeds: impl Iterator<Item = u64> + Send, limit: Duration) -> Self {
         let cpus = thread::available_parallelism().map_or(1, NonZero::get);
         let threads = env::var("SIM_THREADS").map_or(cpus, |text| text.parse().unwrap());
-        let (started, seeds, summary) = (
-            Instant::now(),
-            Mutex::new(seeds),
-            Mutex::new(Self::default()),
-        );
+        let started = Instant::now();
+        let seeds = Mutex::new(seeds);
+        let summary = Mutex::new(Self::default());
         let next = || seeds.lock().next();
         thread::scope(|scope| {
             for _ in 0..threads {

@@ -73,7 +73,8 @@ async fn ready_cluster(nodes: u64, prepare: impl FnOnce(&mut Intent)) -> Rc<Worl
     };
     intent.policies.insert(0, policy);
     prepare(&mut intent);
-    let (platform, random) = (Platform::default(), Random::new(nodes));
+    let platform = Platform::default();
+    let random = Random::new(nodes);
     let world = Rc::new(World::new(
         platform,
         servers,
@@ -190,8 +191,10 @@ fn is_idle(world: &World, server: &Server) -> bool {
 
 /// Returns the name of the pod with this label `app`, unless the pod is being deleted.
 fn find_pod(world: &World, server: &Server, app: &str) -> Option<String> {
-    let mut pods = world.pods_on(&server.name).into_iter();
-    pods.find(|pod| pod.label("app") == app && pod["metadata"]["deletionTimestamp"].is_null())
+    world
+        .pods_on(&server.name)
+        .into_iter()
+        .find(|pod| pod.label("app") == app && pod["metadata"]["deletionTimestamp"].is_null())
         .map(|pod| pod.name().to_owned())
 }
 
@@ -228,7 +231,8 @@ fn cause_drain(server: &Server) {
 fn a_drain_that_is_given_up_lets_another_node_drain_and_begins_again() {
     in_virtual_time(async {
         let world = give_up_drains(2, 1).await;
-        let (blocked, other) = (&world.servers[0], &world.servers[1]);
+        let blocked = &world.servers[0];
+        let other = &world.servers[1];
         let pod = find_pod(&world, blocked, &blocked.name).unwrap();
         let drains = || world.state(blocked).is_in_drain();
         cause_drain(blocked);
@@ -262,7 +266,8 @@ fn a_drain_that_is_given_up_lets_another_node_drain_and_begins_again() {
 fn a_later_node_drains_after_one_attempt_of_each_blocked_node() {
     in_virtual_time(async {
         let world = give_up_drains(4, 3).await;
-        let (first, free) = (&world.servers[0], &world.servers[3]);
+        let first = &world.servers[0];
+        let free = &world.servers[3];
         cause_drain(first);
         wait_for(&world, "the drain", || world.state(first).is_in_drain()).await;
         for server in &world.servers[1..3] {
@@ -432,7 +437,8 @@ fn the_others_follow_a_canary_after_10_minutes_although_the_leader_stops() {
     const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
     in_virtual_time(async {
         let world = ready_cluster(3, |intent| add_pool(intent, 1)).await;
-        let (canary, others) = (&world.servers[0], &world.servers[1..]);
+        let canary = &world.servers[0];
+        let others = &world.servers[1..];
         annotate(&world, (POOLS, POOL), "rollout-canary-nodes", "1").await;
         request_eight_vfs(&world);
         let is_ready = || world.state(canary).has_annotation(READY_SINCE);

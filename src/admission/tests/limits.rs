@@ -136,7 +136,8 @@ async fn a_large_review_that_waits_does_not_block_others() {
         review
     };
     let busy = tokio::spawn({
-        let (webhooks, review) = (Arc::clone(&webhooks), large("hang"));
+        let webhooks = Arc::clone(&webhooks);
+        let review = large("hang");
         async move { webhooks.ask("/mutate", &review).await.code }
     });
     tokio::time::sleep(Duration::from_millis(1)).await;
@@ -174,10 +175,8 @@ fn hold(webhooks: &Arc<Webhooks>, client: u8, bytes: usize) -> Vec<tokio::task::
     let requests = (0..20).map(|_| {
         let piece = Ok::<_, std::io::Error>(Bytes::from(vec![b' '; bytes]));
         let body = futures::stream::iter([piece]).chain(futures::stream::pending());
-        let (webhooks, request) = (
-            Arc::clone(webhooks),
-            request_of(client, Body::from_stream(body)),
-        );
+        let webhooks = Arc::clone(webhooks);
+        let request = request_of(client, Body::from_stream(body));
         tokio::spawn(async move { webhooks.send(request).await.code })
     });
     requests.collect()

@@ -75,7 +75,8 @@ impl EndSearch {
         let escaped = self.escaped(masks.backslashes);
         let strings = inside_strings(masks.quotes & !escaped) ^ self.in_string;
         self.in_string = if strings >> 63 == 1 { u64::MAX } else { 0 };
-        let (opening, closing) = (masks.opening & !strings, masks.closing & !strings);
+        let opening = masks.opening & !strings;
+        let closing = masks.closing & !strings;
         if closing.count_ones() < self.depth {
             self.depth = self.depth + opening.count_ones() - closing.count_ones();
             return None;
@@ -129,7 +130,9 @@ mod tests {
 
     /// Searches byte by byte.
     fn model(bytes: &[u8]) -> Option<usize> {
-        let (mut depth, mut in_string, mut escaped) = (0_u32, false, false);
+        let mut depth = 0_u32;
+        let mut in_string = false;
+        let mut escaped = false;
         for (index, byte) in bytes.iter().enumerate() {
             let is_escaped = std::mem::take(&mut escaped);
             match byte {

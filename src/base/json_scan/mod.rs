@@ -242,7 +242,8 @@ pub fn has_more_levels(json: &str, max: usize) -> bool {
 }
 
 fn outside_of_strings(json: &str) -> impl Iterator<Item = u8> {
-    let (mut in_string, mut is_escaped) = (false, false);
+    let mut in_string = false;
+    let mut is_escaped = false;
     json.bytes().filter(move |&byte| {
         if in_string {
             in_string = is_escaped || byte != b'"';

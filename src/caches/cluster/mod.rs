@@ -65,8 +65,10 @@ impl ClusterStores {
     pub fn new(caches: &Caches) -> Arc<Self> {
         let cluster: SharedIndex<Cluster> = SharedIndex::default();
         let recent = Arc::new(RecentPolicies::default());
-        let (nodes, states) = (caches.nodes(), caches.node_states());
-        let (policies, nics) = (caches.policies(), caches.supported_nics());
+        let nodes = caches.nodes();
+        let states = caches.node_states();
+        let policies = caches.policies();
+        let nics = caches.supported_nics();
         let subscriptions = [
             follow_nodes(&nodes, cluster.clone()),
             follow_states(&states, cluster.clone()),

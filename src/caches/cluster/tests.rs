@@ -174,7 +174,8 @@ async fn one_of_two_conflicting_policies_at_the_same_time_is_allowed() {
 async fn of_two_policies_applied_one_after_the_other_the_second_is_denied() {
     let world = World::start(world()).await;
     for round in 0..100 {
-        let (first, second) = (format!("a{round}"), format!("b{round}"));
+        let first = format!("a{round}");
+        let second = format!("b{round}");
         assert!(
             world.is_allowed(&policy(&first, "ens1f0#0-3")).await,
             "{round}"

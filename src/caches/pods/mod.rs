@@ -73,7 +73,8 @@ impl PodStores {
             let nads = nads.clone();
             let nad_changes = nad_changes.clone();
             move |change| {
-                let (namespace, name) = (&change.key.namespace, &change.key.name);
+                let namespace = &change.key.namespace;
+                let name = &change.key.name;
                 if change.has_changed(|stored| &stored.nad) {
                     nads.update(|nads| match change.after {
                         Some(stored) => nads.insert(namespace, name, stored.nad.clone()),
@@ -88,7 +89,8 @@ impl PodStores {
             watch::channel(Arc::new(LoadedControlSwitches::parse(None, start_up)));
         let config_map = caches.control_switches();
         let follow_control_switches = config_map.subscribe({
-            let (cache, start_up) = (config_map.clone(), start_up.clone());
+            let cache = config_map.clone();
+            let start_up = start_up.clone();
             move |change| {
                 let data = change
                     .after

@@ -182,7 +182,8 @@ async fn a_watch_does_not_wait_for_a_review_of_a_pod() {
     let api = FakeApi::default();
     api.put(ALL, nad("a", "net", "vendor/r"));
     let stores = started(&api).await;
-    let (cache, (sender, changed)) = (stores.cache.clone(), std::sync::mpsc::channel());
+    let cache = stores.cache.clone();
+    let (sender, changed) = std::sync::mpsc::channel();
     let uid = cache.get("a", "net").unwrap().uid.clone();
     let review = stores.read(|nads| {
         std::thread::spawn(move || {

@@ -53,8 +53,10 @@ pub struct SuccessorCa {
 impl CaState {
     /// The bundle to publish: every known CA, the oldest first. The order is the same in all phases of a rotation.
     pub fn bundle(&self) -> Bundle {
-        let current = self.current.iter();
-        let issuers = current.chain(self.next.iter().map(|next| &next.ca));
+        let issuers = self
+            .current
+            .iter()
+            .chain(self.next.iter().map(|next| &next.ca));
         let mut bundle = self.retired.clone();
         bundle.extend(issuers.map(|ca| ca.certificate().clone()));
         bundle

@@ -134,14 +134,18 @@ impl SecretReconciler {
                 namespace: self.namespace.clone(),
             });
         }
-        let serving = input.endpoints.iter().map(|endpoint| ServingView {
-            endpoint,
-            secret: self.secret(&endpoint.secret),
-        });
-        let serving: Vec<ServingView<'_>> = serving.collect();
+        let serving: Vec<ServingView<'_>> = input
+            .endpoints
+            .iter()
+            .map(|endpoint| ServingView {
+                endpoint,
+                secret: self.secret(&endpoint.secret),
+            })
+            .collect();
 
         let (state, damage) = CaState::decode(&object::data(ca.as_deref()));
-        let (mut managed, mut errors) = (Vec::new(), Vec::new());
+        let mut managed = Vec::new();
+        let mut errors = Vec::new();
         for one in &serving {
             match one.check_ownership(owner) {
                 Ok(()) => managed.push(one),
@@ -355,10 +359,8 @@ struct ServingView<'a> {
 impl ServingView<'_> {
     /// Fails if others manage the Secret.
     fn check_ownership(&self, owner: &OwnerReference) -> Result<(), SecretError> {
-        let (namespace, name) = (
-            self.endpoint.service.namespace.clone(),
-            self.endpoint.secret.clone(),
-        );
+        let namespace = self.endpoint.service.namespace.clone();
+        let name = self.endpoint.secret.clone();
         match &self.secret {
             Some(secret) if object::is_of_cert_manager(secret) => {
                 Err(SecretError::OfCertManager { namespace, name })
@@ -372,8 +374,10 @@ impl ServingView<'_> {
 
     /// Returns the Secret as an input for the rotation plan.
     fn rotation_input(&self) -> ServingSecret {
-        let secret = self.secret.as_deref();
-        let data = secret.map(|secret| object::data(Some(secret)));
+        let data = self
+            .secret
+            .as_deref()
+            .map(|secret| object::data(Some(secret)));
         ServingSecret::new(self.endpoint.service.clone(), data.as_ref())
     }
 
@@ -385,8 +389,10 @@ impl ServingView<'_> {
             return Vec::new();
         };
         let data = object::data(Some(secret));
-        let bundle = data.get(CA_CRT).map(|value| Bundle::from_live(&value.0));
-        let bundle = bundle.unwrap_or_default();
+        let bundle = data
+            .get(CA_CRT)
+            .map(|value| Bundle::from_live(&value.0))
+            .unwrap_or_default();
         let accepted = CertificateWithKey::from_secret(Some(&data))
             .and_then(|certificate| certificate.verify(&self.endpoint.service, Some(&bundle), now));
         if accepted.is_ok() {

@@ -44,8 +44,12 @@ pub(super) fn is_owned_by(secret: &Secret, owner: &OwnerReference) -> bool {
 
 /// Returns whether a Secret names an earlier config, as after a restore. An apply cannot replace this reference.
 pub(super) fn has_former_owner(secret: &Secret, owner: &OwnerReference) -> bool {
-    let mut owners = secret.metadata.owner_references.iter().flatten();
-    owners.any(|one| one.kind == owner.kind && one.name == owner.name && one.uid != owner.uid)
+    secret
+        .metadata
+        .owner_references
+        .iter()
+        .flatten()
+        .any(|one| one.kind == owner.kind && one.name == owner.name && one.uid != owner.uid)
 }
 
 /// Returns whether a serving Secret contains a complete certificate of another issuer.
@@ -66,8 +70,11 @@ pub(super) fn is_annotated_by_cert_manager(secret: &Secret) -> bool {
 }
 
 fn has_annotation(secret: &Secret, key: &str) -> bool {
-    let annotations = secret.metadata.annotations.as_ref();
-    annotations.is_some_and(|annotations| annotations.contains_key(key))
+    secret
+        .metadata
+        .annotations
+        .as_ref()
+        .is_some_and(|annotations| annotations.contains_key(key))
 }
 
 /// Returns whether OpenShift's service CA has created a Secret, and cert-manager has not written to it since.
@@ -128,7 +135,8 @@ pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
 
 /// Returns whether `live` has the type, the labels and the owners of `wanted`, and the same data under `keys`. Others can add more.
 pub(super) fn is_as_wanted(live: &Secret, wanted: &Secret, keys: &[&str]) -> bool {
-    let (have, want) = (&live.metadata, &wanted.metadata);
+    let have = &live.metadata;
+    let want = &wanted.metadata;
     let has_labels = want.labels.iter().flatten().all(|(key, value)| {
         have.labels
             .as_ref()

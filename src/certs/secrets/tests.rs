@@ -54,13 +54,13 @@ fn start(client: Client) -> SecretReconciler {
 
 /// A client of a process that dies after some writes. Before each request, it lets others run for some turns.
 fn interrupted(api: &FakeApi, writes: usize, pauses: &[u8]) -> Client {
-    let (inner, pauses) = (api.client(), Arc::<[u8]>::from(pauses));
-    let (writes, turn) = (
-        Arc::new(AtomicUsize::new(writes)),
-        Arc::new(AtomicUsize::new(0)),
-    );
+    let inner = api.client();
+    let pauses = Arc::<[u8]>::from(pauses);
+    let writes = Arc::new(AtomicUsize::new(writes));
+    let turn = Arc::new(AtomicUsize::new(0));
     let service = tower::service_fn(move |request: Request<Body>| {
-        let (inner, writes) = (inner.clone(), Arc::clone(&writes));
+        let inner = inner.clone();
+        let writes = Arc::clone(&writes);
         let turn = turn.fetch_add(1, Ordering::Relaxed);
         let pause = pauses.get(turn % pauses.len().max(1)).copied();
         async move {
@@ -69,7 +69,8 @@ fn interrupted(api: &FakeApi, writes: usize, pauses: &[u8]) -> Client {
             }
             let is_write = request.method() != Method::GET;
             let count = |left: usize| left.checked_sub(1);
-            let (set, fetch) = (Ordering::Relaxed, Ordering::Relaxed);
+            let set = Ordering::Relaxed;
+            let fetch = Ordering::Relaxed;
             if is_write && writes.fetch_update(set, fetch, count).is_err() {
                 return Err(kube::Error::Service("the process is dead".into()));
             }
@@ -86,8 +87,10 @@ fn stored(api: &FakeApi, name: &str) -> Option<Secret> {
 }
 
 fn existing(api: &FakeApi) -> Vec<&'static str> {
-    let names = [INJECTOR, OPERATOR, CA].into_iter();
-    names.filter(|name| stored(api, name).is_some()).collect()
+    [INJECTOR, OPERATOR, CA]
+        .into_iter()
+        .filter(|name| stored(api, name).is_some())
+        .collect()
 }
 
 /// Another client changes or creates a Secret.
@@ -101,13 +104,17 @@ fn change(api: &FakeApi, name: &str, edit: impl FnOnce(&mut Secret)) {
 
 /// The number of requests, without watches.
 fn count_requests(api: &FakeApi) -> usize {
-    let requests = api.requests("").into_iter();
-    requests.filter(|line| !line.contains("watch=true")).count()
+    api.requests("")
+        .into_iter()
+        .filter(|line| !line.contains("watch=true"))
+        .count()
 }
 
 fn count_writes(api: &FakeApi) -> usize {
-    let requests = api.requests("").into_iter();
-    requests.filter(|line| !line.starts_with("GET")).count()
+    api.requests("")
+        .into_iter()
+        .filter(|line| !line.starts_with("GET"))
+        .count()
 }
 
 async fn reconcile(
@@ -115,7 +122,8 @@ async fn reconcile(
     now: Timestamp,
     live: &[Bundle],
 ) -> Result<SecretOutcome, SecretError> {
-    let (owner, endpoints) = (owner(), endpoints());
+    let owner = owner();
+    let endpoints = endpoints();
     // The watches show the changes of others.
     sleep(Duration::from_millis(10)).await;
     let input = SecretInput {
@@ -132,7 +140,8 @@ async fn release_to_issuer(
     issuer: NewIssuer,
     live: &[Bundle],
 ) -> Result<bool, SecretError> {
-    let (owner, endpoints) = (owner(), endpoints());
+    let owner = owner();
+    let endpoints = endpoints();
     sleep(Duration::from_millis(10)).await;
     let input = SecretInput {
         now: now(),
@@ -438,7 +447,8 @@ async fn the_secrets_are_deleted_for_an_issuer_that_creates_its_own() {
 async fn the_service_ca_cannot_use_a_secret_of_others() {
     let api = FakeApi::default();
     let reconciler = start(api.client());
-    let (owner, endpoints) = (owner(), endpoints());
+    let owner = owner();
+    let endpoints = endpoints();
     let input = SecretInput {
         now: now(),
         owner: &owner,

@@ -77,7 +77,8 @@ fn a_certificate_is_selected_by_any_form_of_the_service_name() {
 #[test]
 fn an_unusable_certificate_leaves_the_old_one_in_use() {
     let ca = ca();
-    let (old, new) = (serving_certificate(&ca), serving_certificate(&ca));
+    let old = serving_certificate(&ca);
+    let new = serving_certificate(&ca);
     let mut torn = data(&new);
     torn.insert(TLS_KEY.into(), data(&old)[TLS_KEY].clone());
     let mut empty = data(&new);
@@ -119,8 +120,10 @@ fn an_unusable_certificate_leaves_the_old_one_in_use() {
 
 #[test]
 fn a_new_certificate_waits_for_the_live_bundle_and_this_is_no_error() {
-    let (first, second) = (ca(), ca());
-    let (old, new) = (serving_certificate(&first), serving_certificate(&second));
+    let first = ca();
+    let second = ca();
+    let old = serving_certificate(&first);
+    let new = serving_certificate(&second);
     let store = store();
     store.update_secret(OPERATOR, Some(&data(&old)), now());
     publish(&store, &[&first]);
@@ -135,7 +138,8 @@ fn a_new_certificate_waits_for_the_live_bundle_and_this_is_no_error() {
 
 #[test]
 fn if_no_certificate_works_the_new_one_does_not_wait_for_the_live_bundle() {
-    let (first, second) = (ca(), ca());
+    let first = ca();
+    let second = ca();
     let new = serving_certificate(&second);
     let store = store();
     publish(&store, &[&first]);
@@ -258,7 +262,8 @@ fn a_tls_client_gets_the_certificate_of_the_service_that_it_calls() {
 
 #[test]
 fn another_chain_of_the_same_certificate_is_served() {
-    let (ca, store) = (ca(), store());
+    let ca = ca();
+    let store = store();
     let mut secret = data(&serving_certificate(&ca));
     store.update_secret(OPERATOR, Some(&secret), now());
     let chain = &mut secret.get_mut(TLS_CRT).unwrap().0;

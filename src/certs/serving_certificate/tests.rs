@@ -67,7 +67,8 @@ fn name_dates_and_bundle_are_each_checked() {
     let certificate = serving_certificate(&ca);
     let trusted = bundle_of(ca.certificate());
     let verify = |bundle: &Bundle, service, at| certificate.verify(service, Some(bundle), at);
-    let (service, other) = (operator_service(), injector_service());
+    let service = operator_service();
+    let other = injector_service();
     assert_eq!(verify(&trusted, &service, now()), Ok(()));
     assert!(matches!(
         verify(&trusted, &service, *LATER),
@@ -189,7 +190,8 @@ fn an_incomplete_secret_is_rejected_without_any_text_of_its_key() {
         String::from_utf8(data[key].0.clone()).unwrap()
     };
     let certificate = serving_certificate(&ca);
-    let (pem, secret) = (read(&certificate, TLS_CRT), read(&certificate, TLS_KEY));
+    let pem = read(&certificate, TLS_CRT);
+    let secret = read(&certificate, TLS_KEY);
     let other = read(&serving_certificate(&ca), TLS_KEY);
     let one_line = secret.replace('\n', "");
     for (crt, key, wanted) in [

@@ -35,20 +35,21 @@ impl ManCommand {
 /// Returns the pages by name. The page of the program is the first one.
 fn pages(mut program: Command) -> Result<Vec<(String, String)>> {
     program.build();
-    let commands = program.get_subcommands();
-    let commands =
-        commands.filter(|command| command.get_name() != "help" && !command.is_hide_set());
+    let commands = program
+        .get_subcommands()
+        .filter(|command| command.get_name() != "help" && !command.is_hide_set());
     let commands = [&program].into_iter().chain(commands);
-    let pages = commands.map(|command| {
-        // The display name contains the name of the program.
-        let name = command.get_display_name().unwrap_or(command.get_name());
-        let mut page = Vec::new();
-        Man::new(command.clone())
-            .render(&mut page)
-            .context("failed to write the manual page")?;
-        Ok((name.to_owned(), String::from_utf8(page)?))
-    });
-    pages.collect()
+    commands
+        .map(|command| {
+            // The display name contains the name of the program.
+            let name = command.get_display_name().unwrap_or(command.get_name());
+            let mut page = Vec::new();
+            Man::new(command.clone())
+                .render(&mut page)
+                .context("failed to write the manual page")?;
+            Ok((name.to_owned(), String::from_utf8(page)?))
+        })
+        .collect()
 }
 
 #[cfg(test)]

@@ -85,7 +85,8 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
     } = serving;
     let caches = process.stores.caches.clone();
     if settings.components.cluster_type == ClusterType::OpenShift {
-        let (settings, certificates) = (Arc::clone(&settings), Arc::clone(&serving_certificates));
+        let settings = Arc::clone(&settings);
+        let certificates = Arc::clone(&serving_certificates);
         let follow = follow_profile(caches.clone(), settings, certificates, tls);
         process.spawn_background("TLS profile", follow);
     }
@@ -124,7 +125,8 @@ fn elect(
         elector.run(stopping).await;
         Ok::<_, std::convert::Infallible>(())
     });
-    let (metrics, mut changes) = (Arc::clone(metrics), leadership.clone());
+    let metrics = Arc::clone(metrics);
+    let mut changes = leadership.clone();
     process.spawn_background("leadership metric", async move {
         loop {
             let leads = *changes.borrow_and_update() == Leadership::Leading;

@@ -201,10 +201,11 @@ pub(crate) fn to_text(format: ReportFormat, value: &impl Serialize) -> Result<St
 
 /// Escapes all control characters except tabs and the ends of lines.
 fn escape_lines(text: &str) -> String {
-    let parts = text.split_inclusive(['\n', '\t']).flat_map(|part| {
-        let end = part.len() - usize::from(part.ends_with(['\n', '\t']));
-        let (line, end) = part.split_at(end);
-        [escape_control(line), end.into()]
-    });
-    parts.collect()
+    text.split_inclusive(['\n', '\t'])
+        .flat_map(|part| {
+            let end = part.len() - usize::from(part.ends_with(['\n', '\t']));
+            let (line, end) = part.split_at(end);
+            [escape_control(line), end.into()]
+        })
+        .collect()
 }

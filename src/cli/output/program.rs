@@ -37,9 +37,11 @@ pub(super) fn name() -> &'static str {
 /// Lets each command in a text begin with `program`.
 pub(super) fn with_name(text: &str, program: &str) -> String {
     let other = NAMES[usize::from(program == NAMES[0])];
-    let (mut changed, mut end) = (String::new(), 0);
+    let mut changed = String::new();
+    let mut end = 0;
     for (start, _) in text.match_indices(other) {
-        let (before, after) = (&text[..start], &text[start + other.len()..]);
+        let before = &text[..start];
+        let after = &text[start + other.len()..];
         let word = after
             .strip_prefix(' ')
             .and_then(|it| it.split(|c: char| !c.is_alphanumeric() && c != '-').next());

@@ -23,7 +23,8 @@ pub(super) fn read_dump<T>(
     // Without `raw`, the library reads extended headers of any size into memory.
     for entry in archive.entries().with_context(failed)?.raw(true) {
         let mut entry = entry.with_context(failed)?;
-        let (size, path) = (entry.size(), entry.path_bytes().into_owned());
+        let size = entry.size();
+        let path = entry.path_bytes().into_owned();
         if path.strip_prefix(b"./").unwrap_or(&path) == CLUSTER_STATE.as_bytes() {
             return read(&mut entry, size);
         }

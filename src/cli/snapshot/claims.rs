@@ -69,8 +69,8 @@ pub(crate) async fn drop_pods_without_vfs<T>(
 
 /// Returns the claims that decide if a pod has VFs.
 pub(crate) fn claims_of(pod: &DrainedPod) -> Vec<ObjectKey> {
-    let names = pod.claims.iter();
-    names
+    pod.claims
+        .iter()
         .map(|name| ObjectKey::new(&pod.namespace, name))
         .collect()
 }
@@ -83,8 +83,10 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
     let mut errors = BTreeSet::new();
     let pods = all.filter(|object| object["kind"] == "Pod");
     for pod in pods.filter_map(|pod| PodFields::deserialize(pod).ok()) {
-        let namespace = Some(pod.metadata.namespace.as_str()).filter(|it| !it.is_empty());
-        let (namespace, sources) = (namespace.unwrap_or("default"), pod.claims().own());
+        let namespace = Some(pod.metadata.namespace.as_str())
+            .filter(|it| !it.is_empty())
+            .unwrap_or("default");
+        let sources = pod.claims().own();
         let read = read_claims(client, namespace, &sources, &mut objects).await;
         errors.extend(read.err().map(|error| error.to_string()));
     }
@@ -112,8 +114,9 @@ mod tests {
                 let claim = allocated(name, driver, "a", "0000-18-02-0");
                 api.put("/apis/resource.k8s.io/v1/resourceclaims", claim);
             }
-            let names = (0..missing).map(|index| format!("missing-{index}"));
-            let names = names.chain(["vf", "gpu"].map(String::from));
+            let names = (0..missing)
+                .map(|index| format!("missing-{index}"))
+                .chain(["vf", "gpu"].map(String::from));
             let mut pods: Vec<_> = names
                 .map(|name| (name.clone(), vec![ObjectKey::new("default", &name)]))
                 .collect();

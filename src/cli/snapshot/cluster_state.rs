@@ -123,9 +123,10 @@ impl ClusterState {
         }
         state.has_nodes = false;
         for policy in objects.filter(|it| it["kind"] == ResourceKind::NodePolicy.as_str()) {
-            let labels = policy["spec"]["nodeSelector"].as_object();
-            let labels = labels.into_iter().flatten();
-            let labels: BTreeMap<&str, &str> = labels
+            let labels: BTreeMap<&str, &str> = policy["spec"]["nodeSelector"]
+                .as_object()
+                .into_iter()
+                .flatten()
                 .filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
                 .collect();
             let node = format!("{ANY_NODE}{labels:?}");
@@ -274,8 +275,9 @@ impl ClusterState {
                 .nodes
                 .get(node)
                 .map_or("", NodeSummary::former_resources);
-            let state = self.node_state(node).into_iter();
-            let stored: Vec<&str> = state
+            let stored: Vec<&str> = self
+                .node_state(node)
+                .into_iter()
                 .flat_map(|state| state.written.resources.with_former(former))
                 .collect();
             (
@@ -313,10 +315,12 @@ impl ClusterState {
 
     /// Returns the pools, sorted by name.
     pub(crate) fn pools(&self) -> Vec<Pool> {
-        let pools = self.stored.iter().filter(|((kind, namespace, _), _)| {
-            *kind == ResourceKind::PoolConfig.as_str() && *namespace == self.namespace
-        });
-        let mut pools: Vec<Pool> = pools
+        let mut pools: Vec<Pool> = self
+            .stored
+            .iter()
+            .filter(|((kind, namespace, _), _)| {
+                *kind == ResourceKind::PoolConfig.as_str() && *namespace == self.namespace
+            })
             .filter_map(|((_, _, name), pool)| {
                 let spec = Option::deserialize(&pool["spec"]).ok()?.unwrap_or_default();
                 let annotations = serde_json::from_value(pool["metadata"]["annotations"].clone());
@@ -341,7 +345,8 @@ fn has_unanswered_spec(status: &SriovNetworkNodeStateStatus, generation: Option<
 
 /// Returns kind, namespace and name of an object that admission reads but does not review.
 fn changed_id(object: &Value) -> Option<[String; 3]> {
-    let (kind, metadata) = (object["kind"].as_str()?, &object["metadata"]);
+    let kind = object["kind"].as_str()?;
+    let metadata = &object["metadata"];
     let namespace = match kind {
         "Node" => "",
         "ConfigMap" | "DaemonSet" | "NetworkAttachmentDefinition" | "SriovNetworkNodeState" => {

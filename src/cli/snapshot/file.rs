@@ -71,11 +71,10 @@ pub(super) fn find(path: &Path, recursive: bool, files: &mut Vec<PathBuf>) -> Re
         files.push(path.to_owned());
         return Ok(());
     }
-    let entries = path
+    let mut entries: Vec<PathBuf> = path
         .read_dir()
-        .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut entries: Vec<PathBuf> =
-        entries.with_context(|| format!("failed to read {}", path.display()))?;
+        .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect())
+        .with_context(|| format!("failed to read {}", path.display()))?;
     entries.sort();
     for entry in entries {
         if entry.is_dir() && !entry.is_symlink() {
@@ -223,8 +222,8 @@ mod tests {
         let names = |recursive| -> Vec<PathBuf> {
             let mut files = Vec::new();
             find(root.path(), recursive, &mut files).unwrap();
-            let files = files.iter();
             files
+                .iter()
                 .map(|it| it.strip_prefix(root.path()).unwrap().into())
                 .collect()
         };

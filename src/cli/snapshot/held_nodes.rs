@@ -66,15 +66,17 @@ impl HeldGroup {
             let group = groups.entry((hold.reason.as_str(), &*hold.text));
             group.or_default().push(name.to_owned());
         }
-        let groups = groups.into_iter().map(|((reason, text), mut nodes)| {
-            nodes.sort_unstable();
-            Self {
-                reason,
-                text: text.to_owned(),
-                nodes,
-            }
-        });
-        groups.collect()
+        groups
+            .into_iter()
+            .map(|((reason, text), mut nodes)| {
+                nodes.sort_unstable();
+                Self {
+                    reason,
+                    text: text.to_owned(),
+                    nodes,
+                }
+            })
+            .collect()
     }
 }
 
@@ -240,7 +242,8 @@ mod tests {
             object["metadata"]["annotations"] = annotations.clone();
             object
         };
-        let (none, selector) = (json!({}), json!({"sriov": "on"}));
+        let none = json!({});
+        let selector = json!({"sriov": "on"});
         let config = json!({"configDaemonNodeSelector": selector});
         let canaries = json!({CANARY_NODES: "1"});
         state.insert(&object("SriovOperatorConfig", "default", &canaries, config));
@@ -276,7 +279,8 @@ mod tests {
 
     #[test]
     fn nodes_wait_for_a_canary_whose_config_daemon_is_away() {
-        let (since, until) = ("2027-01-15T08:00:00Z", "2027-01-15T08:30:00Z");
+        let since = "2027-01-15T08:00:00Z";
+        let until = "2027-01-15T08:30:00Z";
         let groups = held(&json!({CANARY_SINCE: since, KEEP_UNTIL: until, AWAY_UNTIL: until}));
         assert_eq!(groups[0].nodes, ["b", "c"]);
     }

@@ -53,8 +53,10 @@ impl DeployedImage {
         NAMES
             .iter()
             .map(|&name| {
-                let image = values.images.remove(name);
-                let image = image.with_context(|| format!("the chart has no images.{name}"))?;
+                let image = values
+                    .images
+                    .remove(name)
+                    .with_context(|| format!("the chart has no images.{name}"))?;
                 if name == OPERATOR && image.is_empty() {
                     let built = concat!("sriov-operator:", env!("CARGO_PKG_VERSION"));
                     return Ok(Self::new(name, built.to_owned()));

@@ -106,9 +106,12 @@ fn parse_documents(
 
 fn parse_json(text: &str, keeps_lines: bool) -> serde_json::Result<Vec<ParsedDocument>> {
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
-    let (mut documents, mut start, mut skipped) = (Vec::new(), 0, 0);
+    let mut documents = Vec::new();
+    let mut start = 0;
+    let mut skipped = 0;
     while let Some(value) = values.next() {
-        let (mut value, part) = (value?, &text[start..values.byte_offset()]);
+        let mut value = value?;
+        let part = &text[start..values.byte_offset()];
         // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
         let as_yaml = keeps_lines.then(|| {
             yaml::parse(part, skipped, true, &mut MemoryBudget::for_objects())
@@ -239,7 +242,8 @@ mod tests {
     #[test]
     fn aliases_make_little_of_little() {
         let of = |size, aliases| {
-            let (text, aliases) = ("x".repeat(size), "- *a\n".repeat(aliases));
+            let text = "x".repeat(size);
+            let aliases = "- *a\n".repeat(aliases);
             parse(&format!("kind: List\na: &a {text}\nitems:\n{aliases}"))
         };
         assert!(of(100, 40_000).is_ok());
@@ -250,8 +254,9 @@ mod tests {
         let policies: String = (0..4_000).map(policy).collect();
         let selectors = format!("kind: List\na: &a {{x: y, z: w}}\nitems:\n{policies}");
         assert!(parse(&selectors).is_ok());
-        let doubled = (1..40).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1));
-        let doubled: String = doubled.collect();
+        let doubled: String = (1..40)
+            .map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1))
+            .collect();
         assert!(parse(&format!("kind: List\na0: &a0 [x, x]\n{doubled}")).is_err());
     }
 

@@ -91,7 +91,8 @@ pub(crate) async fn ensure_installed(reader: &FactReader<'_>) -> Result<()> {
 
 /// Fails if the nodes can belong to an installation in another namespace. Their labels and cordons do not show their owner.
 pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> {
-    let (reader, namespace) = (FactReader::new(cluster), &cluster.namespace);
+    let reader = FactReader::new(cluster);
+    let namespace = &cluster.namespace;
     let is_true = |part: Readable<bool>| part == Readable::Read(true);
     // The Job of the chart also runs after the config and the Deployment are gone, and may not search other namespaces.
     let job =
@@ -147,7 +148,8 @@ async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
 }
 
 async fn namespaces(reader: &FactReader<'_>, all: Collection) -> Readable<BTreeSet<String>> {
-    let (mut found, all) = (BTreeSet::new(), all.metadata_only());
+    let mut found = BTreeSet::new();
+    let all = all.metadata_only();
     let add = |object: PartialObjectMeta| found.extend(object.metadata.namespace);
     let listed = reader.for_each(&all, add).await;
     listed.map(|()| found)

@@ -34,7 +34,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// A Node with its node state, and the verdict about them.
 #[derive(Clone, Debug)]
-pub(crate) struct ReadNode {
+pub(crate) struct NodeWithVerdict {
     pub(crate) node: NodeSummary,
     pub(crate) state: NodeStateSummary,
     pub(crate) verdict: NodeVerdict,
@@ -72,8 +72,10 @@ pub(crate) fn stored_verdict(
     let mut history = NodeHistory::recover(node, state, since);
     // An operator that has written conditions since the last boot has counted the reboots itself.
     if stored.is_empty() || state.times.conditions < node.ready_changed_at {
-        let events = context.events.iter();
-        let reboots = events.filter(|event| event.reason.as_deref() == Some(REBOOT_EVENT));
+        let reboots = context
+            .events
+            .iter()
+            .filter(|event| event.reason.as_deref() == Some(REBOOT_EVENT));
         history.record_reboot_events(reboots.map(occurrences), node, state);
     }
     // No object shows since when a resource is missing.
@@ -105,7 +107,7 @@ fn message_of(condition: &Condition) -> String {
     shorten(&one_line(&condition.message), MAX_TEXT).into_owned()
 }
 
-impl ReadNode {
+impl NodeWithVerdict {
     /// Returns `None` if the node state is malformed. Without the Node, which the user may not be allowed to read, the node state
     /// still shows the progress.
     pub(crate) fn new(
@@ -114,7 +116,8 @@ impl ReadNode {
         context: NodeContext<'_>,
         now: Timestamp,
     ) -> Option<Self> {
-        let (node, state) = (node.unwrap_or_default(), NodeStateSummary::of(object).ok()?);
+        let node = node.unwrap_or_default();
+        let state = NodeStateSummary::of(object).ok()?;
         let mut verdict = stored_verdict(&node, &state, context, now);
         let stored = &state.conditions.verdict;
         let has_phase = state.stored_phase().map(|(phase, _)| phase) == Some(verdict.phase);
@@ -198,7 +201,8 @@ impl ReadNode {
 
     /// Returns the error that the config daemon reports. The verdict has only its beginning, and the cause is often at the end.
     pub(crate) fn whole_error(&self, object: &SriovNetworkNodeState) -> Option<String> {
-        let (beginning, status) = (self.verdict.report.error()?, object.status.as_ref()?);
+        let beginning = self.verdict.report.error()?;
+        let status = object.status.as_ref()?;
         // Newer config daemons report the error in the condition `Degraded`.
         let mut messages = status.conditions.iter().map(|it| it.message.as_str());
         let is_cut_from =
@@ -216,14 +220,14 @@ mod tests {
 
     use super::*;
 
-    fn read(status: &Value) -> (ReadNode, SriovNetworkNodeState) {
+    fn read(status: &Value) -> (NodeWithVerdict, SriovNetworkNodeState) {
         let metadata =
             json!({"generation": 2, "managedFields": [{"manager": "sriov-operator-status"}]});
         let state = json!({"metadata": metadata, "spec": {}, "status": status});
         let state = serde_json::from_value(state).unwrap();
         let now = "2026-01-02T00:00:00Z".parse().unwrap();
         (
-            ReadNode::new(None, &state, NodeContext::default(), now).unwrap(),
+            NodeWithVerdict::new(None, &state, NodeContext::default(), now).unwrap(),
             state,
         )
     }
@@ -245,7 +249,8 @@ mod tests {
         ] {
             let state = json!({"metadata": {}, "spec": {}, "status": status});
             let state: SriovNetworkNodeState = serde_json::from_value(state).unwrap();
-            let node = ReadNode::new(None, &state, NodeContext::default(), Timestamp::UNIX_EPOCH);
+            let node =
+                NodeWithVerdict::new(None, &state, NodeContext::default(), Timestamp::UNIX_EPOCH);
             assert_eq!(node.unwrap().whole_error(&state).as_ref(), Some(&error));
         }
     }

@@ -85,7 +85,8 @@ fn outdated_fields(stored: &Value, file: &Value) -> Vec<FieldError> {
 
 /// Merges like a client-side apply. A stored field stays, unless the last applied file had it and this one does not.
 fn merge(stored: &Value, file: &Value) -> Value {
-    let (mut last, mut file) = (last_applied(stored), file.clone());
+    let mut last = last_applied(stored);
+    let mut file = file.clone();
     // kubectl adds its annotation to each file, so it never removes the annotations as a whole.
     for object in [&mut last, &mut file] {
         if object["metadata"].is_object() && object["metadata"]["annotations"].is_null() {

@@ -25,7 +25,8 @@ pub(crate) async fn read(
 ) -> Result<ClusterState> {
     let settings = operator_settings::read(cluster, given).await?;
     let mut state = ClusterState::new(settings).expecting(documents);
-    let (reader, parts) = (FactReader::new(cluster), Part::for_kinds(kinds));
+    let reader = FactReader::new(cluster);
+    let parts = Part::for_kinds(kinds);
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
     listed.required()?;
     state.ignored.extend(reader.unreadable());

@@ -78,8 +78,11 @@ pub(super) fn errors(object: &Value) -> Vec<FieldError> {
 fn unknown_fields(metadata: &Value) -> Vec<FieldError> {
     let mut errors = Vec::new();
     let mut check = |path: &str, value: &Value, known: &[&str]| {
-        let keys = value.as_object().into_iter().flatten();
-        let unknown = keys.filter(|(key, _)| !known.contains(&key.as_str()));
+        let unknown = value
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(key, _)| !known.contains(&key.as_str()));
         errors.extend(unknown.map(|(key, _)| unknown_field(format!("{path}.{key}"))));
     };
     check("metadata", metadata, &FIELDS);

@@ -1,7 +1,7 @@
 //! The input of the commands: a running cluster, a dump or files.
 //!
 //! ```text
-//! client, installation -> reader -+-> typed objects, judged_node::ReadNode
+//! client, installation -> reader -+-> typed objects, judged_node::NodeWithVerdict
 //! input: a dump or files ---------+-> cluster_state -> checker, planner, held_nodes
 //! ```
 //!

@@ -27,9 +27,9 @@ pub(crate) type NodesByName = BTreeMap<String, NodeSummary>;
 /// A Node with its name.
 #[derive(Deserialize)]
 #[serde(try_from = "Value")]
-pub(crate) struct NamedNode(pub(crate) String, pub(crate) NodeSummary);
+pub(crate) struct NameAndNode(pub(crate) String, pub(crate) NodeSummary);
 
-impl TryFrom<Value> for NamedNode {
+impl TryFrom<Value> for NameAndNode {
     type Error = serde_json::Error;
 
     fn try_from(node: Value) -> Result<Self, Self::Error> {
@@ -138,25 +138,25 @@ pub(crate) fn links(
         ..SriovNetworkNodeStateSpec::default()
     };
     let without_link: Vec<&InterfaceStatus> = nics_without_link(&all, status).collect();
-    let links = nics.map(|nic| {
-        let speed = nic.link_speed.as_deref();
-        let speed = speed.and_then(|speed| speed.strip_suffix(" Mb/s")?.parse().ok());
+    nics.map(|nic| {
+        let speed = nic
+            .link_speed
+            .as_deref()
+            .and_then(|speed| speed.strip_suffix(" Mb/s")?.parse().ok());
         match speed.filter(|speed| *speed > 0) {
             _ if nic.link_admin_state.as_deref() == Some("down") => (nic, LinkState::Down, None),
             Some(speed) => (nic, LinkState::Up, Some(speed)),
             None if without_link.contains(&nic) => (nic, LinkState::NoCarrier, None),
             None => (nic, LinkState::Unknown, None),
         }
-    });
-    links.collect()
+    })
+    .collect()
 }
 
 /// Returns true if a pod is being replaced, or is too young to have done its work.
 pub(crate) fn is_pod_new(pod: &Pod, now: Timestamp) -> bool {
-    let (created, deleted) = (
-        &pod.metadata.creation_timestamp,
-        &pod.metadata.deletion_timestamp,
-    );
+    let created = &pod.metadata.creation_timestamp;
+    let deleted = &pod.metadata.deletion_timestamp;
     let changed = deleted.as_ref().or(created.as_ref());
     changed.is_some_and(|changed| span(changed.0, now) < SETTLING)
 }

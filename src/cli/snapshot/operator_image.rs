@@ -32,8 +32,10 @@ impl OperatorImage {
 
     fn new(deployment: Deployment) -> Option<Self> {
         let pod = deployment.spec?.template.spec?;
-        let mut containers = pod.containers.iter();
-        let named = containers.find(|container| container.name == CONTAINER);
+        let named = pod
+            .containers
+            .iter()
+            .find(|container| container.name == CONTAINER);
         let container = named.or(pod.containers.first())?;
         let mut labels = deployment.metadata.labels.unwrap_or_default();
         Some(Self {

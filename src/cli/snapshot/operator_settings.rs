@@ -70,8 +70,7 @@ pub(crate) async fn resolve_with_added(
     given: &GivenSettings,
     documents: &[Document],
 ) -> Result<(Settings, AddedSettings)> {
-    let documents = documents.iter();
-    let in_files = documents.filter_map(|document| {
+    let in_files = documents.iter().filter_map(|document| {
         let is_deployment = document.object["kind"] == "Deployment";
         is_deployment.then(|| serde_json::from_value(document.object.clone()).ok())?
     });
@@ -168,8 +167,11 @@ pub(crate) fn find_variable<'a>(deployments: &'a [Deployment], name: &str) -> Op
 fn operator_container(deployment: &Deployment) -> Option<&Container> {
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
     let has_variable = |container: &&Container| {
-        let mut variables = container.env.iter().flatten();
-        variables.any(|variable| variable.name == OPERATOR_VARIABLE)
+        container
+            .env
+            .iter()
+            .flatten()
+            .any(|variable| variable.name == OPERATOR_VARIABLE)
     };
     pod.containers.iter().find(has_variable)
 }

@@ -46,7 +46,8 @@ impl<'a> NodeStatePlanner<'a> {
 
     /// Returns the mode that a node with this spec should have. The driver counts as deployed, unless the operator says otherwise.
     pub(crate) fn mode(&self, name: &str, spec: &SriovNetworkNodeStateSpec) -> Option<ModeChoice> {
-        let (node, state) = (self.state.nodes.get(name)?, self.state.node_state(name)?);
+        let node = self.state.nodes.get(name)?;
+        let state = self.state.node_state(name)?;
         Some(choose_mode(&ModeInput {
             name,
             node,
@@ -66,7 +67,8 @@ impl<'a> NodeStatePlanner<'a> {
         name: &str,
         spec: &SriovNetworkNodeStateSpec,
     ) -> Option<AllocationMode> {
-        let (node, mode) = (self.state.nodes.get(name)?, self.mode(name, spec)?.mode);
+        let node = self.state.nodes.get(name)?;
+        let mode = self.mode(name, spec)?.mode;
         let is_pending = node.allocation().step.is_none() && node.allocation().mode != mode;
         let state = self.state.node_state(name)?;
         let gets_vfs = spec
@@ -88,7 +90,8 @@ impl<'a> NodeStatePlanner<'a> {
     fn placement(&self, node: &str) -> DaemonPlacement {
         let stored = self.state.node_state_spec(node);
         let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
-        let (cluster, config) = (&self.state.cluster, Some(&self.config));
+        let cluster = &self.state.cluster;
+        let config = Some(&self.config);
         let deployed = self.state.daemon_selector.as_ref();
         find_placement(node, cluster, config, &self.pools, rdma_mode, deployed)
     }

@@ -243,8 +243,10 @@ impl<'a> FactReader<'a> {
     async fn fetch_named(&self, all: &Collection, name: &str) -> Readable<Vec<RawObject>> {
         let object = all.get::<Value>(&self.cluster.client, name).await;
         let objects = object.and_then(|object| {
-            let objects = object.iter().map(|it| RawObject::parse(&it.to_string()));
-            let objects: Result<Vec<RawObject>, _> = objects.collect();
+            let objects: Result<Vec<RawObject>, _> = object
+                .iter()
+                .map(|it| RawObject::parse(&it.to_string()))
+                .collect();
             objects.map_err(|error| CallError::new("decode", name, kube::Error::SerdeError(error)))
         });
         self.answer(&all.right("get"), objects)
@@ -267,7 +269,8 @@ impl<'a> FactReader<'a> {
     fn decode<T: DeserializeOwned>(&self, all: &Collection, object: &RawObject) -> Readable<T> {
         serde_json::from_str(&object.text).map_or_else(
             |error| {
-                let (request, error) = (all.right("list"), json_error(&error));
+                let request = all.right("list");
+                let error = json_error(&error);
                 let reason = format!(
                     "failed to {request}: malformed object {}: {error}",
                     object.key
@@ -321,13 +324,15 @@ mod tests {
 
     #[tokio::test]
     async fn a_malformed_object_is_named_and_hides_no_other_one() {
-        let (api, pods) = (FakeApi::default(), Collection::new(PODS));
+        let api = FakeApi::default();
+        let pods = Collection::new(PODS);
         api.put(PODS, json!({"metadata": {"name": "bad"}, "spec": 1}));
         api.put(PODS, json!({"metadata": {"name": "good"}}));
         let cluster = ConnectedCluster::fake(&api);
         let listed = FactReader::new(&cluster).list::<Pod>(&pods).await;
         assert!(listed.failure().unwrap().contains("malformed object bad"));
-        let (reader, mut names) = (FactReader::new(&cluster), Vec::new());
+        let reader = FactReader::new(&cluster);
+        let mut names = Vec::new();
         let add = |pod: Pod| names.extend(pod.metadata.name);
         reader.for_each(&pods, add).await.required().unwrap();
         assert_eq!(names, ["good"]);
@@ -341,7 +346,8 @@ mod tests {
             api.put(PODS, json!({"metadata": {"name": format!("pod-{number}")}}));
         }
         api.set_delay(LIST_TIMEOUT / 3);
-        let (cluster, pods) = (ConnectedCluster::fake(&api), Collection::new(PODS));
+        let cluster = ConnectedCluster::fake(&api);
+        let pods = Collection::new(PODS);
         let listed = FactReader::new(&cluster)
             .list::<Pod>(&pods.in_small_pages())
             .await;

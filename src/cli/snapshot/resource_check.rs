@@ -58,8 +58,10 @@ impl ResourceCheck<'_> {
         let validation = validate::validate(&subject, view, self.rules);
         // The validation repeats the errors of the schema, because it cannot decode these fields.
         let known: Vec<String> = checked.errors.iter().map(|it| it.field.clone()).collect();
-        let causes = validation.causes().into_iter();
-        let causes = causes.filter(|cause| !known.contains(&cause.field));
+        let causes = validation
+            .causes()
+            .into_iter()
+            .filter(|cause| !known.contains(&cause.field));
         checked.errors.extend(causes.map(ObjectError::from));
         checked.validation = validation;
         if checked.errors.is_empty() {
@@ -67,8 +69,9 @@ impl ResourceCheck<'_> {
         }
         let is_used = self.state.has_nodes && checked.namespace == self.rules.namespace;
         if kind == ResourceKind::NodePolicy && is_used {
-            let policy = serde_json::from_value(object.clone()).ok();
-            let policy = policy.and_then(|policy| ParsedPolicy::new(&policy).ok());
+            let policy = serde_json::from_value(object.clone())
+                .ok()
+                .and_then(|policy| ParsedPolicy::new(&policy).ok());
             checked.claims = policy.map(|policy| validate::claims(&policy, view, self.rules));
         }
     }
@@ -89,7 +92,8 @@ impl ResourceCheck<'_> {
         let uid = stored.and_then(|stored| stored["metadata"]["uid"].as_str());
         let nad = WantedNad::new(&network, uid, &object["spec"], self.networks);
         let map = |field: &str| serde_json::from_value(object["metadata"][field].clone());
-        let (labels, annotations) = (map("labels"), map("annotations"));
+        let labels = map("labels");
+        let annotations = map("annotations");
         let metadata =
             PassedMetadata::new(labels.unwrap_or_default(), annotations.unwrap_or_default());
         match nad {

@@ -20,23 +20,25 @@ pub struct Schema(Value);
 
 /// The schemas by kind.
 static SCHEMAS: LazyLock<HashMap<String, Schema>> = LazyLock::new(|| {
-    let schemas = crd::all().into_iter().map(|mut crd| {
-        let mut schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].take();
-        schema["properties"]["status"] = Value::Object(Map::new());
-        let kind = crd["spec"]["names"]["kind"].as_str();
-        (kind.unwrap_or_default().to_owned(), Schema(schema))
-    });
-    schemas.collect()
+    crd::all()
+        .into_iter()
+        .map(|mut crd| {
+            let mut schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].take();
+            schema["properties"]["status"] = Value::Object(Map::new());
+            let kind = crd["spec"]["names"]["kind"].as_str();
+            (kind.unwrap_or_default().to_owned(), Schema(schema))
+        })
+        .collect()
 });
 /// The fallback schema, which allows everything. A test ensures that each kind has its own schema.
 static OPEN: Schema = Schema(Value::Null);
 
 /// Returns the name of a kind in URLs.
 pub(crate) fn plural(kind: ResourceKind) -> String {
-    let mut names = crd::all()
+    let names = crd::all()
         .into_iter()
-        .map(|mut crd| crd["spec"]["names"].take());
-    let names = names.find(|names| names["kind"] == kind.as_str());
+        .map(|mut crd| crd["spec"]["names"].take())
+        .find(|names| names["kind"] == kind.as_str());
     let plural = names.as_ref().and_then(|names| names["plural"].as_str());
     plural.unwrap_or_default().to_owned()
 }
@@ -146,8 +148,10 @@ fn check(schema: &Value, value: &Value, path: &str, errors: &mut Vec<FieldError>
             let required = schema.get("required").and_then(Value::as_array);
             for name in required.into_iter().flatten().filter_map(Value::as_str) {
                 if !fields.contains_key(name) {
-                    let purpose = schema["properties"][name]["description"].as_str();
-                    let purpose = purpose.unwrap_or("must be set").trim_end_matches('.');
+                    let purpose = schema["properties"][name]["description"]
+                        .as_str()
+                        .unwrap_or("must be set")
+                        .trim_end_matches('.');
                     errors.push(FieldError::required(child(path, name), purpose));
                 }
             }

@@ -41,16 +41,21 @@ pub(crate) struct SourceArgs {
 impl SourceArgs {
     /// Returns the settings that the user has given.
     pub(crate) fn given_settings(&self) -> GivenSettings {
-        let prefix = self.resource_prefix.iter();
-        let prefix = prefix.map(|prefix| format!("--resource-prefix={prefix}").into());
+        let prefix = self
+            .resource_prefix
+            .iter()
+            .map(|prefix| format!("--resource-prefix={prefix}").into());
         let dev_mode = self.dev_mode.then(|| "--dev-mode=true".into());
         GivenSettings(prefix.chain(dev_mode).collect())
     }
 
     /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`, the documents show its namespace.
     pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
-        let namespace = self.cluster.namespace.as_deref();
-        let namespace = namespace.unwrap_or_else(|| guess_namespace(documents));
+        let namespace = self
+            .cluster
+            .namespace
+            .as_deref()
+            .unwrap_or_else(|| guess_namespace(documents));
         operator_settings::assume(namespace, &self.given_settings())
     }
 
@@ -100,10 +105,8 @@ fn guess_namespace(documents: &[Document]) -> &str {
                 || it["kind"] == ResourceKind::PoolConfig.as_str()
         },
         |it| {
-            let (own, target) = (
-                &it["metadata"]["namespace"],
-                &it["spec"]["networkNamespace"],
-            );
+            let own = &it["metadata"]["namespace"];
+            let target = &it["spec"]["networkNamespace"];
             own == DEFAULT_NAMESPACE
                 || (target.as_str().is_some_and(|it| !it.is_empty()) && own != target)
         },
@@ -129,8 +132,8 @@ fn namespaces(documents: &[Document], is_sign: fn(&Value) -> bool) -> impl Itera
 
 /// Returns the kinds of these objects.
 pub(crate) fn kinds(documents: &[Document]) -> BTreeSet<&str> {
-    let kinds = documents.iter();
-    kinds
+    documents
+        .iter()
         .filter_map(|document| document.object["kind"].as_str())
         .collect()
 }

@@ -58,7 +58,8 @@ pub(super) fn parse(
     keeps_lines: bool,
     budget: &mut MemoryBudget,
 ) -> Result<Vec<ParsedDocument>> {
-    let (mut documents, mut repeated) = (Vec::new(), 0);
+    let mut documents = Vec::new();
+    let mut repeated = 0;
     for (skipped, text) in split(text, skipped)? {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let events = Parser::new_from_str(text).map(move |event| match event {
@@ -84,7 +85,10 @@ pub(super) fn parse(
 
 /// Returns the texts between the lines `---`, each with the number of lines before it. kubectl parses each of them alone.
 fn split(text: &str, skipped: usize) -> Result<Vec<(usize, &str)>> {
-    let (mut parts, mut before, mut start, mut end) = (Vec::new(), skipped, 0, 0);
+    let mut parts = Vec::new();
+    let mut before = skipped;
+    let mut start = 0;
+    let mut end = 0;
     let is_forbidden = |c: char| c.is_control() && !matches!(c, '\t' | '\n' | '\r' | '\u{85}');
     for (number, line) in (skipped + 1..).zip(text.split_inclusive('\n')) {
         ensure!(
@@ -168,9 +172,11 @@ impl Reader<'_> {
                     (self.mapping(depth + 1)?, anchor)
                 }
                 Event::Alias(anchor) => {
-                    let node = self.anchors.get(&anchor).cloned();
-                    let node =
-                        node.with_context(|| format!("line {line}: an anchor contains itself"))?;
+                    let node = self
+                        .anchors
+                        .get(&anchor)
+                        .cloned()
+                        .with_context(|| format!("line {line}: an anchor contains itself"))?;
                     check_depth(depth + node.levels, line)?;
                     self.repeat(&node, line)?;
                     (node, 0)
@@ -188,7 +194,8 @@ impl Reader<'_> {
     }
 
     fn sequence(&mut self, depth: usize) -> Result<Node> {
-        let (mut node, mut items) = (Node::collection(), Vec::new());
+        let mut node = Node::collection();
+        let mut items = Vec::new();
         while let Some((item, _)) = self.node(depth)? {
             let (item, lines) = node.count(item);
             if self.keeps_lines {
@@ -201,7 +208,9 @@ impl Reader<'_> {
     }
 
     fn mapping(&mut self, depth: usize) -> Result<Node> {
-        let (mut node, mut fields, mut seen) = (Node::collection(), Map::new(), HashSet::new());
+        let mut node = Node::collection();
+        let mut fields = Map::new();
+        let mut seen = HashSet::new();
         while let Some((key, line)) = self.node(depth)? {
             let key = match node.count(key).0 {
                 Value::String(key) => key,

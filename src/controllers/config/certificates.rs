@@ -107,8 +107,10 @@ impl CertificateReconciler {
 
     /// Returns the Secrets of enabled webhooks whose certificates cannot be used, each with the reason.
     pub(crate) fn unusable(&self, config: &SriovOperatorConfigSpec) -> Vec<String> {
-        let status = self.needed(config).into_iter();
-        let unusable = status.filter_map(|status| Some((status.endpoint.secret, status.unusable?)));
+        let unusable = self
+            .needed(config)
+            .into_iter()
+            .filter_map(|status| Some((status.endpoint.secret, status.unusable?)));
         unusable
             .map(|(secret, error)| format!("Secret {secret}: {error}"))
             .collect()

@@ -186,7 +186,9 @@ impl ComponentDeployer {
         if let Some(note) = &webhook.unreachable {
             self.events.record(config, Reason::WebhookUnreachable, note);
         }
-        let (mut kept, mut has_created, mut has_failed) = (Vec::new(), false, false);
+        let mut kept = Vec::new();
+        let mut has_created = false;
+        let mut has_failed = false;
         let once = rendered.created_once.into_iter();
         let objects = rendered.objects.into_iter().map(|object| (object, false));
         for (object, once) in once.map(|object| (object, true)).chain(objects) {

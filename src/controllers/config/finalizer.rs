@@ -11,8 +11,10 @@ use crate::{
 
 /// Returns whether the config has the operator's finalizer.
 pub(crate) fn is_present(config: &SriovOperatorConfig) -> bool {
-    let mut finalizers = config.finalizers().iter();
-    finalizers.any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
+    config
+        .finalizers()
+        .iter()
+        .any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
 }
 
 /// Adds or removes the operator's finalizer, and returns the JSON text of the changed config. Fails as outdated if the config has changed.

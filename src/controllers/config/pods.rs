@@ -143,10 +143,11 @@ impl ComponentPods {
     /// Returns which components have pods that are not ready. If the condition `Ready` is True for this generation of the config,
     /// each pod has some time to become ready.
     pub(crate) async fn check(&self, was_ready: bool, now: Timestamp) -> PodFindings {
-        let rebooting = self
+        let rebooting: BTreeSet<Box<str>> = self
             .nodes
-            .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED));
-        let rebooting: BTreeSet<Box<str>> = rebooting.into_iter().collect();
+            .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED))
+            .into_iter()
+            .collect();
         // The conditions of the node state show if a reboot or the start of a device plugin takes too long.
         let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
             pod.node.as_ref().is_some_and(|node| {

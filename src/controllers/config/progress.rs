@@ -114,7 +114,8 @@ impl ConfigProgress {
             self.observed_generation.clone_from(&generation);
             self.observed_since = Instant::now();
         }
-        let (mut summary, mut missing) = (KeyReport::default(), Vec::new());
+        let mut summary = KeyReport::default();
+        let mut missing = Vec::new();
         for key in ConfigKey::reporting() {
             match self.reports.get(&key) {
                 Some((about, report)) if *about == generation => summary.merge(report.clone()),

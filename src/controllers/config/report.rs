@@ -227,7 +227,8 @@ mod tests {
 
     #[test]
     fn a_harmless_conflict_is_only_a_warning() {
-        let (mut report, pause) = (KeyReport::default(), Duration::from_secs(3));
+        let mut report = KeyReport::default();
+        let pause = Duration::from_secs(3);
         report.add_harmless_conflict("a", "x", pause);
         assert_eq!(report.readiness(), ConfigReadiness::Ready);
         assert_eq!([report.warnings(), report.conflicts()], [["a: x"]; 2]);
@@ -236,7 +237,8 @@ mod tests {
 
     #[test]
     fn a_planned_wait_is_no_failure_and_hides_none() {
-        let (mut report, mut other) = (KeyReport::default(), KeyReport::default());
+        let mut report = KeyReport::default();
+        let mut other = KeyReport::default();
         other.wait_for_bundle("a", "x");
         report.merge(other);
         assert_eq!(

@@ -75,8 +75,9 @@ impl ConfigStatusWriter {
             report.add_warning(warning);
         }
         let loaded = control_switches.borrow().clone();
-        let invalid = loaded.ignored.iter();
-        let invalid: Vec<String> = invalid
+        let invalid: Vec<String> = loaded
+            .ignored
+            .iter()
             .map(|entry| format!("ConfigMap nri-control-switches: {entry}"))
             .collect();
         self.events
@@ -101,7 +102,8 @@ impl ConfigStatusWriter {
     ) -> Result<(), CallError> {
         let readiness = report.readiness();
         let before = stored_conditions(config);
-        let (generation, now) = (config.metadata.generation, time::now());
+        let generation = config.metadata.generation;
+        let now = time::now();
         let unreachable = self.webhook_tester.condition(before, generation, now);
         let mut warnings = report.warnings().to_vec();
         if let Some(unreachable) = &unreachable

@@ -82,9 +82,11 @@ impl DraController {
         let mut counts = {
             let index = self.slice_index.lock();
             let first: (Box<str>, Box<str>) = (name.into(), Box::default());
-            let own = index.range(first..).take_while(|(node, _)| **node == *name);
-            let own = own.filter_map(|(_, slice)| self.slices.get("", slice));
-            let own: Vec<_> = own.collect();
+            let own: Vec<_> = index
+                .range(first..)
+                .take_while(|(node, _)| **node == *name)
+                .filter_map(|(_, slice)| self.slices.get("", slice))
+                .collect();
             count_published(&own.iter().map(|slice| &slice.body).collect::<Vec<_>>())
         };
         let prefix = format!("{}/", self.settings.components.resource_prefix);

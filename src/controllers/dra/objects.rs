@@ -120,7 +120,9 @@ impl DriverObjects {
         ) else {
             return Ok(false);
         };
-        let (name, params, patch) = (name_of(object), patch_params(), Patch::Json::<()>(patch));
+        let name = name_of(object);
+        let params = patch_params();
+        let patch = Patch::Json::<()>(patch);
         let adopted = self.api.patch(name, &params, &patch);
         self.slots
             .call("adopt", format!("{} {name}", self.kind.kind), adopted)
@@ -144,7 +146,8 @@ impl DriverObjects {
                 kind = self.kind.kind,
                 name, "deleting an object of the DRA driver"
             );
-            let (params, object) = (with_uid(&live.uid), format!("{} {name}", self.kind.kind));
+            let params = with_uid(&live.uid);
+            let object = format!("{} {name}", self.kind.kind);
             found(
                 self.slots
                     .call("delete", object, self.api.delete(name, &params))
@@ -171,7 +174,8 @@ impl DriverObjects {
             dry_run,
             ..PatchParams::apply(FIELD_MANAGER).force()
         };
-        let (name, patch) = (name_of(object), Patch::Apply(object));
+        let name = name_of(object);
+        let patch = Patch::Apply(object);
         let written = patch_as_text(&self.api, name, &params, &patch);
         self.slots
             .call("apply", format!("{} {name}", self.kind.kind), written)

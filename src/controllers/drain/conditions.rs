@@ -34,8 +34,10 @@ pub(crate) fn changed_conditions(
     stalled: &StalledNodes,
     now: Timestamp,
 ) -> Option<Vec<Condition>> {
-    let before = config.status.as_ref();
-    let before = before.map_or([].as_slice(), |status| status.conditions.as_slice());
+    let before = config
+        .status
+        .as_ref()
+        .map_or([].as_slice(), |status| status.conditions.as_slice());
     let condition = |type_: &str, status: bool, reason: &str, message: &str| {
         let exists = before.iter().any(|condition| condition.type_ == type_);
         let status = if status { "True" } else { "False" };
@@ -85,7 +87,8 @@ mod tests {
 
     #[test]
     fn only_changes_are_written() {
-        let (none, fine) = (BTreeMap::new(), StalledNodes::default());
+        let none = BTreeMap::new();
+        let fine = StalledNodes::default();
         let changed = |before: &[Condition], is_draining, blocked, second| {
             changed_conditions(&config(before), is_draining, blocked, &fine, at(second))
         };
@@ -117,7 +120,8 @@ mod tests {
 
     #[test]
     fn a_write_contains_both_conditions() {
-        let (none, fine) = (BTreeMap::new(), StalledNodes::default());
+        let none = BTreeMap::new();
+        let fine = StalledNodes::default();
         let stalled = StalledNodes {
             count: 1,
             ..StalledNodes::default()

@@ -30,7 +30,8 @@ impl DrainController {
         let now = time::now();
         let stalled = self.stalled_nodes.find(&self.table).await;
         for node in &stalled.listed {
-            let (state, note) = (&node.state, &node.description);
+            let state = &node.state;
+            let note = &node.description;
             self.events
                 .record_cause(&node.name, state, Reason::NodeStalled, note);
         }
@@ -40,8 +41,9 @@ impl DrainController {
             return Ok(outcome);
         };
         let is_draining = self.caches.states.read(|states| {
-            let mut states = states.values();
-            states.any(|state| protocol::is_draining_or_drained(state.drain_progress()))
+            states
+                .values()
+                .any(|state| protocol::is_draining_or_drained(state.drain_progress()))
         });
         let blocked = self.delays.read(RolloutTracker::blocked_drains);
         let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);

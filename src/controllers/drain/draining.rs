@@ -155,8 +155,10 @@ impl DrainController {
         let known = self.evictions.lock().remove(name);
         let known = known.filter(|known| known.resources == resources);
         known.unwrap_or_else(|| {
-            let earlier = state.drain_started().map(|at| time::span(at, time::now()));
-            let earlier = earlier.unwrap_or_default();
+            let earlier = state
+                .drain_started()
+                .map(|at| time::span(at, time::now()))
+                .unwrap_or_default();
             Evictions::start(
                 &self.client,
                 &self.namespace,

@@ -111,7 +111,9 @@ impl Evictions {
         let (pods, watch) = Cache::new(client, pods, decode);
         let key = DrainKey::Node(node.into());
         let subscription = pods.subscribe({
-            let (pods, queue, key) = (pods.clone(), queue.clone(), key.clone());
+            let pods = pods.clone();
+            let queue = queue.clone();
+            let key = key.clone();
             move |_| {
                 if pods.health().is_filled() {
                     queue.add(key.clone());
@@ -119,7 +121,8 @@ impl Evictions {
             }
         });
         let watch = {
-            let (pods, queue) = (pods.clone(), queue.clone());
+            let pods = pods.clone();
+            let queue = queue.clone();
             tokio::spawn(async move {
                 let listed = async {
                     pods.health().wait_filled().await;
@@ -197,7 +200,8 @@ impl Evictions {
         if !self.pods.health().is_filled() {
             return self.progress_of_list();
         }
-        let (mut pods, mut unclear) = (Vec::new(), Vec::new());
+        let mut pods = Vec::new();
+        let mut unclear = Vec::new();
         let read_until = Instant::now() + READ_TIME;
         let mut listed = self.pods.list();
         let uids: BTreeSet<&str> = listed.iter().map(|pod| &*pod.uid).collect();

@@ -67,8 +67,10 @@ impl MachinePools {
 
     /// Returns the caches if the cluster has MachineConfigPools.
     fn openshift(&self) -> Option<&OpenShiftCaches> {
-        let openshift = self.caches.openshift.as_ref();
-        openshift.filter(|openshift| !openshift.infrastructure.is_hosted())
+        self.caches
+            .openshift
+            .as_ref()
+            .filter(|openshift| !openshift.infrastructure.is_hosted())
     }
 
     /// Pauses the pool of a node before its drain.

@@ -105,7 +105,8 @@ impl DrainController {
         if wait != MoveWait::Users && !facts.is_late {
             return Ok(ReconcileOutcome::RequeueAfter(PAUSE));
         }
-        let (mode, target) = (allocation.mode, allocation.target());
+        let mode = allocation.mode;
+        let target = allocation.target();
         let cause = match wait {
             MoveWait::Users => format!(
                 "these pods have VFs, and the drain does not remove them: {}",

@@ -37,10 +37,8 @@ impl DrainController {
             self.histories.lock().remove(name);
             return Ok(None);
         };
-        let (history, pause) = (
-            self.record_facts(name, &node, &state),
-            settle_time(self.progress_timeout),
-        );
+        let history = self.record_facts(name, &node, &state);
+        let pause = settle_time(self.progress_timeout);
         let left = pause.saturating_sub(history.checked.elapsed());
         if !left.is_zero() {
             return Ok(Some(left));
@@ -142,7 +140,8 @@ impl DrainController {
 /// Returns true if a node drains or is drained, and its config daemon can answer. The operator cannot see all causes of a reboot, so it
 /// cancels only the evictions of pods with VFs.
 fn can_be_needless(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    let (request, progress) = (node.daemon_request(), state.drain_progress());
+    let request = node.daemon_request();
+    let progress = state.drain_progress();
     let is_present = !node.is_down && state.written.keep_until.is_none() && !state.nics.is_empty();
     let can_cancel = request == Some(DRAIN_REQUIRED) && !state.view().external;
     is_present

@@ -57,8 +57,9 @@ impl PodCalls {
         let evicted = async {
             let path = format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction");
             let body = eviction.to_string().into_bytes();
-            let request = Request::new(path).create(&PostParams::default(), body);
-            let request = request.map_err(kube::Error::BuildRequest)?;
+            let request = Request::new(path)
+                .create(&PostParams::default(), body)
+                .map_err(kube::Error::BuildRequest)?;
             self.client_without_retry.request::<Value>(request).await
         };
         let object = format!("Pod {namespace}/{name}");
@@ -77,7 +78,8 @@ impl PodCalls {
         uid: &str,
     ) -> Result<(), Error> {
         let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        let (params, object) = (with_uid(uid), format!("Pod {namespace}/{name}"));
+        let params = with_uid(uid);
+        let object = format!("Pod {namespace}/{name}");
         let deleted = self.slots.call("delete", object, api.delete(name, &params));
         deleted.await.map(drop)
     }
@@ -91,7 +93,8 @@ impl PodCalls {
         let all = Collection::of::<Pod>(None)
             .with_field("spec.nodeName", node)
             .in_small_pages();
-        let (mut pods, _slot) = (Vec::new(), self.slots.acquire().await);
+        let mut pods = Vec::new();
+        let _slot = self.slots.acquire().await;
         all.list(&self.client, |page| {
             pods.extend(
                 page.iter()
@@ -123,7 +126,8 @@ impl PodCalls {
 
     /// Deletes a pod of a DaemonSet, which then creates a new pod.
     pub(super) async fn restart(&self, pod: &Pod) -> Result<(), Error> {
-        let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+        let namespace = pod.namespace().unwrap_or_default();
+        let name = pod.name_any();
         let uid = pod.uid().unwrap_or_default();
         found(self.delete_pod(&namespace, &name, &uid).await).map(drop)
     }
@@ -141,7 +145,8 @@ impl PodCalls {
         let annotations =
             json!({ WAIT_FOR_CONFIG: null, STARTED_EARLY: is_early.then_some("true") });
         let patch = json!({ "metadata": { "uid": uid, "annotations": annotations } });
-        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let params = patch_params();
+        let patch = Patch::Merge(patch);
         let object = format!("Pod {namespace}/{name}");
         let written = self
             .slots
@@ -153,8 +158,9 @@ impl PodCalls {
     pub(super) async fn has_daemon_set(&self, namespace: &str, name: &str) -> Result<bool, Error> {
         let read = async {
             let request = Request::new(Kind::DAEMON_SET.path(namespace));
-            let request = request.get_metadata(name, &GetParams::default());
-            let request = request.map_err(kube::Error::BuildRequest)?;
+            let request = request
+                .get_metadata(name, &GetParams::default())
+                .map_err(kube::Error::BuildRequest)?;
             self.client.request_text(request).await
         };
         let object = format!("DaemonSet {namespace}/{name}");
@@ -164,7 +170,8 @@ impl PodCalls {
 
     /// Returns true if a `ResourceClaim` exists and has a VF.
     pub(super) async fn has_claimed_vf(&self, namespace: &str, name: &str) -> Result<bool, Error> {
-        let (all, _slot) = (claims::claims(Some(namespace)), self.slots.acquire().await);
+        let all = claims::claims(Some(namespace));
+        let _slot = self.slots.acquire().await;
         match all.get::<ResourceClaim>(&self.client, name).await {
             // The pod uses an earlier version of the API, with which the driver does not work.
             Err(error) if error.is_unknown_kind() => Ok(false),

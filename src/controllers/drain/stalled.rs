@@ -129,7 +129,8 @@ impl StalledNodeFinder {
             if !waiting.is_empty() {
                 let mut names = ShortList::new(LISTED_NODES);
                 names.extend(waiting.iter().map(|name| &**name));
-                let (count, names) = (node_count(waiting.len()), names.join(", "));
+                let count = node_count(waiting.len());
+                let names = names.join(", ");
                 let verb = if waiting.len() == 1 { "waits" } else { "wait" };
                 description = format!("{description}, and {count} {verb} for this node: {names}");
             }

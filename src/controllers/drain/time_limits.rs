@@ -82,8 +82,12 @@ impl DrainController {
             self.queue.add(DrainKey::Node(node));
         }
         if let Some(pool) = self.caches.pools.get(&self.namespace, name) {
-            let errors = pool.drain_timeout.errors.iter();
-            let errors: Vec<String> = errors.map(ToString::to_string).collect();
+            let errors: Vec<String> = pool
+                .drain_timeout
+                .errors
+                .iter()
+                .map(ToString::to_string)
+                .collect();
             let about = ResourceRef::new(POOL, &self.namespace, name, &pool.uid).for_events();
             self.events.record_errors(&about, &errors);
         }

@@ -39,7 +39,8 @@ impl DrainController {
             std::mem::take(&mut *self.decided_pods.lock()),
             HashMap::new(),
         );
-        let (mut next_check_after, mut error) = (None, None);
+        let mut next_check_after = None;
+        let mut error = None;
         for (key, pod) in waiting {
             let Some(node) = pod.node.as_deref().filter(|node| self.is_waiting(node)) else {
                 continue;
@@ -91,10 +92,8 @@ impl DrainController {
     /// Returns true if the config daemon would not let the DRA driver start, although the kubelet needs it to end pods with claims. This
     /// happens during a drain, and after the last policy of an externally managed NIC.
     fn needs_driver(&self, name: &str) -> bool {
-        let (node, state) = (
-            self.caches.nodes.get("", name),
-            self.caches.states.get(&self.namespace, name),
-        );
+        let node = self.caches.nodes.get("", name);
+        let state = self.caches.states.get(&self.namespace, name);
         node.is_some_and(|node| node.labels.get(DEVICE_PLUGIN_LABEL) == Some(PLUGIN_DRA))
             && state.is_some_and(|state| {
                 state.drain_progress() == Some(DRAINING) || state.is_applied_empty()

@@ -124,8 +124,9 @@ impl DrainWriter {
         let patch = Patch::Merge(for_version(state, annotate(annotations)));
         let collection = SriovNetworkNodeState::url_path(&(), Some(&self.namespace));
         let written = async {
-            let request = Request::new(collection).patch(name, &patch_params(), &patch);
-            let mut request = request.map_err(kube::Error::BuildRequest)?;
+            let mut request = Request::new(collection)
+                .patch(name, &patch_params(), &patch)
+                .map_err(kube::Error::BuildRequest)?;
             let seconds = START_TIMEOUT.as_secs();
             if let Ok(uri) = format!("{}&timeout={seconds}s", request.uri()).parse() {
                 *request.uri_mut() = uri;

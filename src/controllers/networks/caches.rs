@@ -45,7 +45,8 @@ impl NetworkCaches {
         });
         let marked = MarkedNamespaces::default();
         let nads = inputs.watch(caches.nads(), {
-            let (networks, marked) = (networks.clone(), Arc::clone(&marked));
+            let networks = networks.clone();
+            let marked = Arc::clone(&marked);
             let operator_namespace = caches.namespace().to_owned();
             move |change, queue| {
                 let mut affected = update_marked(&mut marked.lock(), change);

@@ -264,7 +264,8 @@ impl NetworkController {
         wanted: &WantedNad,
         write: &NadWrite,
     ) -> Result<Option<(NetworkReady, ReconcileOutcome)>, Error> {
-        let (namespace, name) = (&wanted.namespace, &network.name);
+        let namespace = &wanted.namespace;
+        let name = &network.name;
         let fingerprint = fingerprint(wanted);
         let damage = match write {
             NadWrite::Create => None,
@@ -349,7 +350,8 @@ impl NetworkController {
             None => Reason::ReadyAdded,
             Some(_) => Reason::ReadyChanged,
         };
-        let (status, detail) = (&condition.status, &condition.message);
+        let status = &condition.status;
+        let detail = &condition.message;
         info!(%network, status, detail, "changed the condition Ready");
         let note = format!("Ready is {status}: {detail}");
         self.record_event(network, object, reason, &note);

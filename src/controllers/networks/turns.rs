@@ -66,7 +66,8 @@ mod tests {
         for (per_namespace, slow_namespaces, delay) in
             [(1, 1, 0), (1, all, 20), (4, 1, 0), (4, all, 20)]
         {
-            let (turns, began) = (NamespaceTurns::new(per_namespace), Instant::now());
+            let turns = NamespaceTurns::new(per_namespace);
+            let began = Instant::now();
             let slow = (0..80).map(async |number| {
                 let namespace = (number % slow_namespaces).to_string();
                 turns

@@ -82,10 +82,8 @@ impl NetworkWriter {
         if live.metadata.resource_version.as_deref() != Some(version) {
             return Err(Error::conflict("adopt", object));
         }
-        let (fields, mark) = (
-            AdoptedFields::OfCreation,
-            Mark::annotation(OWNER_ANNOTATION),
-        );
+        let fields = AdoptedFields::OfCreation;
+        let mark = Mark::annotation(OWNER_ANNOTATION);
         let Some(patch) = adoption_with_copies(&live.metadata, fields, &wanted.object(), mark)
         else {
             return Ok(version.to_owned());
@@ -137,7 +135,8 @@ impl NetworkWriter {
         let patch = Patch::Merge(json!({
             "metadata": {"uid": object.uid, "annotations": {LAST_NAMESPACE_ANNOTATION: namespace}},
         }));
-        let (api, params) = (self.networks(network), patch_params());
+        let api = self.networks(network);
+        let params = patch_params();
         let annotated = patch_as_text(&api, &network.name, &params, &patch);
         found(call("annotate", network, annotated).await)
     }

@@ -61,11 +61,9 @@ mod tests {
 
     #[test]
     fn a_deleted_node_state_is_known_until_there_is_a_new_one() {
-        let (states, state, key) = (
-            DeletedStates::default(),
-            unknown_state(),
-            ObjectKey::new("sriov", "a"),
-        );
+        let states = DeletedStates::default();
+        let state = unknown_state();
+        let key = ObjectKey::new("sriov", "a");
         let mut restored = state.with(1, state.body.clone());
         restored.body.written.configures = true;
         let restored = Arc::new(restored);

@@ -143,7 +143,8 @@ impl Controller for PolicyController {
     const WORKERS: usize = 256;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
-        let (client, caches) = (&context.client, &context.caches);
+        let client = &context.client;
+        let caches = &context.caches;
         let namespace = caches.namespace();
         let has_dra_image = !context.settings.components.dra_driver_image.is_empty();
         let queue = PolicyQueue::new(inputs.queue(), &context.delays);
@@ -296,7 +297,8 @@ impl PolicyController {
         };
         if let Err(error) = daemon_selector(&config) {
             let note = format!("{error}; the operator does not change the nodes");
-            let (about, reason) = (config.object_ref(&()), Reason::InvalidNodeSelector);
+            let about = config.object_ref(&());
+            let reason = Reason::InvalidNodeSelector;
             self.events.publish_once(&about, reason, &note);
         }
         for pool in self.pools.node_pools() {

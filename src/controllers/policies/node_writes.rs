@@ -222,7 +222,8 @@ impl PolicyController {
         state: &NodeStateSummary,
         spec: &SriovNetworkNodeStateSpec,
     ) -> Result<(), NodeWriteError> {
-        let (node, next) = (self.nodes.get("", name), ResourceNames::new(spec));
+        let node = self.nodes.get("", name);
+        let next = ResourceNames::new(spec);
         let former = node.and_then(|node| {
             state
                 .written

@@ -303,7 +303,8 @@ mod tests {
                 .edit(PluginEdit::put(node, text(), text(), false), "o")
                 .await
         };
-        let (began, count) = (Instant::now(), || writes.load(Ordering::Relaxed));
+        let began = Instant::now();
+        let count = || writes.load(Ordering::Relaxed);
         edit("a", 0).await.unwrap();
         assert!(began.elapsed() < PAUSE, "the first change does not wait");
         let soon = [("b", 0), ("c", 100), ("d", 300)];

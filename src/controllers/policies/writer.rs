@@ -80,8 +80,9 @@ impl NodeWriter {
             spec: SriovNetworkNodeStateSpec,
         }
         let state = async {
-            let request = Request::new(self.states.resource_url()).get(node, &GetParams::default());
-            let request = request.map_err(kube::Error::BuildRequest)?;
+            let request = Request::new(self.states.resource_url())
+                .get(node, &GetParams::default())
+                .map_err(kube::Error::BuildRequest)?;
             self.client.request::<SpecOnly>(request).await
         };
         let state = found(self.slots.call("read", &state_of(node), state).await)?;
@@ -220,7 +221,8 @@ impl NodeWriter {
     /// Patches a node state. Returns only the metadata, because node states are large.
     async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
         debug!(node, "writing the node state");
-        let (params, patch) = (patch_params(), Patch::Merge(patch));
+        let params = patch_params();
+        let patch = Patch::Merge(patch);
         let written = self.states.patch_metadata(node, &params, &patch);
         Ok(self
             .slots

@@ -146,14 +146,17 @@ impl Controller for PoolController {
 
     async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
         let pools: StoredPools = self.pools.read(|pools| {
-            let pools = pools.iter();
             pools
+                .iter()
                 .map(|(key, pool)| (key.name.clone(), Arc::clone(pool)))
                 .collect()
         });
-        let openshift = self.openshift.as_ref();
-        let openshift = openshift.filter(|openshift| !openshift.infrastructure.is_hosted());
-        let (mut machine_pools, mut machine_configs) = (None, BTreeMap::new());
+        let openshift = self
+            .openshift
+            .as_ref()
+            .filter(|openshift| !openshift.infrastructure.is_hosted());
+        let mut machine_pools = None;
+        let mut machine_configs = BTreeMap::new();
         if let Some(openshift) = openshift {
             machine_pools = Some(openshift.machine_pools.names());
             machine_configs = self.managed_configs(openshift).await?;
@@ -234,7 +237,8 @@ impl PoolController {
                 .await?;
         }
         for (name, pool) in pools {
-            let (about, problem) = (self.reference(name, pool), problems.get(name));
+            let about = self.reference(name, pool);
+            let problem = problems.get(name);
             self.events
                 .publish_current(&about, Reason::OffloadBlocked, problem.as_slice());
         }

@@ -65,7 +65,8 @@ impl PoolWriter {
 
     /// Deletes the MachineConfig with this uid.
     pub(crate) async fn delete(&self, name: &str, uid: &str) -> Result<Deletion, Error> {
-        let (api, params) = (self.machine_configs(), with_uid(uid));
+        let api = self.machine_configs();
+        let params = with_uid(uid);
         call("delete", described(name), delete(&api, name, &params)).await
     }
 

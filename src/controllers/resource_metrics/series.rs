@@ -48,9 +48,9 @@ mod tests {
         let metrics = Metrics::new();
         let exported = || {
             let text = metrics.encode().unwrap();
-            let lines = text.lines();
-            let series =
-                lines.filter_map(|it| it.strip_prefix("sriov_operator_resource_capacity_vfs"));
+            let series = text
+                .lines()
+                .filter_map(|it| it.strip_prefix("sriov_operator_resource_capacity_vfs"));
             series.collect::<String>()
         };
         let series = ResourceSeries::new(&metrics.resource_capacity);

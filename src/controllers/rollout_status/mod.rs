@@ -97,7 +97,8 @@ impl Controller for RolloutStatusController {
             pools: caches.pools(),
         };
         let reader = table.subscribe({
-            let (selecting, queue) = (selecting.clone(), inputs.queue().clone());
+            let selecting = selecting.clone();
+            let queue = inputs.queue().clone();
             move |change| selecting.add_with_node(change.name, &queue)
         });
         let lost: Arc<Mutex<Repairs<Box<str>>>> = Arc::default();
@@ -206,7 +207,8 @@ impl RolloutStatusController {
         if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
-        let (hold, blocked) = (delay.shown_hold(), delay.blocked_drain.as_deref());
+        let hold = delay.shown_hold();
+        let blocked = delay.blocked_drain.as_deref();
         let conditions = verdict.conditions_of(name, &state, hold, blocked, time::now());
         if state.conditions.is_equal_to(&conditions) {
             return Ok(done);
@@ -286,12 +288,14 @@ impl SelectingObjects {
             let Some(node) = cluster.nodes().get(node) else {
                 return Vec::new();
             };
-            let policies = cluster.policies_of(node).into_iter();
-            let policies = policies.map(|policy| StatusKey::Policy(policy.name().into()));
+            let policies = cluster
+                .policies_of(node)
+                .into_iter()
+                .map(|policy| StatusKey::Policy(policy.name().into()));
             let pools = pools
                 .iter()
-                .filter(|pool| pool.is_match(|key| node.label(key)));
-            let pools = pools.map(|pool| StatusKey::Pool((**pool.name()).into()));
+                .filter(|pool| pool.is_match(|key| node.label(key)))
+                .map(|pool| StatusKey::Pool((**pool.name()).into()));
             policies.chain(pools).collect()
         });
         for key in keys {

@@ -178,10 +178,10 @@ impl RolloutStatusController {
         names.sort_unstable();
         names.dedup();
         // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
-        let facts = names
+        let facts: Vec<_> = names
             .iter()
-            .map(|name| (self.delays.get_with_pending(name), self.table.get(name)));
-        let facts: Vec<_> = facts.collect();
+            .map(|name| (self.delays.get_with_pending(name), self.table.get(name)))
+            .collect();
         let nodes = names
             .iter()
             .zip(&facts)

@@ -60,8 +60,10 @@ impl ApplierCalls {
 
     /// Checks that the rendered content is allowed without the fields that others have added. Changes nothing.
     pub(super) async fn check(&self, object: &ObjectRef, rendering: &Value) -> Result<(), Error> {
-        let fields = rendering.as_object().into_iter().flatten();
-        let operations: Value = fields
+        let operations: Value = rendering
+            .as_object()
+            .into_iter()
+            .flatten()
             .filter(|(field, _)| !["apiVersion", "kind", "metadata"].contains(&field.as_str()))
             .map(|(field, value)| json!({"op": "add", "path": format!("/{field}"), "value": value}))
             .collect();
@@ -89,7 +91,8 @@ impl ApplierCalls {
 
     /// Deletes the object with this uid.
     pub(super) async fn delete(&self, object: &ObjectRef, uid: &str) -> Result<Deletion, Error> {
-        let (api, params) = (self.api(object), with_uid(uid));
+        let api = self.api(object);
+        let params = with_uid(uid);
         call_for_object("delete", object, call::delete(&api, &object.name, &params)).await
     }
 

@@ -35,7 +35,8 @@ impl Mark {
 
     fn is_copied_by(self, entry: &ManagedFieldsEntry) -> bool {
         let operators = [FIELD_MANAGER, INITIAL_FIELD_MANAGER, UPSTREAM_FIELD_MANAGER];
-        let (map, key) = (format!("f:{}", self.map), format!("f:{}", self.key));
+        let map = format!("f:{}", self.map);
+        let key = format!("f:{}", self.key);
         !operators.contains(&entry.manager.as_deref().unwrap_or_default())
             && entry
                 .fields_v1
@@ -73,7 +74,8 @@ fn adopt_copies(
     if live[mark.map][mark.key] != rendering["metadata"][mark.map][mark.key] {
         return None;
     }
-    let (mut own, mut kept) = (json!({}), Vec::new());
+    let mut own = json!({});
+    let mut kept = Vec::new();
     for entry in entries {
         let fields = json!(entry.fields_v1);
         if is_apply(entry) {
@@ -108,8 +110,11 @@ fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
         // The owner has a new uid.
         ["f:metadata", "f:ownerReferences", key, ..] => part(key, &live["ownerReferences"])
             .is_some_and(|former| {
-                let mut owners = rendered["ownerReferences"].as_array().into_iter().flatten();
-                owners.any(|owner| ["kind", "name"].iter().all(|it| owner[it] == former[it]))
+                rendered["ownerReferences"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|owner| ["kind", "name"].iter().all(|it| owner[it] == former[it]))
             }),
         ["f:metadata", map, key] => part(map, rendered)
             .and_then(|map| part(key, &map))

@@ -53,7 +53,8 @@ impl Damage {
                 is_harmless: false,
             };
         };
-        let (before, after) = (paths(&applied.fields), paths(&live.metadata.fields));
+        let before = paths(&applied.fields);
+        let after = paths(&live.metadata.fields);
         let lost: Vec<&Vec<&str>> = before.difference(&after).collect();
         let is_harmless = |path: &[&str]| match path {
             [

@@ -133,7 +133,8 @@ impl Kind {
 
     /// Returns the API of the objects. `namespace` is ignored for a cluster-scoped kind.
     pub fn api(&self, client: &Client, namespace: &str) -> Api<DynamicObject> {
-        let (client, resource) = (client.clone(), self.resource());
+        let client = client.clone();
+        let resource = self.resource();
         if self.namespaced {
             Api::dynamic(client, &resource, &Scope::Namespaced).constrain(namespace)
         } else {

@@ -95,7 +95,8 @@ impl KnownObjects {
     }
 
     fn subscribe(self: &Arc<Self>, object: &ObjectRef, cache: &Cache<LiveObject>) -> Subscription {
-        let (known, object) = (Arc::clone(self), object.clone());
+        let known = Arc::clone(self);
+        let object = object.clone();
         cache.subscribe(move |change| {
             if *change.key.name == *object.name {
                 known.changed(&object);
@@ -236,16 +237,21 @@ impl KnownObjects {
 
     /// Returns whether the API server does not know the kind of the object, according to the cache.
     pub(super) fn is_unknown_kind(&self, object: &ObjectRef) -> bool {
-        let caches = self.caches.as_ref();
-        let cache = caches.and_then(|caches| caches.deployed.get(object));
+        let cache = self
+            .caches
+            .as_ref()
+            .and_then(|caches| caches.deployed.get(object));
         cache.is_some_and(|cache| cache.health().is_unknown_kind())
     }
 
     /// Returns whether the cache confirms that the kind of the object is unknown. If not, another API server already knows the kind,
     /// and a later request can succeed.
     pub(super) async fn is_unknown_kind_confirmed(&self, object: &ObjectRef) -> bool {
-        let caches = self.caches.as_ref();
-        let Some(cache) = caches.and_then(|caches| caches.deployed.get(object)) else {
+        let Some(cache) = self
+            .caches
+            .as_ref()
+            .and_then(|caches| caches.deployed.get(object))
+        else {
             return true;
         };
         let _ = timeout(LIST_TIMEOUT, cache.health().wait_filled()).await;

@@ -182,8 +182,10 @@ pub(super) struct AppliedMetadata {
 impl From<&ObjectMeta> for AppliedMetadata {
     fn from(metadata: &ObjectMeta) -> Self {
         let entry = applied_entry(metadata);
-        let entries = metadata.managed_fields.iter().flatten();
-        let managers: Vec<_> = entries
+        let managers: Vec<_> = metadata
+            .managed_fields
+            .iter()
+            .flatten()
             .filter(|entry| entry.subresource.is_none())
             .map(|entry| &entry.manager)
             .collect();

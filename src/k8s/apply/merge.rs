@@ -67,10 +67,13 @@ fn merge_items(live: &mut Vec<Value>, rendered: &[Value], key: &ListKey, owned: 
             continue;
         };
         let mut item = rest.remove(index);
-        let owned = owned.as_object().into_iter().flatten();
-        let mut owned = owned.filter(|(element, _)| {
-            FieldSetElement::parse(element).is_some_and(|element| element.is_key_of(&item))
-        });
+        let mut owned = owned
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(element, _)| {
+                FieldSetElement::parse(element).is_some_and(|element| element.is_key_of(&item))
+            });
         let owned = owned.next().map_or(&Value::Null, |(_, fields)| fields);
         overlay(&mut item, new, owned);
         live.push(item);

@@ -61,8 +61,9 @@ impl Installation {
     }
 
     fn is_controller_of(&self, metadata: &ObjectMeta) -> bool {
-        let uid = self.config_uid.as_deref();
-        uid.is_some_and(|uid| is_controlled_by(metadata, uid))
+        self.config_uid
+            .as_deref()
+            .is_some_and(|uid| is_controlled_by(metadata, uid))
     }
 
     fn is_backend_of(&self, live: &DynamicObject) -> bool {
@@ -78,8 +79,10 @@ pub fn is_managed(metadata: &ObjectMeta) -> bool {
 
 /// Returns whether this operator has created an object.
 pub fn is_created(metadata: &ObjectMeta) -> bool {
-    let labels = metadata.labels.as_ref();
-    let label = labels.and_then(|labels| labels.get(MANAGED_BY_LABEL));
+    let label = metadata
+        .labels
+        .as_ref()
+        .and_then(|labels| labels.get(MANAGED_BY_LABEL));
     label.is_some_and(|manager| manager == MANAGED_BY)
         || entries(metadata).any(|entry| {
             [FIELD_MANAGER, INITIAL_FIELD_MANAGER]
@@ -91,8 +94,11 @@ pub fn is_created(metadata: &ObjectMeta) -> bool {
 
 /// Returns whether the `SriovOperatorConfig` with this uid controls an object.
 pub fn is_controlled_by(metadata: &ObjectMeta, config_uid: &str) -> bool {
-    let mut owners = metadata.owner_references.iter().flatten();
-    owners.any(|owner| owner.controller == Some(true) && owner.uid == config_uid)
+    metadata
+        .owner_references
+        .iter()
+        .flatten()
+        .any(|owner| owner.controller == Some(true) && owner.uid == config_uid)
 }
 
 /// Returns the namespace of the installation that a cluster-scoped object names. The owner reference has priority, because somebody
@@ -102,8 +108,10 @@ fn installation(live: &DynamicObject) -> Option<&str> {
     if metadata.namespace.is_some() {
         return None;
     }
-    let mut owners = metadata.owner_references.iter().flatten();
-    let owner = owners
+    let owner = metadata
+        .owner_references
+        .iter()
+        .flatten()
         .find(|owner| owner.api_version == "v1" && owner.kind == "Namespace")
         .map(|owner| owner.name.as_str());
     let annotation = || {
@@ -143,8 +151,10 @@ fn is_written_by(entry: &ManagedFieldsEntry, manager: &str) -> bool {
 
 /// Returns whether the entry only has the type of a Secret. The operator cannot release that field when another issuer gets the Secret.
 fn has_only_type(entry: &ManagedFieldsEntry) -> bool {
-    let fields = entry.fields_v1.as_ref();
-    let fields = fields.and_then(|fields| fields.0.as_object());
+    let fields = entry
+        .fields_v1
+        .as_ref()
+        .and_then(|fields| fields.0.as_object());
     fields.is_some_and(|fields| fields.keys().all(|field| field == "f:type"))
 }
 
@@ -195,7 +205,8 @@ pub fn adoption(metadata: &ObjectMeta, fields: AdoptedFields) -> Option<Patch> {
 
 /// Returns the fields that the operator owns after an adoption, and the fields of all others.
 pub(super) fn field_owners(metadata: &ObjectMeta, adopted: AdoptedFields) -> (Value, Value) {
-    let (mut own, mut others) = (json!({}), json!({}));
+    let mut own = json!({});
+    let mut others = json!({});
     for entry in entries(metadata) {
         let is_own = is_apply(entry) || adopted.has_entry(entry);
         let fields = entry.fields_v1.as_ref().map(|fields| fields.0.clone());

@@ -74,10 +74,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_backend_stays_as_long_as_its_configuration() {
         let api = FakeApi::default();
-        let (configuration, service) = (
-            "network-resources-injector-config",
-            "network-resources-injector-service",
-        );
+        let configuration = "network-resources-injector-config";
+        let service = "network-resources-injector-service";
         let labels = json!({"app.kubernetes.io/managed-by": "sriov-operator"});
         for (path, name) in [(CONFIGURATIONS, configuration), (SERVICES, service)] {
             let metadata = json!({"name": name, "uid": "u", "labels": labels});

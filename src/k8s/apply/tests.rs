@@ -98,7 +98,8 @@ async fn an_applied_object_is_current_until_others_change_it() {
     ];
     for change in changes {
         let scene = Scene::start(FakeApi::default());
-        let (rendering, other) = (json!({"a": 1}), json!({"a": 2}));
+        let rendering = json!({"a": 1});
+        let other = json!({"a": 2});
         assert!(!scene.is_current(&rendering));
         // The first list has not ended.
         scene.apply(&rendering);

@@ -101,8 +101,8 @@ impl<T: Send + Sync + 'static> Cache<T> {
         let subscriber = Arc::new(Subscriber(Box::new(on_change)));
         let mut order = self.0.order.lock();
         let existing: Vec<_> = self.read(|objects| {
-            let objects = objects.iter();
             objects
+                .iter()
                 .map(|(key, object)| (key.clone(), Arc::clone(object)))
                 .collect()
         });

@@ -48,8 +48,8 @@ impl Scene {
 
     fn held(&self) -> Vec<(String, u8)> {
         self.cache.read(|objects| {
-            let objects = objects.iter();
             objects
+                .iter()
                 .map(|(key, object)| (key.to_string(), object.size))
                 .collect()
         })
@@ -142,7 +142,8 @@ async fn a_new_list_drops_deleted_objects_and_the_cache_is_never_empty() {
     let scene = Scene::filled(api(&[("a", 1), ("b", 2), ("c", 3)])).await;
     let fewest = Arc::new(AtomicUsize::new(usize::MAX));
     let _subscription = scene.cache.subscribe({
-        let (cache, fewest) = (scene.cache.clone(), Arc::clone(&fewest));
+        let cache = scene.cache.clone();
+        let fewest = Arc::clone(&fewest);
         move |_| {
             fewest.fetch_min(cache.read(BTreeMap::len), Ordering::Relaxed);
         }

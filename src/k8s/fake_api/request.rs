@@ -80,8 +80,11 @@ pub(super) struct ApiRequest {
 impl ApiRequest {
     pub(super) fn parse(request: &Parts) -> Self {
         let (path, subresource) = ObjectPath::parse(request.uri.path());
-        let pairs = request.uri.query().unwrap_or_default().split('&');
-        let query: BTreeMap<String, String> = pairs
+        let query: BTreeMap<String, String> = request
+            .uri
+            .query()
+            .unwrap_or_default()
+            .split('&')
             .filter_map(|pair| pair.split_once('='))
             .map(|(key, value)| {
                 let value = value.replace('+', " ");

@@ -73,10 +73,11 @@ impl Requirement {
 
 fn parse(selector: &str) -> Vec<Requirement> {
     let mut is_in_set = false;
-    let terms = selector.split(|character| {
-        is_in_set = character == '(' || is_in_set && character != ')';
-        character == ',' && !is_in_set
-    });
-    let terms = terms.filter(|term| !term.is_empty());
+    let terms = selector
+        .split(|character| {
+            is_in_set = character == '(' || is_in_set && character != ')';
+            character == ',' && !is_in_set
+        })
+        .filter(|term| !term.is_empty());
     terms.map(Requirement::parse).collect()
 }

@@ -112,8 +112,10 @@ impl ServerState {
             name: String::new(),
         };
         let is_protected = self.members(&budgets).any(|(_, budget)| {
-            let labels = budget["spec"]["selector"]["matchLabels"].as_object();
-            let mut labels = labels.into_iter().flatten();
+            let mut labels = budget["spec"]["selector"]["matchLabels"]
+                .as_object()
+                .into_iter()
+                .flatten();
             labels.all(|(key, value)| pod["metadata"]["labels"][key] == *value)
                 && budget["status"]["disruptionsAllowed"].as_u64().unwrap_or(0) == 0
         });

@@ -242,7 +242,9 @@ impl LeaseCandidate {
         if let Some(account) = &self.account {
             lease.metadata.owner_references = Some(vec![account.clone()]);
         }
-        let (api, params, limit) = (&self.api, PostParams::default(), self.time_limit());
+        let api = &self.api;
+        let params = PostParams::default();
+        let limit = self.time_limit();
         let written = if lease.metadata.resource_version.is_some() {
             call_within(
                 limit,
@@ -310,8 +312,10 @@ impl LeaseCandidate {
 /// Returns the holder of a Lease that has not expired. This compares the clock of the holder with `now`.
 pub fn current_holder(lease: &Lease, now: Timestamp) -> Option<String> {
     let spec = lease.spec.as_ref()?;
-    let holder = spec.holder_identity.clone();
-    let holder = holder.filter(|holder| !holder.is_empty())?;
+    let holder = spec
+        .holder_identity
+        .clone()
+        .filter(|holder| !holder.is_empty())?;
     let renewed = spec.renew_time.as_ref()?.0;
     let lasts = SignedDuration::from_secs(spec.lease_duration_seconds?.into());
     (now.duration_since(renewed) < lasts).then_some(holder)
@@ -320,7 +324,8 @@ pub fn current_holder(lease: &Lease, now: Timestamp) -> Option<String> {
 /// Returns the ServiceAccount of this process, if it has one in the namespace.
 pub async fn service_account(client: Client, namespace: &str) -> Option<OwnerReference> {
     let reviews: Api<SelfSubjectReview> = Api::all(client);
-    let (params, review) = (PostParams::default(), SelfSubjectReview::default());
+    let params = PostParams::default();
+    let review = SelfSubjectReview::default();
     let answer = reviews.create(&params, &review);
     let answer = call_within(ACCOUNT_TIMEOUT, "look up", "the ServiceAccount", answer).await;
     let answer =

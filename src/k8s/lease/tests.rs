@@ -24,7 +24,8 @@ struct Replica {
 impl Replica {
     fn start(api: &FakeApi, identity: &str) -> Self {
         let elector = Elector::new(api.client(), "ns", identity.to_owned(), DURATIONS);
-        let (leadership, shutdown) = (elector.leadership(), CancellationToken::new());
+        let leadership = elector.leadership();
+        let shutdown = CancellationToken::new();
         let task = tokio::spawn(elector.run(shutdown.clone()));
         Self {
             leadership,
@@ -73,10 +74,8 @@ async fn the_first_replica_leads_and_the_second_follows() {
 #[tokio::test(start_paused = true)]
 async fn of_two_that_start_at_once_one_leads() {
     let api = FakeApi::default();
-    let (first, second) = (
-        Replica::start(&api, "first"),
-        Replica::start(&api, "second"),
-    );
+    let first = Replica::start(&api, "first");
+    let second = Replica::start(&api, "second");
     sleep(Duration::from_secs(60)).await;
     assert!(first.is_leader() != second.is_leader());
 }

@@ -64,7 +64,8 @@ fn route(proxy: Option<&Uri>, tls: &ClientConfig) -> Result<Route> {
         let direct = tcp.map_response(MaybeHttpsStream::Http);
         return Ok(Route::new(direct.map_err(BoxError::from)));
     };
-    let (address, login) = (with_port(proxy), login_of(proxy));
+    let address = with_port(proxy);
+    let login = login_of(proxy);
     let name = address.to_string();
     let route = if matches!(proxy.scheme_str(), Some("socks5" | "socks5h")) {
         let mut socks = SocksV5::new(address, tcp);

@@ -81,8 +81,10 @@ impl ExecLogin {
 }
 
 fn run(plugin: &ExecConfig) -> Result<Credential> {
-    let program = plugin.command.as_deref();
-    let program = program.context("exec of the kubeconfig has no command")?;
+    let program = plugin
+        .command
+        .as_deref()
+        .context("exec of the kubeconfig has no command")?;
     let is_interactive = plugin.interactive_mode != Some(ExecInteractiveMode::Never);
     let mut request = json!({
         "apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": {"interactive": is_interactive},
@@ -102,8 +104,11 @@ fn run(plugin: &ExecConfig) -> Result<Credential> {
         command.stdin(Stdio::inherit());
     }
     let output = command.output().map_err(|error| {
-        let hint = plugin.install_hint.as_deref();
-        let hint = hint.map(|hint| format!(". {hint}")).unwrap_or_default();
+        let hint = plugin
+            .install_hint
+            .as_deref()
+            .map(|hint| format!(". {hint}"))
+            .unwrap_or_default();
         anyhow!("failed to run the login plugin {program}: {error}{hint}")
     })?;
     ensure!(
@@ -111,8 +116,8 @@ fn run(plugin: &ExecConfig) -> Result<Credential> {
         "the login plugin {program} has failed with {}",
         output.status
     );
-    let answer = serde_saphyr::from_slice::<PluginAnswer>(&output.stdout).ok();
-    let answer = answer
+    let answer = serde_saphyr::from_slice::<PluginAnswer>(&output.stdout)
+        .ok()
         .with_context(|| format!("the login plugin {program} has printed no ExecCredential"))?;
     Ok(answer.status)
 }

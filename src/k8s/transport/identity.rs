@@ -20,12 +20,11 @@ pub(super) fn tls_settings(config: &Config) -> Result<ClientConfig> {
     let _ = default_provider().install_default();
     let mut rest = config.clone();
     let user = &mut rest.auth_info;
-    let (data, path) = (
-        user.client_certificate_data.take(),
-        user.client_certificate.take(),
-    );
+    let data = user.client_certificate_data.take();
+    let path = user.client_certificate.take();
     let certificate = read_pem("client-certificate", data.as_deref(), path.as_deref())?;
-    let (data, path) = (user.client_key_data.take(), user.client_key.take());
+    let data = user.client_key_data.take();
+    let path = user.client_key.take();
     let data = data.as_ref().map(ExposeSecret::expose_secret);
     let key = read_pem("client-key", data, path.as_deref())?;
     let mut settings = rest.rustls_client_config()?;

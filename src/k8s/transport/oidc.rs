@@ -81,8 +81,9 @@ impl OidcLogin {
         let writable = fs::OpenOptions::new().write(true).open(&self.file);
         let mut file = writable.with_context(unwritable)?;
         let answer = request_tokens(&provider).await?;
-        let token = answer["id_token"].as_str();
-        let token = token.context("the answer of the provider has no id_token")?;
+        let token = answer["id_token"]
+            .as_str()
+            .context("the answer of the provider has no id_token")?;
         let mut tokens = vec![(ID_TOKEN, token)];
         tokens.extend(
             answer["refresh_token"]
@@ -100,8 +101,10 @@ impl OidcLogin {
 }
 
 fn provider_of<'a>(kubeconfig: &'a mut Kubeconfig, user: &str) -> Result<&'a mut Provider> {
-    let mut users = kubeconfig.auth_infos.iter_mut();
-    let user = users.find(|known| known.name == user);
+    let user = kubeconfig
+        .auth_infos
+        .iter_mut()
+        .find(|known| known.name == user);
     let provider = user.and_then(|user| user.auth_info.as_mut()?.auth_provider.as_mut());
     Ok(&mut provider.context("the user has no auth-provider")?.config)
 }
@@ -144,13 +147,15 @@ async fn request_tokens(provider: &Provider) -> Result<Value> {
     let field =
         |key: &str| optional(key).with_context(|| format!("{key} is missing. Log in again"));
     let escape = |text: &str| utf8_percent_encode(text, ESCAPED).to_string();
-    let (client, refresh) = (escape(field("client-id")?), escape(field(REFRESH_TOKEN)?));
+    let client = escape(field("client-id")?);
+    let refresh = escape(field(REFRESH_TOKEN)?);
     let secret = escape(optional("client-secret").map_or("", String::as_str));
     let issuer = field("idp-issuer-url")?.trim_end_matches('/');
     let discovery = Request::get(format!("{issuer}/.well-known/openid-configuration"));
     let discovery = send(provider, discovery.body(Body::empty())?).await?;
-    let endpoint = discovery["token_endpoint"].as_str();
-    let endpoint = endpoint.context("the provider names no token_endpoint")?;
+    let endpoint = discovery["token_endpoint"]
+        .as_str()
+        .context("the provider names no token_endpoint")?;
 
     // Providers take the client either from the header or from the form.
     let post = || Request::post(endpoint).header(CONTENT_TYPE, "application/x-www-form-urlencoded");

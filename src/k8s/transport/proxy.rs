@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn the_kubeconfig_comes_before_the_variable_of_the_scheme() {
-        let (secure, plain) = ("https://api.example.com", "http://api.example.com");
+        let secure = "https://api.example.com";
+        let plain = "http://api.example.com";
         let all = [
             ("HTTPS_PROXY", ""),
             ("https_proxy", "a:3128"),

@@ -38,7 +38,8 @@ fn four_stages(record: &Record) -> Supervisor {
         ("lease", ShutdownStage::Electing),
         ("operator", ShutdownStage::Writing),
     ] {
-        let (record, stopping) = (record.clone(), supervisor.stop_token(stage));
+        let record = record.clone();
+        let stopping = supervisor.stop_token(stage);
         supervisor.spawn(name, stage, async move {
             stopping.cancelled().await;
             sleep(Duration::from_secs(1)).await;

@@ -65,20 +65,22 @@ impl DrainedPod {
         } else {
             PodDeletion::Running
         };
-        let mut owners = metadata.owner_references.into_iter().flatten();
-        let daemon_set = owners.find(|owner| {
-            owner.controller == Some(true)
+        let daemon_set = metadata
+            .owner_references
+            .into_iter()
+            .flatten()
+            .find(|owner| {
+                owner.controller == Some(true)
                 && owner.kind == "DaemonSet"
                 && owner.api_version.starts_with("apps/")
                 // The API server does not check the name, which becomes a part of a path.
                 && check_dns_subdomain(&owner.name).is_ok()
-        });
+            });
         let is_finished = is_finished(status.phase.as_deref());
         let entries = spec
             .resource_claims
             .iter()
-            .chain(&status.resource_claim_statuses);
-        let entries = entries
+            .chain(&status.resource_claim_statuses)
             .flatten()
             .chain(&status.extended_resource_claim_status);
         // A finished pod has released its claims, and another pod can have them now.

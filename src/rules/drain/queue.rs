@@ -42,8 +42,11 @@ pub fn drain_queues<'a>(
         }
     }
     let queues = queues.into_iter().map(|(groups, nodes)| {
-        let names = groups.iter().filter_map(|index| pools.get(*index));
-        let mut names: Vec<Arc<str>> = names.map(|pool| Arc::clone(pool.name())).collect();
+        let mut names: Vec<Arc<str>> = groups
+            .iter()
+            .filter_map(|index| pools.get(*index))
+            .map(|pool| Arc::clone(pool.name()))
+            .collect();
         let (pool, limit) = match groups.as_slice() {
             [index] => {
                 let size = sizes.get(*index).copied().unwrap_or_default();
@@ -95,7 +98,8 @@ mod tests {
             queues.map(queue).collect::<Vec<_>>()
         };
         let some = |name: &str| Some(name.to_owned());
-        let (half, never) = (json!("40%"), json!(0));
+        let half = json!("40%");
+        let never = json!(0);
         assert_eq!(
             queues(&[pool("a", "a", &half), pool("b", "b", &Value::Null)]),
             [

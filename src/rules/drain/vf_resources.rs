@@ -36,7 +36,8 @@ impl VfResources {
         let Some((prefix, name)) = resource.split_once('/') else {
             return false;
         };
-        let (has_prefix, has_name) = (prefix == &*self.prefix, self.names.contains(name));
+        let has_prefix = prefix == &*self.prefix;
+        let has_name = self.names.contains(name);
         if has_pci_nic {
             has_prefix || has_name
         } else {

@@ -113,8 +113,11 @@ impl LoadedControlSwitches {
             self.ignored
                 .push(FieldError::invalid(&path, section, "must be a JSON object"));
         }
-        let entries = section.and_then(Value::as_object).into_iter().flatten();
-        entries.map(move |(key, value)| (entry_path(&path, key), key, value))
+        section
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+            .map(move |(key, value)| (entry_path(&path, key), key, value))
     }
 }
 
@@ -142,7 +145,8 @@ fn parse_injection(
             ));
         }
     }
-    let (path, value) = (format!("{path}.value"), &entry["value"]);
+    let path = format!("{path}.value");
+    let value = &entry["value"];
     let Some(annotations) = value.as_object() else {
         return Err(FieldError::invalid(
             path,

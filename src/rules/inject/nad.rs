@@ -207,7 +207,8 @@ mod tests {
 
     #[test]
     fn without_a_list_other_nads_may_exist() {
-        let (mut watched, mut listed) = (Nads::default(), Nads::default());
+        let mut watched = Nads::default();
+        let mut listed = Nads::default();
         watched.insert("a", "x", nad(&[]));
         listed.insert("a", "y", nad(&[]));
         let lagging = KnownNads::watched(&watched);

@@ -24,7 +24,8 @@ pub struct PodReview<'a> {
 impl<'a> PodReview<'a> {
     /// Reads the metadata of a whole pod.
     pub fn new(namespace: &'a str, pod: &'a str) -> Result<Self, FieldError> {
-        let (mut metadata, mut spec) = (None, None);
+        let mut metadata = None;
+        let mut spec = None;
         let read = Scanner::new(pod).members(|key, scanner| match key {
             "metadata" => set_once(&mut metadata, scanner.value()?),
             "spec" => set_once(&mut spec, scanner.value()?),
@@ -42,7 +43,9 @@ impl<'a> PodReview<'a> {
         metadata: Option<&'a str>,
         spec: Option<&'a str>,
     ) -> Result<Self, FieldError> {
-        let (mut own_namespace, mut labels, mut annotations) = (None, None, None);
+        let mut own_namespace = None;
+        let mut labels = None;
+        let mut annotations = None;
         if let Some(metadata) = metadata {
             let read = Scanner::new(metadata).members(|key, scanner| match key {
                 "namespace" => set_once(&mut own_namespace, string(scanner.value()?)?),

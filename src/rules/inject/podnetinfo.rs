@@ -196,11 +196,13 @@ fn hugepages<'s>(container: &'s ContainerParts<'_>) -> Vec<VolumeItem<'s>> {
         ("requests", "request", &resources.requests),
         ("limits", "limit", &resources.limits),
     ] {
-        let sizes = amounts.iter().flat_map(JsonObject::iter);
-        let sizes = sizes.filter_map(|(resource, amount)| {
-            let size = resource.strip_prefix("hugepages-")?;
-            (!size.is_empty() && !is_zero(amount)).then_some((resource, size))
-        });
+        let sizes = amounts
+            .iter()
+            .flat_map(JsonObject::iter)
+            .filter_map(|(resource, amount)| {
+                let size = resource.strip_prefix("hugepages-")?;
+                (!size.is_empty() && !is_zero(amount)).then_some((resource, size))
+            });
         for (resource, size) in sizes.take(MAX_PAGE_SIZES) {
             let container = &*container.name;
             let pages = size.replace('i', "");

@@ -24,7 +24,8 @@ fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), String>> {
         .filter(|item| !item.is_empty());
     items.map(|item| {
         let (key, value) = item.split_once('=').unwrap_or((item, ""));
-        let (key, value) = (key.trim(), value.trim());
+        let key = key.trim();
+        let value = value.trim();
         if value.contains('=') {
             Err(format!(
                 "{} has more than one '='; the format is key=value or key, separated by commas",
@@ -97,8 +98,11 @@ impl<'v> RequiredNodeLabels<'v> {
     pub(super) fn inject(&self, spec: &PodSpecParts<'_>, patch: &mut Patch) -> Vec<String> {
         let mut warnings = Vec::new();
         let Some(own) = &spec.node_selector else {
-            let labels = self.required.iter().map(|(key, (value, _))| (*key, *value));
-            let labels: BTreeMap<&str, &str> = labels.collect();
+            let labels: BTreeMap<&str, &str> = self
+                .required
+                .iter()
+                .map(|(key, (value, _))| (*key, *value))
+                .collect();
             patch.create(PodPart::NodeSelector, &labels);
             return warnings;
         };

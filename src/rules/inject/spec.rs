@@ -35,9 +35,13 @@ impl<'a> PodSpecParts<'a> {
             let detail = format!("must have at most {MAX_POD_VALUES} values");
             return Err(FieldError::forbidden("spec", detail));
         }
-        let (mut node_selector, mut volumes) = (None, None);
-        let (mut containers, mut init_containers) = (None, None);
-        let (mut claims, mut field, mut count) = (None, "", 0);
+        let mut node_selector = None;
+        let mut volumes = None;
+        let mut containers = None;
+        let mut init_containers = None;
+        let mut claims = None;
+        let mut field = "";
+        let mut count = 0;
         let mut host_network = None;
         let read = Scanner::new(text).members(|key, scanner| {
             field = key;
@@ -142,8 +146,12 @@ pub(super) struct ContainerParts<'a> {
 
 impl<'a> ContainerParts<'a> {
     fn read(scanner: &mut Scanner<'a>) -> Option<Self> {
-        let (mut name, mut restart_policy, mut env) = (None, None, None);
-        let (mut resources, mut volume_mounts, mut volume_devices) = (None, None, None);
+        let mut name = None;
+        let mut restart_policy = None;
+        let mut env = None;
+        let mut resources = None;
+        let mut volume_mounts = None;
+        let mut volume_devices = None;
         scanner.members(|key, scanner| match key {
             "name" => set_once(&mut name, string(scanner.value()?)?),
             "restartPolicy" => set_once(&mut restart_policy, scanner.value()?),
@@ -168,8 +176,9 @@ impl<'a> ContainerParts<'a> {
         let Some(env) = self.env else {
             return Ok(Vec::new());
         };
-        let names = list(&mut Scanner::new(env), name).flatten();
-        names.ok_or_else(|| FieldError::malformed("spec.containers[*].env"))
+        list(&mut Scanner::new(env), name)
+            .flatten()
+            .ok_or_else(|| FieldError::malformed("spec.containers[*].env"))
     }
 }
 
@@ -182,7 +191,8 @@ pub(super) struct Mount<'a> {
 
 impl<'a> Mount<'a> {
     fn read(scanner: &mut Scanner<'a>) -> Option<Self> {
-        let (mut name, mut path) = (None, None);
+        let mut name = None;
+        let mut path = None;
         scanner.members(|key, scanner| match key {
             "name" => set_once(&mut name, string(scanner.value()?)?),
             "mountPath" | "devicePath" => set_once(&mut path, string(scanner.value()?)?),
@@ -207,7 +217,8 @@ impl<'a> ResourceFields<'a> {
         if scanner.skip_null().is_some() {
             return Some(None);
         }
-        let (mut requests, mut limits) = (None, None);
+        let mut requests = None;
+        let mut limits = None;
         scanner.members(|key, scanner| match key {
             "requests" => set_once(&mut requests, JsonObject::read(scanner)?),
             "limits" => set_once(&mut limits, JsonObject::read(scanner)?),

@@ -129,7 +129,8 @@ impl NodeAllocation {
 
     /// Describes the move for users, if there is one.
     pub(crate) fn move_text(self) -> Option<String> {
-        let (mode, target) = (self.mode, self.target());
+        let mode = self.mode;
+        let target = self.target();
         let step = match self.step? {
             MoveStep::Drain => "its pods with VFs must leave".to_owned(),
             MoveStep::Stop => format!("{mode} stops"),

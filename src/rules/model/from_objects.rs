@@ -53,8 +53,12 @@ impl Cluster {
         let is_managed = head.metadata.namespace.as_deref() == Some(namespace);
         let result = match head.kind.as_str() {
             "Node" => decode("Node", name, object).map(|node: Node| {
-                let labels = node.metadata.labels.iter().flatten();
-                let labels = labels.map(|(key, value)| (key.as_str(), value.as_str()));
+                let labels = node
+                    .metadata
+                    .labels
+                    .iter()
+                    .flatten()
+                    .map(|(key, value)| (key.as_str(), value.as_str()));
                 let provider_id = node.spec.and_then(|spec| spec.provider_id);
                 self.insert_node(name, labels, &provider_id.unwrap_or_default());
                 if let Some(info) = node.status.and_then(|status| status.node_info) {

@@ -35,8 +35,8 @@ impl LabelList {
 
 impl<'a> FromIterator<(&'a str, &'a str)> for LabelList {
     fn from_iter<I: IntoIterator<Item = (&'a str, &'a str)>>(labels: I) -> Self {
-        let sorted = BTreeMap::from_iter(labels).into_iter();
-        let text: String = sorted
+        let text: String = BTreeMap::from_iter(labels)
+            .into_iter()
             .flat_map(|(key, value)| [key, "=", value, "\n"])
             .collect();
         Self(text.into())

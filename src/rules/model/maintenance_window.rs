@@ -93,24 +93,26 @@ impl WeeklyWindow {
             for day in word.split(',') {
                 let known = DAYS
                     .iter()
-                    .position(|known| known.eq_ignore_ascii_case(day));
-                let known = known.and_then(|index| days.get_mut(index));
+                    .position(|known| known.eq_ignore_ascii_case(day))
+                    .and_then(|index| days.get_mut(index));
                 *known.ok_or_else(|| {
                     format!("{ALLOWED_VALUES}; the days are {}", DAYS.join(", "))
                 })? = true;
             }
         }
-        let times = words.next().and_then(|word| word.split_once('-'));
-        let times = times.and_then(|(begin, end)| {
-            let is_midnight = end == "24:00";
-            let end = if is_midnight {
-                Time::midnight()
-            } else {
-                time(end)?
-            };
-            let begin = time(begin)?;
-            (begin != end || is_midnight).then_some((begin, end))
-        });
+        let times = words
+            .next()
+            .and_then(|word| word.split_once('-'))
+            .and_then(|(begin, end)| {
+                let is_midnight = end == "24:00";
+                let end = if is_midnight {
+                    Time::midnight()
+                } else {
+                    time(end)?
+                };
+                let begin = time(begin)?;
+                (begin != end || is_midnight).then_some((begin, end))
+            });
         let (begin, end) = times.ok_or_else(|| {
             format!("{ALLOWED_VALUES}; the times are two different ones from 00:00 to 24:00")
         })?;
@@ -136,8 +138,9 @@ impl WeeklyWindow {
     /// Returns the begin and the end of each occurrence of the window, from yesterday on.
     fn periods(&self, now: Timestamp) -> impl Iterator<Item = (Timestamp, Timestamp)> {
         let today = self.zone.to_datetime(now).date();
-        let days = (-1..=DAYS_AHEAD).filter_map(move |day| today.checked_add(day.days()).ok());
-        let days = days.filter(|day| self.is_on(day.weekday()));
+        let days = (-1..=DAYS_AHEAD)
+            .filter_map(move |day| today.checked_add(day.days()).ok())
+            .filter(|day| self.is_on(day.weekday()));
         days.filter_map(|day| {
             let is_next_day = self.end <= self.begin;
             let last = day.checked_add(Span::new().days(i32::from(is_next_day)));

@@ -205,8 +205,9 @@ impl Cluster {
 
     /// Returns the names of the policies that cannot be parsed, with their errors.
     pub fn invalid_policies(&self) -> impl Iterator<Item = (&str, &FieldError)> {
-        let policies = self.invalid_policies.iter();
-        policies.map(|(name, error)| (&**name, error))
+        self.invalid_policies
+            .iter()
+            .map(|(name, error)| (&**name, error))
     }
 
     #[cfg(test)]
@@ -314,8 +315,9 @@ impl Cluster {
 
     /// Returns the valid policies that select a node, sorted by name.
     pub fn policies_of(&self, node: &Node) -> Vec<&Arc<ParsedPolicy>> {
-        let policies = self.policies.candidates(&[node]).into_iter();
-        policies
+        self.policies
+            .candidates(&[node])
+            .into_iter()
             .filter(|policy| node.has_labels(policy.node_selector()))
             .collect()
     }

@@ -40,7 +40,9 @@ impl NamespaceSummary {
 
     /// Returns whether OpenShift lets the pods of the namespace use the CPUs that workload partitioning reserves.
     pub(crate) fn allows_reserved_cpus(&self) -> bool {
-        let annotations = self.metadata.annotations.as_ref();
-        annotations.is_some_and(|annotations| annotations.allows_management)
+        self.metadata
+            .annotations
+            .as_ref()
+            .is_some_and(|annotations| annotations.allows_management)
     }
 }

@@ -38,8 +38,11 @@ impl ParsedPolicy {
             .ok_or_else(|| FieldError::required("spec", "the policy has no spec"))?;
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let (parsed, errors) = Self::parse(name, spec);
-        let annotations = policy.metadata.annotations.as_ref();
-        let wait_for_nodes = annotations.and_then(|all| all.get(WAIT_FOR_NODES));
+        let wait_for_nodes = policy
+            .metadata
+            .annotations
+            .as_ref()
+            .and_then(|all| all.get(WAIT_FOR_NODES));
         match errors.first() {
             None => Ok(parsed.with_wait_for_nodes(wait_for_nodes.map(String::as_str))),
             Some(error) => Err(error.clone()),

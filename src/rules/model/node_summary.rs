@@ -141,11 +141,15 @@ struct KubeletCondition {
 
 impl From<NodeBody> for NodeSummary {
     fn from(body: NodeBody) -> Self {
-        let (metadata, spec) = (body.metadata, body.spec);
+        let metadata = body.metadata;
+        let spec = body.spec;
         let status = body.status;
         let taints = spec.taints.unwrap_or_default();
-        let mut conditions = status.conditions.iter().flatten();
-        let ready = conditions.find(|one| one.r#type == "Ready");
+        let ready = status
+            .conditions
+            .iter()
+            .flatten()
+            .find(|one| one.r#type == "Ready");
         let KubeletInfo { boot_id, os_image } = status.node_info.unwrap_or_default();
         let has_kubelet = ready.is_some() || status.allocatable.is_some();
         let fields = metadata.annotations.unwrap_or_default();

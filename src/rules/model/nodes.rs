@@ -49,8 +49,9 @@ impl Node {
 
     /// Returns true if the node has all labels of a node selector.
     pub fn has_labels(&self, selector: &BTreeMap<String, String>) -> bool {
-        let mut labels = selector.iter();
-        labels.all(|(key, value)| self.label(key) == Some(value))
+        selector
+            .iter()
+            .all(|(key, value)| self.label(key) == Some(value))
     }
 
     /// Returns the labels as `key=value`.
@@ -102,8 +103,9 @@ impl SelectionIndex {
         let rarest = selection.0.iter().min_by_key(size);
         let address = rarest.map_or(0, |label| label.as_ptr().addr());
         let numbers = self.by_label.entry(address).or_default();
-        let mut known = numbers.iter().copied();
-        known
+        numbers
+            .iter()
+            .copied()
             .find(|number| self.selections[*number].0 == selection.0)
             .unwrap_or_else(|| {
                 numbers.push(self.selections.len());
@@ -237,8 +239,9 @@ impl Nodes {
 
     /// Returns true if at least one node belongs to the control plane.
     pub fn has_control_plane(&self) -> bool {
-        let mut keys = Self::CONTROL_PLANE_LABELS.into_iter();
-        keys.any(|key| self.label_values(key).next().is_some())
+        Self::CONTROL_PLANE_LABELS
+            .into_iter()
+            .any(|key| self.label_values(key).next().is_some())
     }
 
     /// Returns the values of a label on all nodes, sorted and without duplicates.

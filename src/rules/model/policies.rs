@@ -69,8 +69,12 @@ impl Policies {
         if labels >= self.by_name.len() {
             return self.iter().collect();
         }
-        let labels = nodes.iter().flat_map(|node| node.indexed_labels());
-        let mut labels: Vec<&str> = labels.map(AsRef::as_ref).chain([""]).collect();
+        let mut labels: Vec<&str> = nodes
+            .iter()
+            .flat_map(|node| node.indexed_labels())
+            .map(AsRef::as_ref)
+            .chain([""])
+            .collect();
         labels.sort_unstable();
         labels.dedup();
         let filed = labels.iter().filter_map(|label| self.by_label.get(*label));
@@ -81,6 +85,8 @@ impl Policies {
 }
 
 fn labels_of(policy: &ParsedPolicy) -> impl Iterator<Item = String> {
-    let labels = policy.node_selector().iter();
-    labels.map(|(key, value)| label_text(key, value))
+    policy
+        .node_selector()
+        .iter()
+        .map(|(key, value)| label_text(key, value))
 }

@@ -62,8 +62,9 @@ impl Pool {
     /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A pool with an invalid selector
     /// selects no node.
     pub fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
-        let selector = self.selector.as_ref();
-        selector.is_ok_and(|selector| selector.is_match(label))
+        self.selector
+            .as_ref()
+            .is_ok_and(|selector| selector.is_match(label))
     }
 
     /// Returns the keys of the labels that the selector reads.
@@ -175,11 +176,14 @@ mod tests {
         }
         let limit = |pools: &[Pool], drained: &[&str]| {
             let pools: Vec<&Pool> = pools.iter().collect();
-            let drained = drained.iter().filter_map(|name| cluster.nodes().get(name));
-            let drained: Vec<&Node> = drained.collect();
+            let drained: Vec<&Node> = drained
+                .iter()
+                .filter_map(|name| cluster.nodes().get(name))
+                .collect();
             common_drain_limit(&pools, cluster.nodes(), &drained)
         };
-        let (one_rack, both_racks) = (&["n0", "n2"][..], &["n0", "n1"][..]);
+        let one_rack = &["n0", "n2"][..];
+        let both_racks = &["n0", "n1"][..];
         assert_eq!(limit(&[], both_racks), Some(1));
         assert_eq!(limit(&[], &[]), None);
         for (max_unavailable, expected) in [

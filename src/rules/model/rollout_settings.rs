@@ -67,8 +67,9 @@ impl RolloutSettings {
             nodes.ok_or("must be the number of nodes, from 1")
         });
         let ready_for = annotation.parse(CANARY_READY_FOR, |text| {
-            let ready_for = duration(text).ok();
-            let ready_for = ready_for.filter(|ready_for| *ready_for <= LONGEST_READY_FOR);
+            let ready_for = duration(text)
+                .ok()
+                .filter(|ready_for| *ready_for <= LONGEST_READY_FOR);
             ready_for.ok_or("must be a duration such as 30s, 10m or 2h, and at most 30d")
         });
         let times = annotation.parse(WINDOW, MaintenanceWindow::parse);
@@ -112,8 +113,8 @@ mod tests {
 
     fn settings(annotations: &[(&str, &str)]) -> RolloutSettings {
         RolloutSettings::of_pool("a", |key| {
-            let mut annotations = annotations.iter();
             annotations
+                .iter()
                 .find(|(name, _)| *name == key)
                 .map(|(_, value)| *value)
         })

@@ -20,8 +20,8 @@ pub(crate) fn capacities<'a, 'b>(
     policies: impl IntoIterator<Item = &'a ParsedPolicy>,
     nodes: impl IntoIterator<Item = &'b NodeSummary>,
 ) -> VfTotals {
-    let policies = policies.into_iter();
     let names = policies
+        .into_iter()
         .filter(|policy| policy.name() != DEFAULT_POLICY_NAME)
         .map(|policy| &policy.spec().resource_name);
     // An invalid name is no resource, and could break the text format of the metrics.
@@ -63,7 +63,8 @@ impl HeldVfs {
 
     /// Removes a pod. Returns true if it held VFs.
     pub(crate) fn remove(&mut self, namespace: &str, name: &str) -> bool {
-        let (key, before) = (pod_key(namespace, name), self.len());
+        let key = pod_key(namespace, name);
+        let before = self.len();
         while let Some((&entry, _)) = self.0.range((key, 0)..=(key, u64::MAX)).next() {
             self.0.remove(&entry);
         }
@@ -82,8 +83,8 @@ impl HeldVfs {
             *sums.entry(*resource).or_default() += i64::from(*count);
         }
         let sum = |resource: &String| sums.get(&fingerprint(resource)).copied();
-        let totals = resources.into_iter();
-        totals
+        resources
+            .into_iter()
             .map(|resource| (resource.clone(), sum(resource).unwrap_or_default()))
             .collect()
     }
@@ -100,8 +101,8 @@ mod tests {
     use super::*;
 
     fn totals(counts: &[(&str, i64)]) -> VfTotals {
-        let counts = counts.iter();
         counts
+            .iter()
             .map(|(name, count)| ((*name).to_owned(), *count))
             .collect()
     }

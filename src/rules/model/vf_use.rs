@@ -33,8 +33,10 @@ impl PodFields {
 
     /// Returns the node of the pod, unless the pod has finished.
     pub(crate) fn holding_node(&self) -> Option<&str> {
-        let node = self.spec.node_name.as_deref();
-        node.filter(|node| !node.is_empty() && !is_finished(self.status.phase.as_deref()))
+        self.spec
+            .node_name
+            .as_deref()
+            .filter(|node| !node.is_empty() && !is_finished(self.status.phase.as_deref()))
     }
 
     pub(crate) fn claims(&self) -> PodClaims {
@@ -52,7 +54,8 @@ impl PodFields {
 impl PodSpecFields {
     /// The sidecars run beside the containers. Each other init container runs alone, beside the sidecars that are listed before it.
     fn requested(&self) -> DeviceCounts {
-        let (mut running, mut most) = (DeviceCounts::new(), DeviceCounts::new());
+        let mut running = DeviceCounts::new();
+        let mut most = DeviceCounts::new();
         for container in self.init_containers.iter().flatten() {
             if container.restart_policy.as_deref() == Some("Always") {
                 add(&mut running, container.requested());

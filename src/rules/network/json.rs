@@ -112,7 +112,8 @@ fn with_plain_blanks(json: &str) -> Cow<'_, str> {
     if !json.contains(is_unusual) {
         return json.into();
     }
-    let (mut in_string, mut escaped) = (false, false);
+    let mut in_string = false;
+    let mut escaped = false;
     let plain = json.chars().map(|c| {
         in_string ^= c == '"' && !escaped;
         escaped = in_string && !escaped && c == '\\';

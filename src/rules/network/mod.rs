@@ -77,7 +77,9 @@ impl NetworkRef {
     /// Parses the owner annotation of a `NetworkAttachmentDefinition`. Returns `None` if it names no network.
     pub fn parse(owner: &str) -> Option<Self> {
         let mut parts = owner.split('/');
-        let (kind, namespace, name) = (parts.next()?, parts.next()?, parts.next()?);
+        let kind = parts.next()?;
+        let namespace = parts.next()?;
+        let name = parts.next()?;
         let kind = kind.strip_suffix(GROUP)?.strip_suffix('.')?;
         let kind = NetworkKind::parse(kind)?;
         let complete = parts.next().is_none() && !namespace.is_empty() && !name.is_empty();

@@ -100,8 +100,12 @@ mod tests {
         let list = |name: &str| {
             let (_, rest) = policy.split_once(&format!("name: {name}\n")).unwrap();
             let (_, rest) = rest.split_once('[').unwrap();
-            let items = rest.split_once(']').unwrap().0.split(',');
-            let items = items.map(|item| item.trim().trim_matches('\'').to_owned());
+            let items = rest
+                .split_once(']')
+                .unwrap()
+                .0
+                .split(',')
+                .map(|item| item.trim().trim_matches('\'').to_owned());
             items.collect::<Vec<String>>()
         };
         assert_eq!(list("excludedDomains"), EXCLUDED_DOMAINS);

@@ -123,8 +123,9 @@ impl StoredNad {
             .max_by(|a, b| a.time.cmp(&b.time));
         let passed = passed_metadata(&managers, metadata.labels.as_ref(), &annotations);
         let is_updated_by = |manager: &str| {
-            let mut managers = managers.iter();
-            managers.any(|entry| entry.manager == manager && entry.operation == "Update")
+            managers
+                .iter()
+                .any(|entry| entry.manager == manager && entry.operation == "Update")
         };
         let operators = || {
             managers.iter().filter(|entry| {
@@ -374,8 +375,8 @@ mod tests {
     use crate::rules::network::{NetworkKind, NetworkSettings};
 
     fn map(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
-        let pairs = pairs.iter();
         pairs
+            .iter()
             .map(|(key, value)| ((*key).into(), (*value).into()))
             .collect()
     }
@@ -403,8 +404,11 @@ mod tests {
     fn stored(wanted: &WantedNad, operation: &str) -> StoredNad {
         let mut object = wanted.object();
         let fields = |part: &str| {
-            let keys = object["metadata"][part].as_object().into_iter().flatten();
-            let keys = keys.map(|(key, _)| (format!("f:{key}"), json!({})));
+            let keys = object["metadata"][part]
+                .as_object()
+                .into_iter()
+                .flatten()
+                .map(|(key, _)| (format!("f:{key}"), json!({})));
             keys.collect::<Value>()
         };
         let fields = json!({"f:metadata": {"f:labels": fields("labels"), "f:annotations": fields("annotations")}});

@@ -115,14 +115,16 @@ impl StoredNetwork {
 
     /// The namespace where its `NetworkAttachmentDefinition` was created last, according to its annotation.
     pub(crate) fn last_namespace(&self) -> Option<&str> {
-        let last = self.last_namespace.as_deref();
-        last.filter(|namespace| !namespace.is_empty())
+        self.last_namespace
+            .as_deref()
+            .filter(|namespace| !namespace.is_empty())
     }
 
     /// The namespace that its spec names, valid or not.
     pub(crate) fn network_namespace(&self) -> Option<&str> {
-        let target = self.network_namespace.as_deref();
-        target.filter(|namespace| !namespace.is_empty())
+        self.network_namespace
+            .as_deref()
+            .filter(|namespace| !namespace.is_empty())
     }
 
     /// Returns the namespace of the `NetworkAttachmentDefinition`, and its last one. `own` is the namespace of the network.

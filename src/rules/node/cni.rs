@@ -103,8 +103,9 @@ pub(crate) fn ovs_warnings(spec: &OVSNetworkSpec) -> Vec<String> {
 }
 
 fn has_range(vlans: &Trunk) -> bool {
-    let mut bounds = [vlans.min_id, vlans.max_id].into_iter();
-    bounds.all(|id| id.is_some_and(|id| id > 0))
+    [vlans.min_id, vlans.max_id]
+        .into_iter()
+        .all(|id| id.is_some_and(|id| id > 0))
 }
 
 /// Returns the error that each plugin finds in `ipam`: the type names a program in the directory of the plugins.
@@ -127,8 +128,9 @@ pub(crate) fn ipam_warning(ipam: &Map<String, Value>) -> Option<String> {
 
 /// Returns the error that each plugin finds in `capabilities`, which it decodes as booleans.
 pub(crate) fn capabilities_error(capabilities: &Map<String, Value>) -> Option<FieldError> {
-    let mut entries = capabilities.iter();
-    let (name, _) = entries.find(|(_, value)| !value.is_boolean() && !value.is_null())?;
+    let (name, _) = capabilities
+        .iter()
+        .find(|(_, value)| !value.is_boolean() && !value.is_null())?;
     let detail = "the value of a capability must be true or false, without quotes";
     Some(FieldError::invalid("spec.capabilities", name, detail))
 }

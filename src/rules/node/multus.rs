@@ -68,8 +68,10 @@ pub(crate) fn find_vf_fault(
     state: &SriovNetworkNodeState,
 ) -> Option<VfFault> {
     // During an attempt, the report shows the VFs before it.
-    let status = state.status.as_ref();
-    let status = status.filter(|it| it.sync_status.as_deref() == Some("Succeeded"))?;
+    let status = state
+        .status
+        .as_ref()
+        .filter(|it| it.sync_status.as_deref() == Some("Succeeded"))?;
     let mut nics = status.interfaces.iter().flatten();
     let mut vfs = nics.clone().flat_map(|nic| nic.vfs.iter().flatten());
     let Some(vf) = vfs.find(|vf| vf.pci_address == address) else {

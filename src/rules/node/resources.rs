@@ -33,8 +33,11 @@ pub(crate) fn resources_by_address(
 ) -> BTreeMap<String, String> {
     let mut resources = BTreeMap::new();
     for (address, resource, range) in groups(spec) {
-        let mut nics = status.interfaces.iter().flatten();
-        let nic = nics.find(|nic| nic.pci_address == address);
+        let nic = status
+            .interfaces
+            .iter()
+            .flatten()
+            .find(|nic| nic.pci_address == address);
         let vfs = nic.and_then(|nic| nic.vfs.as_deref()).unwrap_or_default();
         let ids = i64::from(range.start())..=i64::from(range.end());
         let own = vfs.iter().filter(|vf| ids.contains(&vf.vf_id));

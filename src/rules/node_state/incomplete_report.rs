@@ -99,7 +99,8 @@ impl<'a> IncompleteReport<'a> {
         if view.nics.is_empty() || !ConfiguredNics::new(stored).has_gaps(view.nics) {
             return None;
         }
-        let (mut nics, mut kept) = (view.nics.to_vec(), Vec::new());
+        let mut nics = view.nics.to_vec();
+        let mut kept = Vec::new();
         for interface in selected_interfaces(Some(stored), view.policies) {
             let is_same = |nic: &Nic| *nic.pci_address == *interface.pci_address;
             nics.retain(|nic| !is_same(nic) || !is_lost_by_rename(&interface, nic, view.policies));

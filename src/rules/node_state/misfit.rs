@@ -67,7 +67,8 @@ fn vdpa_error(policy: &ParsedPolicy, nics: &[Nic]) -> Option<FieldError> {
 fn nic_conflict(policy: &ParsedPolicy, other: &ParsedPolicy, nic: &Nic) -> Option<FieldError> {
     let own = policy.nics().claimed_vfs(nic)?;
     let others = other.nics().claimed_vfs(nic)?;
-    let (name, nic) = (other.name(), nic.label());
+    let name = other.name();
+    let nic = nic.label();
     let overlap = others
         .iter()
         .find_map(|claim| Some((own.overlapping(claim.range).next()?.entry, claim.range)));
@@ -95,17 +96,18 @@ fn resource_conflict(
     }
     let is_excluded = policy.is_topology_excluded();
     let filter = filter_conflict(policy, other);
-    let error = filter.map(|(field, cause)| FieldError::forbidden(field, cause));
-    let error = error.or_else(|| {
-        (other.is_topology_excluded() != is_excluded).then(|| {
-            let name = quote(other.name());
-            let detail = format!(
-                "policy {name} has {} for the same resourceName",
-                !is_excluded
-            );
-            FieldError::invalid("spec.excludeTopology", is_excluded, detail)
-        })
-    })?;
+    let error = filter
+        .map(|(field, cause)| FieldError::forbidden(field, cause))
+        .or_else(|| {
+            (other.is_topology_excluded() != is_excluded).then(|| {
+                let name = quote(other.name());
+                let detail = format!(
+                    "policy {name} has {} for the same resourceName",
+                    !is_excluded
+                );
+                FieldError::invalid("spec.excludeTopology", is_excluded, detail)
+            })
+        })?;
     have_vfs([policy, other], nics).then_some(error)
 }
 
@@ -120,7 +122,8 @@ pub(crate) fn filter_conflict(
         DeviceFilter::Rdma if policy.spec().is_rdma == Some(true) => "spec.isRdma",
         DeviceFilter::Rdma => "spec.deviceType",
     };
-    let (name, effect) = (quote(other.name()), filter.effect());
+    let name = quote(other.name());
+    let effect = filter.effect();
     Some((
         field,
         format!("policy {name} has the same resourceName, and {effect}"),

@@ -88,14 +88,13 @@ mod tests {
     /// Records reports of a node whose spec has the NIC `a`. Each step has the minute, the NICs, and if the node is down.
     fn unconfirmed_reports(steps: &[(u64, &Value, bool)]) -> Vec<Option<UnconfirmedReport>> {
         let spec = serde_json::from_value(json!({"interfaces": [{"pciAddress": "a"}]})).unwrap();
-        let (mut reports, start) = (
-            NicReports::default(),
-            tokio::time::Instant::now().into_std(),
-        );
+        let mut reports = NicReports::default();
+        let start = tokio::time::Instant::now().into_std();
         let record = |(minute, nics, is_down): &(u64, &Value, bool)| {
             let nics: Vec<Nic> = serde_json::from_value((*nics).clone()).unwrap();
             let now = start + Duration::from_secs(minute * 60);
-            let (configured, settle_time) = (ConfiguredNics::new(&spec), Duration::from_secs(300));
+            let configured = ConfiguredNics::new(&spec);
+            let settle_time = Duration::from_secs(300);
             reports.record(&nics.into(), &configured, *is_down, settle_time, now)
         };
         steps.iter().map(record).collect()
@@ -110,7 +109,8 @@ mod tests {
 
     #[test]
     fn a_report_with_a_gap_counts_after_it_was_stable_while_the_node_was_up() {
-        let (all, gap) = (&json!([{"pciAddress": "a"}]), &json!([{"pciAddress": "b"}]));
+        let all = &json!([{"pciAddress": "a"}]);
+        let gap = &json!([{"pciAddress": "b"}]);
         let other = &json!([{"pciAddress": "c"}]);
         let stable = [
             (0, all, false),

@@ -78,7 +78,8 @@ fn first_refused(
     merge(nics, &policies, &mut Vec::new())
         .iter()
         .find_map(|merged| {
-            let (nic, limits) = (merged.nic, limits(merged.nic));
+            let nic = merged.nic;
+            let limits = limits(merged.nic);
             let limit = limits
                 .exceeded(PfRequest::from(&merged.interface()))
                 .next()?;
@@ -136,8 +137,9 @@ pub(crate) fn resource_error(policy: &ParsedPolicy, prefix: &str) -> Option<Fiel
     let spec = policy.spec();
     let name = &spec.resource_name;
     let invalid = check_resource_name(name).err();
-    let error = invalid.map(|reason| FieldError::invalid("spec.resourceName", name, reason));
-    let error = error.or_else(|| socket_error(prefix, name));
+    let error = invalid
+        .map(|reason| FieldError::invalid("spec.resourceName", name, reason))
+        .or_else(|| socket_error(prefix, name));
     Some(
         error
             .or_else(|| selector_error(spec))?
@@ -178,8 +180,9 @@ pub(crate) fn find_fault(
             return None;
         }
         let mut policies = policies_of(cluster, node);
-        let mut refused = remove_refused(&mut policies, nics, settings).into_iter();
-        let refused = refused.find(|problem| &*problem.policy == policy.name());
+        let refused = remove_refused(&mut policies, nics, settings)
+            .into_iter()
+            .find(|problem| &*problem.policy == policy.name());
         let is_refusal = refused.is_some();
         let fault = refused
             .map(|problem| problem.error.to_string())

@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn a_resource_that_leaves_the_spec_is_recorded_once() {
-        let (first, renamed) = (names(&["a", "b", "a", "not,valid"]), names(&["c", "b"]));
+        let first = names(&["a", "b", "a", "not,valid"]);
+        let renamed = names(&["c", "b"]);
         assert_eq!(names(&[]).retire(&first, ""), None);
         assert_eq!(first.retire(&first, ""), None);
         assert_eq!(first.retire(&renamed, "").as_deref(), Some("a"));

@@ -80,14 +80,13 @@ fn is_virtual(interface: &Interface, nics: &[Nic], policy: Option<&ParsedPolicy>
 }
 
 fn add_devices(resource: &mut Resource, interface: &Interface, group: &VfGroup, is_virtual: bool) {
-    let (selectors, address) = (&mut resource.selectors, &interface.pci_address);
+    let selectors = &mut resource.selectors;
+    let address = &interface.pci_address;
     if is_virtual {
         return selectors.pci_addresses.push(address.clone());
     }
-    let (start, range) = (
-        format!("{address}#"),
-        group.vf_range.as_deref().unwrap_or_default(),
-    );
+    let start = format!("{address}#");
+    let range = group.vf_range.as_deref().unwrap_or_default();
     // The device plugin reads only the first entry of a PF.
     match selectors
         .root_devices

@@ -94,8 +94,11 @@ impl RenderInput<'_> {
             .iter()
             .map(|gate| (gate.name().to_owned(), features.is_enabled(*gate).into()))
             .collect();
-        let secrets = settings.image_pull_secrets.iter();
-        let secrets: Vec<Value> = secrets.map(|name| json!({ "name": name })).collect();
+        let secrets: Vec<Value> = settings
+            .image_pull_secrets
+            .iter()
+            .map(|name| json!({ "name": name }))
+            .collect();
         let context = json!({
             "namespace": self.settings.process.namespace,
             "config": to_value(self.config)?,

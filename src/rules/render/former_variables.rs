@@ -32,7 +32,8 @@ pub(super) fn add(
 }
 
 fn variables(component: Component, input: &RenderInput<'_>, current: &Value) -> Value {
-    let (settings, gates) = (&current["settings"], &current["gates"]);
+    let settings = &current["settings"];
+    let gates = &current["gates"];
     let images = &settings["images"];
     match component {
         Component::OperatorWebhook | Component::Injector => json!({
@@ -44,13 +45,16 @@ fn variables(component: Component, input: &RenderInput<'_>, current: &Value) -> 
             "timeout_seconds": settings["injector_webhook"]["timeout_seconds"],
         }),
         Component::ConfigDaemon => {
-            let plugins = current["config"]["disablePlugins"]
+            let plugins: BTreeSet<&str> = current["config"]["disablePlugins"]
                 .as_array()
                 .into_iter()
-                .flatten();
-            let plugins: BTreeSet<&str> = plugins.filter_map(Value::as_str).collect();
-            let variables = current["variables"].as_array().into_iter().flatten();
-            let environment: Vec<Value> = variables
+                .flatten()
+                .filter_map(Value::as_str)
+                .collect();
+            let environment: Vec<Value> = current["variables"]
+                .as_array()
+                .into_iter()
+                .flatten()
                 .map(|pair| json!({"name": pair[0], "value": pair[1]}))
                 .collect();
             json!({

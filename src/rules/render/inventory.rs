@@ -8,8 +8,12 @@ use crate::settings::ClusterType;
 /// Returns every object that a component can have, in the order in which they are applied. The first ones are those that
 /// earlier versions created, so that they are deleted last.
 pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectName> {
-    let former = component.former_objects().iter().copied();
-    former.chain(created(component, cluster_type)).collect()
+    component
+        .former_objects()
+        .iter()
+        .copied()
+        .chain(created(component, cluster_type))
+        .collect()
 }
 
 /// Returns the [`objects`] of a component, and those that stay while the component is disabled. The operator deletes them with the config.

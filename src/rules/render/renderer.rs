@@ -96,7 +96,8 @@ impl Renderer {
         input: &impl Serialize,
     ) -> Result<Vec<Value>, RenderError> {
         let name = |object: &Value| [object["kind"].clone(), object["metadata"]["name"].clone()];
-        let (mut rendered, mut copied) = (Vec::new(), Vec::new());
+        let mut rendered = Vec::new();
+        let mut copied = Vec::new();
         for file in self.files.get(directory).into_iter().flatten() {
             let template = self
                 .environment
@@ -105,7 +106,8 @@ impl Renderer {
             let text = template
                 .render(Variable::from(Serde(input)))
                 .map_err(|error| template_error(file, &error))?;
-            let (objects, is_copied) = (objects::parse(file, &text)?, self.copied.contains(file));
+            let objects = objects::parse(file, &text)?;
+            let is_copied = self.copied.contains(file);
             if is_copied {
                 copied.extend(objects.iter().map(name));
             }

@@ -84,7 +84,8 @@ impl AffectedNodes {
 
     /// Returns the warning, such as `12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)`.
     pub fn warning(&self) -> Option<String> {
-        let (mut parts, pace) = (Vec::new(), self.pace());
+        let mut parts = Vec::new();
+        let pace = self.pace();
         if self.drained > 0 && self.drained == self.restarted {
             parts.push(format!("{} will reboot{pace}", node_count(self.restarted)));
         } else if self.drained > 0 {

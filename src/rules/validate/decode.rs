@@ -20,10 +20,9 @@ impl ValidationSubject<'_> {
         } else {
             self.spec
         };
-        let missing = required
+        let missing: Vec<FieldError> = required
             .iter()
-            .filter(|(field, _)| spec.is_object() && spec.get(field).is_none());
-        let missing: Vec<FieldError> = missing
+            .filter(|(field, _)| spec.is_object() && spec.get(field).is_none())
             .map(|(field, description)| FieldError::required(format!("spec.{field}"), *description))
             .collect();
         if !missing.is_empty() {

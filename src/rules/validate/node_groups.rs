@@ -45,7 +45,8 @@ impl<'a> NodeGroups<'a> {
         let mut lists = NicLists::default();
         // The key has the numbers of the selections, that of the list of NICs, and 1 if `stored` selects the node.
         let mut positions: BTreeMap<Vec<usize>, usize> = BTreeMap::new();
-        let (mut groups, mut key) = (Vec::new(), Vec::new());
+        let mut groups = Vec::new();
+        let mut key = Vec::new();
         let mut members = Vec::with_capacity(nodes.len());
         for (node, nics) in view.cluster.with_nics(nodes) {
             selections.find(node, &mut key);
@@ -54,8 +55,11 @@ impl<'a> NodeGroups<'a> {
             let stored = stored.filter(|stored| node.has_labels(stored.node_selector()));
             key.push(stored.is_some().into());
             let position = positions.get(&key).copied().unwrap_or_else(|| {
-                let others = key[..selecting].iter().flat_map(|it| &policies[*it]);
-                let mut others: Vec<&ParsedPolicy> = others.copied().collect();
+                let mut others: Vec<&ParsedPolicy> = key[..selecting]
+                    .iter()
+                    .flat_map(|it| &policies[*it])
+                    .copied()
+                    .collect();
                 if let Some(stored) = stored {
                     let nics = nics.unwrap_or_default();
                     others.retain(|other| yielding_conflict(other, stored, nics).is_none());
@@ -92,7 +96,8 @@ fn index_policies<'a>(
     nodes: &[&Node],
 ) -> (SelectionIndex, Vec<Vec<&'a ParsedPolicy>>) {
     let all = view.cluster.nodes();
-    let (mut selections, mut policies) = (SelectionIndex::default(), Vec::new());
+    let mut selections = SelectionIndex::default();
+    let mut policies = Vec::new();
     for policy in view.candidates_except(name, nodes) {
         if policy.name() != DEFAULT_POLICY_NAME
             && let Some(selection) = all.selection(policy.node_selector())

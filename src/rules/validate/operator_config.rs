@@ -74,13 +74,17 @@ fn warn_about_nodes(
     view: ClusterView<'_>,
     validation: &mut Validation,
 ) {
-    let old = subject.old_spec.map(SriovOperatorConfigSpec::deserialize);
-    let old = old.and_then(Result::ok).unwrap_or_default();
+    let old = subject
+        .old_spec
+        .map(SriovOperatorConfigSpec::deserialize)
+        .and_then(Result::ok)
+        .unwrap_or_default();
     let settings = |spec: &SriovOperatorConfigSpec| DaemonSettings {
         is_openshift: view.cluster.daemon_settings().is_openshift,
         ..spec.into()
     };
-    let (before, after) = (settings(&old), settings(spec));
+    let before = settings(&old);
+    let after = settings(spec);
     if after.replaces_daemon(before) {
         Rollout::of_config(view, before, after).report(validation);
     }
@@ -98,8 +102,10 @@ fn warn_about_ignored_fields(
         );
     }
     let policies = view.policies_except(DEFAULT_POLICY_NAME);
-    let with_bridge = policies.filter(|policy| has_bridge(policy.spec()));
-    let with_bridge: ShortList = with_bridge.map(|policy| quote(policy.name())).collect();
+    let with_bridge: ShortList = policies
+        .filter(|policy| has_bridge(policy.spec()))
+        .map(|policy| quote(policy.name()))
+        .collect();
     if !with_bridge.is_empty() && !DaemonSettings::from(spec).manages_bridges {
         validation.add_warning(format!(
             "spec.featureGates: without manageSoftwareBridges, the bridges of these policies have no effect: {}",
@@ -122,8 +128,8 @@ fn warn_about_missing_units(
     let selector = spec
         .config_daemon_node_selector
         .clone()
-        .filter(|it| !it.is_empty());
-    let selector = selector.unwrap_or_else(|| default_daemon_nodes(nodes, None));
+        .filter(|it| !it.is_empty())
+        .unwrap_or_else(|| default_daemon_nodes(nodes, None));
     let without_units: ShortList = nodes
         .iter()
         .filter(|node| {

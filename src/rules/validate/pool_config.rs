@@ -87,7 +87,8 @@ pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: 
 
 /// Warns about the selected nodes on which a setting of the pool has no effect.
 fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validation) {
-    let (mut shared, mut virtual_machines) = (ShortList::default(), ShortList::default());
+    let mut shared = ShortList::default();
+    let mut virtual_machines = ShortList::default();
     let nodes = view.cluster.daemon_nodes().take(MAX_COMPARED);
     for node in nodes.filter(|node| pool.is_match(|key| node.label(key))) {
         let mut others = view.cluster.pools().filter(|it| it.name() != pool.name());
@@ -130,8 +131,9 @@ pub(super) fn warn_about_restarts(
     let old = subject
         .old_spec
         .map(SriovNetworkPoolConfigSpec::deserialize);
-    let old = old.and_then(Result::ok);
-    let old = old.and_then(|old| Pool::new(subject.name, &old));
+    let old = old
+        .and_then(Result::ok)
+        .and_then(|old| Pool::new(subject.name, &old));
     let sets_mode = |pool: &Pool| pool.rdma_mode().is_some();
     if !old.iter().chain(new).any(sets_mode) {
         return;
@@ -144,7 +146,8 @@ pub(super) fn warn_about_restarts(
             affected.set_partial();
             break;
         }
-        let (old, new) = (mode(old.as_ref(), node), mode(new, node));
+        let old = mode(old.as_ref(), node);
+        let new = mode(new, node);
         // In systemd mode, each change of the spec restarts a node.
         let is_ignored = is_virtual(node, view) && !view.cluster.daemon_settings().uses_systemd;
         if old != new && !is_ignored {
@@ -160,8 +163,10 @@ pub(super) fn warn_about_restarts(
         warn_about_arguments("spec.rdmaMode", host::rdma_step(mode), nodes, validation);
     }
     if !view.cluster.daemon_settings().disables_drain {
-        let others = view.cluster.pools();
-        let others = others.filter(|pool| **pool.name() != *subject.name);
+        let others = view
+            .cluster
+            .pools()
+            .filter(|pool| **pool.name() != *subject.name);
         let pools: Vec<&Pool> = others.chain(new).collect();
         affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &drained));
     }

@@ -92,7 +92,8 @@ impl<'a> Rollout<'a> {
         let Some(old) = selection(self.old) else {
             return;
         };
-        let (mut released, new) = (nodes.selected(&old), selection(self.new));
+        let mut released = nodes.selected(&old);
+        let new = selection(self.new);
         released.retain(|node| !new.as_ref().is_some_and(|new| new.is_match(node)));
         for group in NodeGroups::new(name, view, &released).groups {
             self.add(group, self.old, None);
@@ -182,7 +183,8 @@ impl<'a> Rollout<'a> {
 impl GroupChange<'_> {
     /// Estimates the time of [`Self::changes`]: each NIC is compared with the others and with the entries of each policy.
     fn steps(&self) -> usize {
-        let (nics, others) = (self.group.nics.unwrap_or_default(), &self.group.others);
+        let nics = self.group.nics.unwrap_or_default();
+        let others = &self.group.others;
         let entries = |spec: &SriovNetworkNodePolicySpec| {
             let selector = &spec.nic_selector;
             let lists = [&selector.pf_names, &selector.root_devices];
@@ -200,14 +202,16 @@ impl GroupChange<'_> {
         settings: DaemonSettings,
         is_in_progress: bool,
     ) -> Vec<NodeChange> {
-        let (nics, others) = (self.group.nics.unwrap_or_default(), &self.group.others);
+        let nics = self.group.nics.unwrap_or_default();
+        let others = &self.group.others;
         let mut others = others.clone();
         remove_refused(&mut others, nics, settings_before);
         let spec = |own: Option<&ParsedPolicy>, settings: DaemonSettings| {
             let policies: Vec<&ParsedPolicy> = others.iter().copied().chain(own).collect();
             node_state::nic_settings(nics, &policies, settings)
         };
-        let (before, after) = (spec(self.old, settings_before), spec(self.new, settings));
+        let before = spec(self.old, settings_before);
+        let after = spec(self.new, settings);
         let mut reported =
             ReportedNode::assumed(nics, before.interfaces.as_deref().unwrap_or_default());
         reported.is_synced = !is_in_progress || before == after;

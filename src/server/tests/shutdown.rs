@@ -74,10 +74,8 @@ async fn the_server_waits_for_the_rest_of_a_header() {
     let server = start(ServerOptions::default());
     let mut client = server.connect().await;
     assert_eq!(client.post("/echo", "1").await.unwrap(), ok("1"));
-    let (half, rest) = (
-        "POST /echo HTTP/1.1\r\nHo",
-        "st: x\r\nContent-Length: 1\r\n\r\n2",
-    );
+    let half = "POST /echo HTTP/1.1\r\nHo";
+    let rest = "st: x\r\nContent-Length: 1\r\n\r\n2";
     client.write(half).await.unwrap();
     tokio::time::sleep(Duration::from_millis(20)).await;
     server.shutdown.stop.cancel();
@@ -137,8 +135,10 @@ async fn a_shutdown_under_load_loses_no_request() {
     let answered = Arc::new(AtomicU32::new(0));
     let mut callers = Vec::new();
     for caller in 0..8 {
-        let (servers, first_leaves) = (Arc::clone(&servers), Arc::clone(&first_leaves));
-        let (end, answered) = (end.clone(), Arc::clone(&answered));
+        let servers = Arc::clone(&servers);
+        let first_leaves = Arc::clone(&first_leaves);
+        let end = end.clone();
+        let answered = Arc::clone(&answered);
         callers.push(tokio::spawn(async move {
             while !end.is_cancelled() {
                 let server = &servers[usize::from(first_leaves.load(Ordering::Relaxed))];

@@ -74,13 +74,16 @@ pub(super) fn daemon_sets(text: &str) -> Result<DaemonSetSettings, String> {
     }
     // The error contains no part of the text, which may be a private key that was pasted into the wrong setting.
     let mapping: Map<String, Value> = serde_saphyr::from_str(text).map_err(|error| {
-        let line = error.location().map(|location| location.line());
-        let line = line.map(|line| format!(", but line {line} is invalid"));
+        let line = error
+            .location()
+            .map(|location| location.line())
+            .map(|line| format!(", but line {line} is invalid"));
         format!("must be a YAML or JSON mapping{}", line.unwrap_or_default())
     })?;
     let settings: DaemonSetSettings = serde_path_to_error::deserialize(Value::Object(mapping))
         .map_err(|error| {
-            let (path, reason) = (error.path().to_string(), error.inner());
+            let path = error.path().to_string();
+            let reason = error.inner();
             format!("is invalid: {path}: {reason}")
         })?;
     match settings.first_error() {

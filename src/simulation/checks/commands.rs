@@ -209,10 +209,13 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
 }
 
 fn compare_node(state: &Value, status: &Value, rollout: &Value) -> Vec<Violation> {
-    let (name, hold) = (state.name(), hold_of(state));
-    let mut groups = status["heldNodes"].items().iter();
-    let shown = groups.find(|it| it["nodes"].items().iter().any(|node| node == name));
-    let shown = shown.map(|group| group["reason"].text());
+    let name = state.name();
+    let hold = hold_of(state);
+    let shown = status["heldNodes"]
+        .items()
+        .iter()
+        .find(|it| it["nodes"].items().iter().any(|node| node == name))
+        .map(|group| group["reason"].text());
     let rules = [
         (
             shown != hold,

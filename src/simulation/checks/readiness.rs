@@ -66,20 +66,25 @@ pub(in crate::simulation) fn check(world: &World, activity: &Activity) {
 
 /// Returns the policies whose VFs a server lacks, as its report also shows.
 pub(super) fn unmet_policies(world: &World, activity: &Activity, server: &Server) -> Vec<String> {
-    let (intent, state, node) = (world.intent(), world.state(server), world.node(server));
+    let intent = world.intent();
+    let state = world.state(server);
+    let node = world.node(server);
     let has_left_at_work = state["status"]["syncStatus"] == "InProgress"
         && is_within(activity.nodes[&server.name].last_label_change, AWAITED);
     if node.is_null() || node.label(DAEMON_LABEL) != "true" && !has_left_at_work {
         return Vec::new();
     }
     let truth = server.truth();
-    let unmet = truth.nics.iter().filter_map(|nic| {
-        let (number, wanted) = intent.wanted(&server.name, nic)?;
-        let reported = interface(&state["status"], &nic.address());
-        let is_unmet = reported["name"] == *nic.name && lacks_visibly(nic, wanted, &state);
-        is_unmet.then(|| policy_name(number))
-    });
-    unmet.collect()
+    truth
+        .nics
+        .iter()
+        .filter_map(|nic| {
+            let (number, wanted) = intent.wanted(&server.name, nic)?;
+            let reported = interface(&state["status"], &nic.address());
+            let is_unmet = reported["name"] == *nic.name && lacks_visibly(nic, wanted, &state);
+            is_unmet.then(|| policy_name(number))
+        })
+        .collect()
 }
 
 /// Returns true if a NIC lacks its settings, and the report in the node state shows this.

@@ -29,11 +29,9 @@ const MANY: usize = 5;
 pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
     let is_repaired = world.repair.is_cancelled();
     for server in world.members() {
-        let (name, state, seen) = (
-            &server.name,
-            world.state(server),
-            &activity.nodes[&server.name],
-        );
+        let name = &server.name;
+        let state = world.state(server);
+        let seen = &activity.nodes[&server.name];
         let is_frequent =
             |moments: &[Instant]| moments.iter().filter(|at| at.elapsed() < QUIET).count() >= MANY;
         let is_degraded = state.is("Degraded") || is_within(seen.last_degraded, QUIET);
@@ -72,8 +70,10 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
 /// Checks in a calm cluster that a drain which has not begun is blocked only while the cause exists.
 pub(in crate::simulation) fn check_blocked_drains(world: &World) {
     let policies = |state: &Value| -> Vec<Value> {
-        let nics = state["spec"]["interfaces"].items().iter();
-        nics.map(|nic| nic["vfGroups"][0]["policyName"].clone())
+        state["spec"]["interfaces"]
+            .items()
+            .iter()
+            .map(|nic| nic["vfGroups"][0]["policyName"].clone())
             .collect()
     };
     let intents = world.possible_intents();
@@ -114,7 +114,8 @@ fn check_policies(world: &World) {
             .members()
             .filter(|it| intent.selects(policy, &it.name));
         let is_done = |server: &Server| {
-            let (truth, state) = (server.truth(), world.state(server));
+            let truth = server.truth();
+            let state = world.state(server);
             let has_reported_no_nic =
                 truth.nics.is_empty() && state["status"]["syncStatus"] == "Succeeded";
             has_reported_no_nic || truth.is_undisturbed() && find_gap(world, server).is_none()
@@ -214,7 +215,9 @@ pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
 
 /// Returns true if a node waits for a person, and the objects show it.
 fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
-    let (intent, truth, node) = (world.intent(), server.truth(), world.node(server));
+    let intent = world.intent();
+    let truth = server.truth();
+    let node = world.node(server);
     let is_refused = intent.exceeds(&server.name, &truth.nics)
         && world.api.list(POLICIES).iter().any(|it| !it.is("Ready"));
     // The MachineConfigPool has its own conditions.
@@ -235,7 +238,9 @@ const MODE_GAP: &str = "the node lacks the device allocation of its pool";
 
 /// Returns the first difference between a server and what the administrator wants.
 pub(super) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
-    let (intent, truth, node) = (world.intent(), server.truth(), world.node(server));
+    let intent = world.intent();
+    let truth = server.truth();
+    let node = world.node(server);
 
     for nic in &truth.nics {
         let Some((_, wanted)) = intent.wanted(&server.name, nic) else {

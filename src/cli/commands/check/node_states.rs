@@ -60,14 +60,16 @@ pub(crate) fn node_states(
     let mut names: Vec<&str> = cluster.nodes().names().collect();
     names.sort_unstable();
     let planner = NodeStatePlanner::new(state);
-    let states = names.into_iter().filter_map(|name| {
-        let node_state = preview(state, &planner, name)?;
-        let is_selected = cluster.nodes().get(name).is_some_and(is_selected);
-        // A policy also affects the nodes that it no longer selects.
-        let is_affected = has_others || has_vfs_of(state.node_state_spec(name), &policies);
-        (is_selected || (is_affected && node_state.changes == Some(true))).then_some(node_state)
-    });
-    states.collect()
+    names
+        .into_iter()
+        .filter_map(|name| {
+            let node_state = preview(state, &planner, name)?;
+            let is_selected = cluster.nodes().get(name).is_some_and(is_selected);
+            // A policy also affects the nodes that it no longer selects.
+            let is_affected = has_others || has_vfs_of(state.node_state_spec(name), &policies);
+            (is_selected || (is_affected && node_state.changes == Some(true))).then_some(node_state)
+        })
+        .collect()
 }
 
 /// Returns whether a spec contains virtual functions of one of these policies.
@@ -86,8 +88,10 @@ fn preview(
 ) -> Option<NodeStatePreview> {
     let (plan, rdma_note) = planner.plan(name)?;
     let stored = state.node_state_spec(name);
-    let problems = plan.problems.into_iter();
-    let problems = problems.map(|it| format!("policy {}: {}", it.policy, it.error));
+    let problems = plan
+        .problems
+        .into_iter()
+        .map(|it| format!("policy {}: {}", it.policy, it.error));
     let device_plugin = plan
         .resources
         .map(|it| format_config(&it, PluginFormat::Full));

@@ -67,10 +67,8 @@ impl Cleaner {
             Err(error) => return self.problems.push(error.into()),
         };
         for object in objects {
-            let (name, namespace) = (
-                object.name.clone().unwrap_or_default(),
-                object.namespace.clone().unwrap_or_default(),
-            );
+            let name = object.name.clone().unwrap_or_default();
+            let namespace = object.namespace.clone().unwrap_or_default();
             // The other installation manages the networks of all namespaces.
             if self.is_second && (finalizer == NETWORK_FINALIZER || namespace != self.namespace) {
                 continue;

@@ -244,7 +244,8 @@ impl Cleaner {
     ) -> Vec<CleanupProblem> {
         let identity = format!("cleanup_{}", std::process::id());
         let elector = Elector::new(self.client.clone(), &self.namespace, identity, election);
-        let (leadership, stop) = (elector.leadership(), CancellationToken::new());
+        let leadership = elector.leadership();
+        let stop = CancellationToken::new();
         let deleted = async {
             let problems = self.delete_as_leader(leadership, timeout).await;
             stop.cancel();
@@ -261,7 +262,8 @@ impl Cleaner {
         let began = Instant::now();
         // Without the permission to read the Lease, this process cannot wait for it.
         let may_lead = !matches!(self.lease().await, Err(error) if error.is_forbidden());
-        let (mut waiting, mut has_printed) = (Vec::new(), false);
+        let mut waiting = Vec::new();
+        let mut has_printed = false;
         loop {
             let leads = !may_lead || *leadership.borrow_and_update() == Leadership::Leading;
             let mut problems = Vec::new();

@@ -48,7 +48,8 @@ impl NodePatch {
             map.as_ref().is_some_and(|map| map.contains_key(key))
         };
         let name = node.name.clone()?;
-        let (mut patch, mut steps) = (json!({}), Vec::new());
+        let mut patch = json!({});
+        let mut steps = Vec::new();
         let with_state = [
             STATE,
             FORMER_RESOURCES,
@@ -134,11 +135,14 @@ impl Cleaner {
         let params = ListParams::default();
         let nodes = call("list", "nodes", api.list_metadata(&params)).await?;
         let with_state = self.delete_node_states().await?;
-        let patches = nodes.items.iter().filter_map(|node| {
-            let has_state = with_state.contains(&node.name_any());
-            NodePatch::new(&node.metadata, has_state)
-        });
-        let patches: Vec<NodePatch> = patches.collect();
+        let patches: Vec<NodePatch> = nodes
+            .items
+            .iter()
+            .filter_map(|node| {
+                let has_state = with_state.contains(&node.name_any());
+                NodePatch::new(&node.metadata, has_state)
+            })
+            .collect();
         let patched: Vec<_> = stream::iter(&patches)
             .map(|node| async {
                 let object = format!("Node {}", node.name);

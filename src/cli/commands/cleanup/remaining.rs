@@ -31,7 +31,8 @@ impl Cleaner {
 
     /// Returns the objects of the operator that still exist, and the errors of those that cannot be read.
     pub(super) async fn remaining_objects(&self) -> (Vec<RemainingObject>, Vec<CleanupProblem>) {
-        let (mut remaining, mut problems) = (Vec::new(), Vec::new());
+        let mut remaining = Vec::new();
+        let mut problems = Vec::new();
         match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) if !self.dry_run => remaining.push(RemainingObject {
                 object: format!("{CONFIG} {DEFAULT_CONFIG_NAME}"),

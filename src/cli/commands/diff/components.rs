@@ -46,7 +46,8 @@ pub(super) async fn compare(
     added: &AddedSettings,
     report: &mut DiffReport,
 ) -> Result<()> {
-    let (config, settings) = (cluster.config(), &cluster.state.settings);
+    let config = cluster.config();
+    let settings = &cluster.state.settings;
     let applier = Applier::new(
         cluster.connected.client.clone(),
         &cluster.connected.namespace,
@@ -132,8 +133,8 @@ async fn deployment_steps(
     };
     let renderer = load_renderer(settings.components.templates_dir.as_deref())?
         .requiring_injector(added.require_injector);
-    let namespace = cluster.live("Namespace", "", &cluster.connected.namespace);
-    let namespace = namespace
+    let namespace = cluster
+        .live("Namespace", "", &cluster.connected.namespace)
         .and_then(|it| serde_json::from_value(it.clone()).ok())
         .unwrap_or_default();
     let mut steps = Vec::new();
@@ -156,8 +157,10 @@ async fn deployment_steps(
         }
         let warnings = rendered.warnings.iter();
         report.warnings.extend(warnings.map(ToString::to_string));
-        let kept = rendered.objects.iter().chain(&rendered.created_once);
-        let kept: Vec<ObjectRef> = kept
+        let kept: Vec<ObjectRef> = rendered
+            .objects
+            .iter()
+            .chain(&rendered.created_once)
             .filter_map(|object| ObjectRef::of(object).ok())
             .collect();
         steps.extend(
@@ -182,8 +185,9 @@ fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
         name: name.to_owned(),
         uid: uid.to_owned(),
     };
-    let namespace = cluster.live("Namespace", "", &cluster.connected.namespace);
-    let namespace = namespace.and_then(|namespace| namespace["metadata"]["uid"].as_str());
+    let namespace = cluster
+        .live("Namespace", "", &cluster.connected.namespace)
+        .and_then(|namespace| namespace["metadata"]["uid"].as_str());
     Owners {
         config_uid: config.metadata.uid.clone(),
         namespace: namespace.map(|uid| owner(&cluster.connected.namespace, uid)),

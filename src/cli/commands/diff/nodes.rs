@@ -47,7 +47,8 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
         report.warnings.push(warning);
     }
     let is_held = |name: &str| held.iter().any(|group| group.has_node(name));
-    let (planner, mut edits) = (NodeStatePlanner::new(&cluster.state), Vec::new());
+    let planner = NodeStatePlanner::new(&cluster.state);
+    let mut edits = Vec::new();
     for name in names.into_iter().filter(|name| !is_held(name)) {
         let stored = cluster.state.node_state_spec(name);
         let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());

@@ -40,7 +40,8 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
     }
     let is_openshift = cluster.state.settings.components.cluster_type == ClusterType::OpenShift;
     let has_machines = is_openshift && !cluster.platform.is_hosted;
-    let (mut machine_pools, mut live) = (Vec::new(), BTreeMap::new());
+    let mut machine_pools = Vec::new();
+    let mut live = BTreeMap::new();
     if has_machines {
         let reader = FactReader::new(&cluster.connected);
         machine_pools = list_names(&reader, &Kind::MACHINE_CONFIG_POOL).await?;

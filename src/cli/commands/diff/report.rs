@@ -138,7 +138,8 @@ impl ObjectChange {
             let text = output::to_text(ReportFormat::Yaml, object)?;
             Ok(text.trim_start_matches("---\n").to_owned())
         };
-        let (before, after) = (yaml(&self.before)?, yaml(&self.after)?);
+        let before = yaml(&self.before)?;
+        let after = yaml(&self.after)?;
         let name = self.name();
         let header = |object: &Option<Value>| match object {
             Some(_) => name.as_str(),

@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn a_large_event_is_shortened() {
-        let (large, time) = ("x".repeat(100_000), "2026-01-01T00:00:00Z");
+        let large = "x".repeat(100_000);
+        let time = "2026-01-01T00:00:00Z";
         let event = json!({"metadata": {"annotations": {"a": large}}, "message": large, "action": large, "lastTimestamp": time});
         let ShortEvent(event) = serde_json::from_value(event).unwrap();
         assert!(json!(event).to_string().len() < 2 * MAX_MESSAGE);

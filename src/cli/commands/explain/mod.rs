@@ -83,8 +83,11 @@ impl ExplainCommand {
             } => {
                 // Here, --namespace is the namespace of the pod.
                 let cluster = self.cluster.connect_to(None).await?;
-                let given = self.cluster.namespace.as_deref();
-                let namespace = given.unwrap_or(cluster.client.default_namespace());
+                let namespace = self
+                    .cluster
+                    .namespace
+                    .as_deref()
+                    .unwrap_or(cluster.client.default_namespace());
                 let target = ExplainTarget::Pod {
                     namespace: Some(namespace.to_owned()),
                     name,

@@ -9,7 +9,7 @@ use crate::{
     api::SriovNetworkNodeState,
     base::field_error::annotation_path,
     cli::snapshot::{
-        judged_node::{NodeContext, ReadNode},
+        judged_node::{NodeContext, NodeWithVerdict},
         reader::FactReader,
     },
     k8s::{collection::Collection, object::RawObject, pod::sandbox_ready_at},
@@ -31,7 +31,7 @@ pub(super) fn explain(
     if phase != Some("Running") || pod.metadata.deletion_timestamp.is_some() {
         return None;
     }
-    let node = ReadNode::new(None, state, NodeContext::default(), now)?;
+    let node = NodeWithVerdict::new(None, state, NodeContext::default(), now)?;
     if !is_report_newer(node.state.times.report?, sandbox_ready_at(pod)?) {
         return None;
     }
@@ -48,7 +48,8 @@ pub(super) fn explain(
     let mut addresses = attached.iter().filter_map(Attachment::pci_address);
     let (address, fault) =
         addresses.find_map(|it| Some((it, find_vf_fault(it, &requested, state)?)))?;
-    let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+    let namespace = pod.namespace().unwrap_or_default();
+    let name = pod.name_any();
     let (text, reported) = match fault {
         VfFault::Lost => (
             "has lost its VF".to_owned(),
@@ -132,7 +133,8 @@ mod tests {
 
     #[test]
     fn the_recordings_show_lost_and_moved_vfs() {
-        let (moved, recreated) = ("21-override-vfs-in-use", "22-daemonset-pod-loses-vf");
+        let moved = "21-override-vfs-in-use";
+        let recreated = "22-daemonset-pod-loses-vf";
         let used = "0000:01:10.2";
         for (recording, moment, address, started, said) in [
             (recreated, "before", used, "07:00:00", None),
@@ -189,10 +191,8 @@ mod tests {
     async fn the_pods_of_a_node_that_keep_moved_vfs_are_named() {
         let api = FakeApi::default();
         api.put("/api/v1/pods", pod("0000:01:10.2", "07:00:00"));
-        let (cluster, state) = (
-            ConnectedCluster::fake(&api),
-            state("21-override-vfs-in-use", "after"),
-        );
+        let cluster = ConnectedCluster::fake(&api);
+        let state = state("21-override-vfs-in-use", "after");
         let found = read(&FactReader::new(&cluster), &state, NOW.parse().unwrap()).await;
         assert!(
             found[0].text.starts_with("The pod default/p keeps a VF"),

@@ -116,25 +116,28 @@ fn check_replacement(
 
 /// Runs the checks of the command `check`.
 fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>) -> Result<()> {
-    let documents = objects
+    let documents: Vec<Document> = objects
         .iter()
-        .map(|object| Document::new("-", object.clone()));
-    let documents: Vec<Document> = documents.collect();
+        .map(|object| Document::new("-", object.clone()))
+        .collect();
     if !state.has_nodes {
         state = ClusterState::unknown(state.settings, &documents);
     }
     let has_several_policies = objects.len() > 2;
     for checked in Checker::new(state).check_all(&documents) {
-        let errors = checked.errors.iter().map(|error| {
-            let flag = FLAGS
-                .iter()
-                .find(|(field, _)| error.field.starts_with(field));
-            let flag = flag
-                .map(|(_, flag)| format!(" ({flag})"))
-                .unwrap_or_default();
-            format!("{}{flag}: {}", error.field, error.message)
-        });
-        let errors: Vec<String> = errors.collect();
+        let errors: Vec<String> = checked
+            .errors
+            .iter()
+            .map(|error| {
+                let flag = FLAGS
+                    .iter()
+                    .find(|(field, _)| error.field.starts_with(field));
+                let flag = flag
+                    .map(|(_, flag)| format!(" ({flag})"))
+                    .unwrap_or_default();
+                format!("{}{flag}: {}", error.field, error.message)
+            })
+            .collect();
         if !errors.is_empty() {
             bail!(
                 "the webhook would deny the {}: {}",

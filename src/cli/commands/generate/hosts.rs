@@ -71,8 +71,8 @@ impl HostNetwork {
         let pod_ranges =
             items("/spec/podCIDRs").filter_map(|it| it.as_str()?.parse::<IpNet>().ok());
         self.ranges.extend(pod_ranges);
-        let gateway = node["metadata"]["annotations"][OVN_GATEWAY].as_str();
-        let gateway: Value = gateway
+        let gateway: Value = node["metadata"]["annotations"][OVN_GATEWAY]
+            .as_str()
             .and_then(|it| serde_json::from_str(it).ok())
             .unwrap_or_default();
         self.used_macs.extend(
@@ -93,8 +93,9 @@ impl HostNetwork {
     }
 
     pub(super) fn lacks_carrier(&self, pci_address: &str) -> bool {
-        let mut nics = self.nics.iter();
-        nics.any(|nic| nic.pci_address == pci_address && nic.link == LinkState::NoCarrier)
+        self.nics
+            .iter()
+            .any(|nic| nic.pci_address == pci_address && nic.link == LinkState::NoCarrier)
     }
 
     /// Returns the strongest sign that the node uses a NIC. The link says nothing if a policy uses the NIC, because the config daemon

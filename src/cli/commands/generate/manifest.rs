@@ -27,9 +27,11 @@ pub(super) fn write(
     vfs: &VfSettings,
     ipam: Option<&Ipam>,
 ) -> Result<String, Error> {
-    let (name, resource) = (request.name(), request.resource());
-    let policies = targets.policies.iter();
-    let policies: Vec<Value> = policies
+    let name = request.name();
+    let resource = request.resource();
+    let policies: Vec<Value> = targets
+        .policies
+        .iter()
         .map(|it| json!({"name": it.name, "selector": it.selector}))
         .collect();
     let nics = match &vfs.nics {

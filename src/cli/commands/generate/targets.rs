@@ -203,7 +203,8 @@ fn warn_about_other_names(
         .iter()
         .map(|it| (&it.nic.vendor, &it.nic.device_id))
         .collect();
-    let (mut similar, mut count) = (ShortList::default(), 0);
+    let mut similar = ShortList::default();
+    let mut count = 0;
     for node in nodes.iter().filter(|node| !with_nic.contains(node.name())) {
         let mut nics = cluster.nics(node.name()).unwrap_or_default().iter();
         if let Some(nic) = nics.find(|nic| models.contains(&(&nic.vendor, &nic.device_id))) {
@@ -228,7 +229,8 @@ fn retain_supported(
     if known.state.settings.admission.dev_mode.is_enabled() {
         return Ok(());
     }
-    let (ids, mut unsupported) = (known.state.cluster.nic_ids(), ShortList::default());
+    let ids = known.state.cluster.nic_ids();
+    let mut unsupported = ShortList::default();
     nics.retain(|target| {
         let Nic {
             vendor,

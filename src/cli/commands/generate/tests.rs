@@ -417,7 +417,8 @@ fn signs_of_the_traffic_of_the_node_get_a_warning() {
         nic(&json!({"name": name, "pciAddress": name, "mac": mac, "linkSpeed": "1000 Mb/s"}))
     };
     let two = json!([up("enp1s0", mac), up("eno1", "52:54:00:00:00:01")]);
-    let (mut ovn, mut slaac) = (node("a"), node("a"));
+    let mut ovn = node("a");
+    let mut slaac = node("a");
     let gateway = json!({"default": {"mac-address": mac.to_uppercase()}}).to_string();
     ovn["metadata"]["annotations"] = json!({"k8s.ovn.org/l3-gateway-config": gateway});
     slaac["status"] =

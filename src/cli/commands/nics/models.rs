@@ -62,15 +62,19 @@ pub(super) fn name(
     device: &str,
     supported: &BTreeMap<String, String>,
 ) -> Option<String> {
-    let vendor_name = VENDORS.iter().find(|(id, _)| *id == vendor);
-    let vendor_name = vendor_name.map(|(_, name)| *name);
-    let mut models = MODELS.iter();
-    let model = models.find(|(id, devices, _)| *id == vendor && devices.contains(&device));
+    let vendor_name = VENDORS
+        .iter()
+        .find(|(id, _)| *id == vendor)
+        .map(|(_, name)| *name);
+    let model = MODELS
+        .iter()
+        .find(|(id, devices, _)| *id == vendor && devices.contains(&device));
     if let Some((vendor, (_, _, model))) = vendor_name.zip(model) {
         return Some(format!("{vendor} {model}"));
     }
-    let mut lines = supported.iter();
-    let listed = lines.find(|(_, ids)| ids.split_ascii_whitespace().take(2).eq([vendor, device]));
-    let listed = listed.map(|(name, _)| name.as_str());
+    let listed = supported
+        .iter()
+        .find(|(_, ids)| ids.split_ascii_whitespace().take(2).eq([vendor, device]))
+        .map(|(name, _)| name.as_str());
     listed.or(vendor_name).map(str::to_owned)
 }

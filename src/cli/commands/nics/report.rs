@@ -112,13 +112,20 @@ impl NodeGroups {
 
     pub(super) fn add(&mut self, node: &str, state: &ListedState) {
         let status = state.status.as_ref().map(|status| &status.0);
-        let nics = status.map(links).unwrap_or_default().into_iter();
-        let nics = nics.map(|(nic, link, speed)| {
-            let mut wanted = state.spec.interfaces.iter().flatten();
-            let wanted = wanted.find(|wanted| wanted.pci_address == nic.pci_address);
-            self.describe(nic, link, speed, wanted)
-        });
-        let mut nics: Vec<ListedNic> = nics.collect();
+        let mut nics: Vec<ListedNic> = status
+            .map(links)
+            .unwrap_or_default()
+            .into_iter()
+            .map(|(nic, link, speed)| {
+                let wanted = state
+                    .spec
+                    .interfaces
+                    .iter()
+                    .flatten()
+                    .find(|wanted| wanted.pci_address == nic.pci_address);
+                self.describe(nic, link, speed, wanted)
+            })
+            .collect();
         nics.sort();
         let nics = match status.and_then(|status| status.sync_status.as_deref()) {
             _ if !nics.is_empty() => NodeNics::Reported(nics),
@@ -143,12 +150,13 @@ impl NodeGroups {
         let groups = wanted
             .into_iter()
             .flat_map(|it| it.vf_groups.iter().flatten());
-        let policies = groups.map(|group| PolicyUse {
-            name: text(&group.policy_name),
-            resource_name: text(&group.resource_name),
-            vf_range: text(&group.vf_range),
-        });
-        let mut policies: Vec<PolicyUse> = policies.collect();
+        let mut policies: Vec<PolicyUse> = groups
+            .map(|group| PolicyUse {
+                name: text(&group.policy_name),
+                resource_name: text(&group.resource_name),
+                vf_range: text(&group.vf_range),
+            })
+            .collect();
         policies.sort();
         ListedNic {
             pci_address: nic.pci_address.clone(),

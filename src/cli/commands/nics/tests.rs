@@ -64,7 +64,8 @@ fn shows(report: &NicReport, expected: &[&str]) {
 #[tokio::test]
 async fn equal_nodes_form_a_group_and_the_others_are_named() {
     let real = recorded("09-second-policy");
-    let (mut other_mac, mut other_name) = (real.clone(), real.clone());
+    let mut other_mac = real.clone();
+    let mut other_name = real.clone();
     other_mac["status"]["interfaces"][0]["mac"] = "52:54:00:00:00:01".into();
     other_name["status"]["interfaces"][1]["name"] = "eno2".into();
     let api = cluster(&[
@@ -156,8 +157,8 @@ fn each_nic_of_the_chart_has_a_model_name() {
     let path =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/chart/templates/supported-nics.yaml");
     let template = fs::read_to_string(path).unwrap();
-    let lines = template.lines();
-    let lines: Vec<_> = lines
+    let lines: Vec<_> = template
+        .lines()
         .filter_map(|line| line.strip_suffix('"')?.split_once(": \""))
         .collect();
     assert!(lines.len() > 40);
@@ -182,8 +183,9 @@ async fn a_mixed_fleet_fits_one_screen() {
     let names: Vec<String> = (0..30)
         .map(|it| format!("{}-{}", kinds[it % 3].0, it / 3))
         .collect();
-    let nodes = names.iter().zip(kinds.iter().cycle());
-    let mut nodes: Vec<(&str, Value)> = nodes
+    let mut nodes: Vec<(&str, Value)> = names
+        .iter()
+        .zip(kinds.iter().cycle())
         .map(|(name, kind)| (&**name, kind.1.clone()))
         .collect();
     nodes.push(("cp-0", Value::Null));

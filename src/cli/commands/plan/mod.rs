@@ -130,7 +130,8 @@ impl PlanCommand {
         }
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
-        let (mut report, reader) = (self.plan(state, documents)?, FactReader::new(&cluster));
+        let mut report = self.plan(state, documents)?;
+        let reader = FactReader::new(&cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
         report.daemon_set_pods =

@@ -35,8 +35,12 @@ pub(crate) async fn find(
         let Some((node, held)) = pod.held_devices() else {
             return;
         };
-        let old = moved.get(node).copied().into_iter().flatten();
-        let mut old = old.map(|name| format!("{prefix}/{name}"));
+        let mut old = moved
+            .get(node)
+            .copied()
+            .into_iter()
+            .flatten()
+            .map(|name| format!("{prefix}/{name}"));
         pods.extend(
             old.find(|it| held.contains_key(it))
                 .map(|resource| MovedVfPod {

@@ -70,10 +70,9 @@ impl Baseline {
     /// Adds the state between the deletions and the files. The config daemon acts on it at once, unless the rollout is paused.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
         let held = held_nodes::find(state, time::now());
-        let paused = held
+        let paused: BTreeSet<&str> = held
             .iter()
-            .filter(|it| it.reason == HoldReason::Paused.as_str());
-        let paused: BTreeSet<&str> = paused
+            .filter(|it| it.reason == HoldReason::Paused.as_str())
             .flat_map(|it| &it.nodes)
             .map(String::as_str)
             .collect();
@@ -225,10 +224,8 @@ impl<'a> NodeComparison<'a> {
         plan: &NodePlan,
         changes: &mut Vec<NodeChange>,
     ) -> Option<PluginEffect> {
-        let (node, choice) = (
-            self.state.nodes.get(name)?,
-            self.planner.mode(name, &plan.spec)?,
-        );
+        let node = self.state.nodes.get(name)?;
+        let choice = self.planner.mode(name, &plan.spec)?;
         let mode = choice.mode;
         self.notes.extend(
             choice

@@ -82,9 +82,11 @@ struct ListedBudget {
 impl ListedBudget {
     /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such budget must not hide the others.
     fn new(budget: PodDisruptionBudget) -> Option<Self> {
-        let (namespace, name) = (budget.metadata.namespace?, budget.metadata.name?);
-        let selector = Selector::try_from(budget.spec?.selector?).ok();
-        let selector = selector.map(|selector| selector.to_string());
+        let namespace = budget.metadata.namespace?;
+        let name = budget.metadata.name?;
+        let selector = Selector::try_from(budget.spec?.selector?)
+            .ok()
+            .map(|selector| selector.to_string());
         let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
             print_warning(format!(
                 "ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"

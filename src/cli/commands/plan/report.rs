@@ -134,15 +134,17 @@ impl PlanReport {
         if self.drains.is_empty() {
             return BTreeMap::new();
         }
-        let evictions = self.nodes.iter().filter_map(|node| {
-            let request = match node.effect {
-                NodeEffect::Drain => DrainRequest::Drain,
-                NodeEffect::Restart => DrainRequest::Reboot,
-                _ => return None,
-            };
-            Some((node.name.as_str(), request))
-        });
-        evictions.collect()
+        self.nodes
+            .iter()
+            .filter_map(|node| {
+                let request = match node.effect {
+                    NodeEffect::Drain => DrainRequest::Drain,
+                    NodeEffect::Restart => DrainRequest::Reboot,
+                    _ => return None,
+                };
+                Some((node.name.as_str(), request))
+            })
+            .collect()
     }
 
     /// Returns the resources whose VFs move to another resource, by node.
@@ -178,7 +180,8 @@ fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<Strin
 fn describe_waiting_policies(state: &ClusterState) -> impl Iterator<Item = String> {
     let policies = ClusterView::from(&state.cluster).policies_except(DEFAULT_POLICY_NAME);
     policies.filter_map(|policy| {
-        let (name, cause) = (policy.name(), find_wait(policy, &state.cluster)?);
+        let name = policy.name();
+        let cause = find_wait(policy, &state.cluster)?;
         Some(format!(
             "policy {name} waits for nodes, so its NICs were not checked: {cause}"
         ))
@@ -189,20 +192,23 @@ fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
     if state.cluster.daemon_settings().disables_drain {
         return Vec::new();
     }
-    let drained = nodes
+    let drained: BTreeSet<&str> = nodes
         .iter()
-        .filter(|node| matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart));
-    let drained: BTreeSet<&str> = drained.map(|node| node.name.as_str()).collect();
+        .filter(|node| matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart))
+        .map(|node| node.name.as_str())
+        .collect();
     let queues = drain_queues(&state.pools(), state.cluster.nodes(), &drained);
-    let drains = queues.into_iter().map(|queue| PlannedDrains {
-        pool: queue.pool.map(|pool| pool.to_string()),
-        at_once: queue
-            .limit
-            .as_ref()
-            .ok()
-            .map(|limit| *limit.min(&queue.nodes.len())),
-        blocked: queue.limit.err().map(|denial| denial.to_string()),
-        nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
-    });
-    drains.collect()
+    queues
+        .into_iter()
+        .map(|queue| PlannedDrains {
+            pool: queue.pool.map(|pool| pool.to_string()),
+            at_once: queue
+                .limit
+                .as_ref()
+                .ok()
+                .map(|limit| *limit.min(&queue.nodes.len())),
+            blocked: queue.limit.err().map(|denial| denial.to_string()),
+            nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
+        })
+        .collect()
 }

@@ -64,10 +64,10 @@ fn installed_operator(facts: &ClusterFacts) -> Option<&FoundOperator> {
 
 fn kubernetes(facts: &ClusterFacts) -> Finding {
     let version = &facts.version;
-    let numbers = version
+    let mut numbers = version
         .trim_start_matches('v')
-        .split(|it: char| !it.is_ascii_digit());
-    let mut numbers = numbers.map(|number| number.parse::<u32>().ok());
+        .split(|it: char| !it.is_ascii_digit())
+        .map(|number| number.parse::<u32>().ok());
     let (major, minor) = OLDEST_KUBERNETES;
     match numbers.next().flatten().zip(numbers.next().flatten()) {
         None => Unknown.because(format!(
@@ -310,11 +310,10 @@ fn other_operator(facts: &ClusterFacts) -> Finding {
 
 fn other_device_plugin(facts: &ClusterFacts) -> Finding {
     Finding::of(&facts.daemon_sets, |daemon_sets| {
-        let others = daemon_sets
+        let others: ShortList = daemon_sets
             .device_plugins
             .iter()
-            .filter(|it| it.namespace != facts.namespace);
-        let others: ShortList = others
+            .filter(|it| it.namespace != facts.namespace)
             .map(|it| format!("{}/{}", it.namespace, it.name))
             .collect();
         if !others.is_empty() {

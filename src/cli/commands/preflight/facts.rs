@@ -76,8 +76,9 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         .get::<Namespace>(&namespaces, &cluster.namespace)
         .await;
     let has_namespace = !matches!(namespace, Readable::Read(None));
-    let (mut nodes, mut daemon_sets, mut operators) =
-        (Nodes::default(), NetworkDaemonSets::default(), Vec::new());
+    let mut nodes = Nodes::default();
+    let mut daemon_sets = NetworkDaemonSets::default();
+    let mut operators = Vec::new();
     let all_nodes = Collection::of::<Node>(None);
     let all_daemon_sets = Collection::of::<DaemonSet>(None);
     let all_deployments = Collection::of::<Deployment>(None);

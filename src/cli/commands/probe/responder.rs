@@ -30,8 +30,10 @@ impl Responder {
     /// Answers and counts the requests until the sender has finished.
     pub(super) async fn answer(&self, requests: &mut u64) -> Result<()> {
         loop {
-            let sockets = self.sockets.iter();
-            let next = sockets.map(|socket| Box::pin(socket.receive(self.test_id)));
+            let next = self
+                .sockets
+                .iter()
+                .map(|socket| Box::pin(socket.receive(self.test_id)));
             let (received, index, _) = select_all(next).await;
             let (packet, from) = received.context("failed to receive a packet")?;
             match packet.kind {

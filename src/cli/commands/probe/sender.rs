@@ -123,7 +123,8 @@ pub(super) async fn find_largest(
     if arrives(mtu, FULL_SIZE_WITHIN).await {
         return mtu;
     }
-    let (mut good, mut bad) = (SMALL, mtu);
+    let mut good = SMALL;
+    let mut bad = mtu;
     while good + 1 < bad {
         let size = good.midpoint(bad);
         if arrives(size, STEP_WITHIN).await {

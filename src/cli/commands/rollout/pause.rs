@@ -100,8 +100,9 @@ impl PauseReport {
             let flag = pool.map_or_else(String::new, |name| format!(" --pool {name}"));
             format!("{object} is still paused. To resume it: kubectl sriov rollout resume{flag}")
         });
-        let lines = [format!("{} {result}", self.object)].into_iter();
-        let lines = lines.chain(others);
+        let lines = [format!("{} {result}", self.object)]
+            .into_iter()
+            .chain(others);
         lines
             .map(|line| escape_control(&line).into_owned() + "\n")
             .collect()
@@ -112,7 +113,8 @@ async fn read<K>(cluster: &ConnectedCluster, name: &str) -> Result<K>
 where
     K: Resource<DynamicType = ()> + DeserializeOwned,
 {
-    let (kind, namespace) = (K::kind(&()), &cluster.namespace);
+    let kind = K::kind(&());
+    let namespace = &cluster.namespace;
     let object = FactReader::new(cluster).get_own(name).await.required()?;
     object.with_context(|| format!("there is no {kind} {name} in namespace {namespace}"))
 }
@@ -154,10 +156,8 @@ async fn find_paused(cluster: &ConnectedCluster) -> Vec<String> {
     for reason in reader.unreadable() {
         print_warning(format_args!("other pauses are not shown: {reason}"));
     }
-    let (config, pools) = (
-        config.required().unwrap_or_default(),
-        pools.required().unwrap_or_default(),
-    );
+    let config = config.required().unwrap_or_default();
+    let pools = pools.required().unwrap_or_default();
     let pools = pools.iter().filter(|it| it.spec.offload_pool().is_none());
     let config = config.and_then(|config| name_if_paused("config", &config));
     let pools = pools.filter_map(|pool| name_if_paused("pool", pool));

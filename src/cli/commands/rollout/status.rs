@@ -20,7 +20,7 @@ use crate::{
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
-            node::{NamedNode, NodesByName},
+            node::{NameAndNode, NodesByName},
             polling::Polling,
             readable::{ReadError, UnreadableCause},
             reader::FactReader,
@@ -92,7 +92,8 @@ impl RolloutStatusCommand {
         mut report: RolloutReport,
     ) -> Result<RolloutReport> {
         let mut progress = ProgressLines::start();
-        let (mut since, mut lasted) = (Instant::now(), Duration::ZERO);
+        let mut since = Instant::now();
+        let mut lasted = Duration::ZERO;
         let mut failure: Option<String> = None;
         let mut draining = NodesByName::new();
         let mut step = Vec::new();
@@ -149,7 +150,8 @@ impl RolloutStatusCommand {
             .list_own::<SriovNetworkNodePolicy>()
             .await
             .required()?;
-        let (mut report, policies) = (RolloutReport::default(), by_name(&policies));
+        let mut report = RolloutReport::default();
+        let policies = by_name(&policies);
         for name in &self.policies {
             ensure!(
                 policies.contains_key(name),
@@ -173,7 +175,7 @@ impl RolloutStatusCommand {
         }
         if self.policies.is_empty() && report.depends_on_nodes(&config) {
             let mut nodes = NodesByName::new();
-            let add = |_: &_, NamedNode(name, node)| drop(nodes.insert(name, node));
+            let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
             reader
                 .scan(&Collection::of::<Node>(None), |_| true, add)
                 .await
@@ -203,7 +205,7 @@ impl RolloutStatusCommand {
 async fn read_draining(cluster: &ConnectedCluster) -> NodesByName {
     let cordoned = Collection::of::<Node>(None).with_field("spec.unschedulable", "true");
     let mut nodes = NodesByName::new();
-    let add = |NamedNode(name, node)| {
+    let add = |NameAndNode(name, node)| {
         if node.is_cordoned_by_operator() {
             nodes.insert(name, node);
         }

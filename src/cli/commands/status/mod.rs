@@ -102,7 +102,8 @@ impl StatusCommand {
 
     /// Returns the second healthy report in a row, or the last one. The first can be older than the reaction to a new label of a node.
     async fn wait_until_healthy(&self, cluster: &ConnectedCluster) -> StatusReport {
-        let (mut polling, mut progress) = (Polling::start(self.timeout), ProgressLines::start());
+        let mut polling = Polling::start(self.timeout);
+        let mut progress = ProgressLines::start();
         let mut was_healthy = false;
         loop {
             let report = StatusReport::read(cluster, &self.secrets).await;

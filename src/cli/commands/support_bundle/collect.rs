@@ -163,7 +163,8 @@ impl<'a, W: Write> Collector<'a, W> {
         &mut self,
         mut is_wanted: impl FnMut(&Value) -> bool,
     ) -> Result<()> {
-        let (all, mut list) = (self.reader.cluster.collection::<K>(), ObjectList::new());
+        let all = self.reader.cluster.collection::<K>();
+        let mut list = ObjectList::new();
         let add = |_: &_, object: Value| {
             if is_wanted(&object) {
                 list.push(&self.redactor.clean_object(with_kind::<K>(object)));
@@ -184,7 +185,8 @@ impl<'a, W: Write> Collector<'a, W> {
             ("events/nodes.json", about_nodes),
         ] {
             let events = events.only_first(MAX_EVENTS, EVENT_PAGE);
-            let (mut list, mut count) = (ObjectList::new(), 0);
+            let mut list = ObjectList::new();
+            let mut count = 0;
             let add = |_: &_, event: Value| {
                 let mut event = self.redactor.clean_object(with_kind::<Event>(event));
                 self.redactor.clean_messages(&mut event["message"]);
@@ -245,8 +247,9 @@ fn with_kind<K: Resource<DynamicType = ()>>(mut object: Value) -> Value {
 
 /// Returns true for the metadata of a pod of the operator or of a component. Other programs can share the namespace.
 fn is_of_operator(metadata: &Value) -> bool {
-    let names = ["app", "name", "app.kubernetes.io/name"].into_iter();
-    let mut names = names.filter_map(|label| metadata["labels"][label].as_str());
+    let mut names = ["app", "name", "app.kubernetes.io/name"]
+        .into_iter()
+        .filter_map(|label| metadata["labels"][label].as_str());
     names.any(|name| {
         name.starts_with("sriov-")
             || ["operator-webhook", "network-resources-injector"].contains(&name)

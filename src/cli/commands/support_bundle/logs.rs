@@ -84,8 +84,9 @@ pub(super) fn choose<'a>(
             chosen.insert(&pod.node);
         }
     }
-    let unknown = chosen.difference(&all);
-    let unknown = unknown.map(|node| format!("no component has a log on node {node}"));
+    let unknown = chosen
+        .difference(&all)
+        .map(|node| format!("no component has a log on node {node}"));
     let mut omitted: Vec<String> = unknown.collect();
     let others = all.difference(&chosen).count();
     if others > 0 {
@@ -104,7 +105,8 @@ impl LogSource {
         // A node writes the names in the status of its pods.
         let name = |text: &str| text.replace(['/', '\\'], "_");
         let suffix = if self.is_previous { ".previous" } else { "" };
-        let (pod, container) = (name(&self.pod), name(&self.container));
+        let pod = name(&self.pod);
+        let container = name(&self.container);
         format!("logs/{pod}/{container}{suffix}.log")
     }
 

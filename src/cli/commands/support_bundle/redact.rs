@@ -40,8 +40,9 @@ pub(super) struct Redactor {
 impl Redactor {
     pub(super) fn new() -> Self {
         let command = Settings::command();
-        let settings = command.get_arguments();
-        let settings = settings.filter_map(|setting| setting.get_env()?.to_str());
+        let settings = command
+            .get_arguments()
+            .filter_map(|setting| setting.get_env()?.to_str());
         let names = settings.chain(RESERVED_VARIABLES);
         Self {
             known_variables: names.map(str::to_owned).collect(),

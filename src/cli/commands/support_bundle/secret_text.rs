@@ -67,7 +67,8 @@ pub(super) fn remove(text: &str) -> String {
         }
     }
     found.sort_unstable_by_key(|range| range.start);
-    let (mut cleaned, mut copied) = (String::with_capacity(text.len()), 0);
+    let mut cleaned = String::with_capacity(text.len());
+    let mut copied = 0;
     for range in found.into_iter().filter(|range| !range.is_empty()) {
         if range.start >= copied {
             cleaned.push_str(&text[copied..range.start]);
@@ -82,7 +83,8 @@ pub(super) fn remove(text: &str) -> String {
 
 /// Returns the longest sequences of ASCII characters of a class.
 fn runs(text: &str, is_in: impl Fn(u8) -> bool) -> impl Iterator<Item = Range<usize>> {
-    let (bytes, mut at) = (text.as_bytes(), 0);
+    let bytes = text.as_bytes();
+    let mut at = 0;
     std::iter::from_fn(move || {
         let start = at + bytes[at..].iter().position(|it| is_in(*it))?;
         at = start + bytes[start..].iter().take_while(|it| is_in(**it)).count();
@@ -106,9 +108,11 @@ fn find_private_keys(text: &str, found: &mut Vec<Range<usize>>) {
         let is_in_body = |it: &u8| it.is_ascii_alphanumeric() || b"+/=\\\r\n".contains(it);
         bytes.take_while(is_in_body).count()
     }
-    let (mut begin, mut searched) = (None, 0);
+    let mut begin = None;
+    let mut searched = 0;
     for (at, _) in text.match_indices(KEY_MARK) {
-        let (before, end) = (&text[searched..at], at + KEY_MARK.len());
+        let before = &text[searched..at];
+        let end = at + KEY_MARK.len();
         let mark = before.rfind("-----").map_or(at, |mark| searched + mark);
         if text[mark..].starts_with("-----END") {
             let start = begin.take();
@@ -148,8 +152,8 @@ fn find_named_value(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
         quoted if quoted.starts_with(['"', '{', '[']) => quoted,
         _ => value.trim_start_matches([' ', '\t']),
     };
-    let mut schemes = ["Bearer ", "Basic "].into_iter();
-    let value = schemes
+    let value = ["Bearer ", "Basic "]
+        .into_iter()
         .find_map(|scheme| value.strip_prefix(scheme))
         .unwrap_or(value);
     let escapes = value.len() - value.trim_start_matches('\\').len();
@@ -167,7 +171,9 @@ fn find_named_value(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
 
 /// Finds the strings, except for keys, in the JSON object or array that begins at `start`.
 fn find_nested_values(text: &str, start: usize) -> Vec<Range<usize>> {
-    let (mut found, mut depth, mut at) = (Vec::new(), 0_usize, start);
+    let mut found = Vec::new();
+    let mut depth = 0_usize;
+    let mut at = start;
     while let Some(byte) = text.as_bytes().get(at)
         && at - start < MAX_NESTED
     {

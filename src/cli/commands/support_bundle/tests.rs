@@ -132,12 +132,14 @@ async fn bundle(api: &FakeApi) -> (BundleContents, BTreeMap<String, String>) {
         client: Client::new(service, "default"),
         namespace: "sriov".to_owned(),
     };
-    let (mut bytes, names) = (Vec::new(), Defaults::parse_from(["bundle"]).names);
+    let mut bytes = Vec::new();
+    let names = Defaults::parse_from(["bundle"]).names;
     let collector = Collector::new(&cluster, &mut bytes, Timestamp::UNIX_EPOCH);
     let contents = Box::pin(collector.collect(&names, &[])).await.unwrap();
     let mut archive = tar::Archive::new(GzDecoder::new(bytes.as_slice()));
     let entries = archive.entries().unwrap().map(|entry| {
-        let (mut entry, mut text) = (entry.unwrap(), String::new());
+        let mut entry = entry.unwrap();
+        let mut text = String::new();
         entry.read_to_string(&mut text).unwrap();
         let path = entry.path().unwrap();
         let name = path.strip_prefix("sriov-support").unwrap();
@@ -171,8 +173,12 @@ async fn no_planted_secret_reaches_the_archive() {
     let state: Value = serde_json::from_str(&entries["cluster-state.json"]).unwrap();
     assert_eq!(state["kind"], "List");
     let find = |kind: &str| {
-        let mut items = state["items"].as_array().unwrap().iter();
-        items.find(|item| item["kind"] == kind).unwrap()
+        state["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|item| item["kind"] == kind)
+            .unwrap()
     };
     let parse = |text: &Value| serde_json::from_str::<Value>(text.as_str().unwrap()).unwrap();
     let applied = parse(&find("SriovOperatorConfig")["metadata"]["annotations"][LAST_APPLIED]);
@@ -195,9 +201,10 @@ async fn the_archive_lists_what_it_lacks() {
 
 #[test]
 fn a_large_cluster_gives_the_logs_of_few_nodes() {
-    let pods = (0..5000).map(|number| daemon_pod(&format!("n{number}")));
-    let pods = pods.map(|pod| LoggingPod::new(&serde_json::from_value(pod).unwrap()));
-    let pods: Vec<LoggingPod> = pods.collect();
+    let pods: Vec<LoggingPod> = (0..5000)
+        .map(|number| daemon_pod(&format!("n{number}")))
+        .map(|pod| LoggingPod::new(&serde_json::from_value(pod).unwrap()))
+        .collect();
     let troubled = BTreeSet::from(["n4321".to_owned()]);
     let (logs, omitted) = choose(&pods, &[], &troubled);
     assert_eq!(logs.len(), 20);

@@ -133,8 +133,11 @@ impl VerifyCommand {
 
     async fn verify(&self) -> Result<ExitCode> {
         let (cluster, image, wanted) = self.connect().await?;
-        let given = self.cluster.namespace.as_deref();
-        let preferred = given.unwrap_or(cluster.client.default_namespace());
+        let preferred = self
+            .cluster
+            .namespace
+            .as_deref()
+            .unwrap_or(cluster.client.default_namespace());
         let network = TestedNetwork::find(&cluster, &wanted, preferred).await?;
         let reader = FactReader::new(&cluster);
         self.check_nodes(&reader).await?;

@@ -123,8 +123,9 @@ impl TestedNetwork {
 
     /// Returns true if a resource of the network has this name after its prefix.
     pub(super) fn has_resource(&self, name: &str) -> bool {
-        let mut resources = self.resources.iter();
-        resources.any(|resource| resource.rsplit('/').next() == Some(name))
+        self.resources
+            .iter()
+            .any(|resource| resource.rsplit('/').next() == Some(name))
     }
 
     /// Returns a failure if all policies of the resource bind their VFs to a driver without a network interface.
@@ -133,8 +134,10 @@ impl TestedNetwork {
         policies: &[SriovNetworkNodePolicy],
     ) -> Option<TestFailure> {
         let own = policies.iter().filter_map(|policy| {
-            let spec = policy.spec.as_ref();
-            let spec = spec.filter(|spec| self.has_resource(&spec.resource_name))?;
+            let spec = policy
+                .spec
+                .as_ref()
+                .filter(|spec| self.has_resource(&spec.resource_name))?;
             let driver = match (spec.device_type.as_deref(), spec.vdpa_type.as_deref()) {
                 (Some("vfio-pci"), _) => Some("vfio-pci"),
                 (_, Some("vhost")) => Some("vhost-vdpa"),
@@ -157,7 +160,8 @@ async fn find_nad(
     wanted: &NetworkName,
     preferred: &str,
 ) -> Result<NadObject> {
-    let (client, name) = (&cluster.client, &wanted.name);
+    let client = &cluster.client;
+    let name = &wanted.name;
     let namespace = wanted.namespace.as_deref().unwrap_or(preferred);
     let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
     let nad = Readable::with_permission(&nads.right("get"), nads.get(client, name).await);
@@ -207,7 +211,8 @@ async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<S
             Some(ready) => &ready.message,
             None => "the operator has not reconciled it yet",
         };
-        let (kind, namespace) = (kind.as_str(), network.metadata.namespace?);
+        let kind = kind.as_str();
+        let namespace = network.metadata.namespace?;
         return Some(format!(
             "{kind} {namespace}/{name} has no NetworkAttachmentDefinition: {cause}"
         ));

@@ -117,8 +117,11 @@ impl ObservedPod {
     /// Returns the addresses of the VF, without the link-local addresses of IPv6.
     pub(super) fn addresses(&self) -> Vec<IpAddr> {
         let attachment = self.attachment().unwrap_or_default();
-        let texts = attachment.ips.iter().flatten();
-        let addresses = texts.filter_map(|text| text.parse().ok());
+        let addresses = attachment
+            .ips
+            .iter()
+            .flatten()
+            .filter_map(|text| text.parse().ok());
         addresses
             .filter(|it| !matches!(it, IpAddr::V6(address) if address.is_unicast_link_local()))
             .collect()

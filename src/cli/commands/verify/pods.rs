@@ -53,7 +53,8 @@ impl<'a> TestPods<'a> {
 
     /// Fails if the user could create a pod, but not read or delete it. The API server checks permissions before it looks for the pod.
     pub(super) async fn check_permissions(&self, name: &str) -> Result<()> {
-        let (api, dry_run) = (self.api(), DeleteParams::default().dry_run());
+        let api = self.api();
+        let dry_run = DeleteParams::default().dry_run();
         let read = call("read", name, api.get_opt(name)).await.map(drop);
         let deleted = call("delete", name, delete(&api, name, &dry_run)).await;
         for (verb, result) in [("get", read), ("delete", deleted.map(drop))] {
@@ -65,7 +66,8 @@ impl<'a> TestPods<'a> {
     pub(super) async fn create(&mut self, manifest: Value) -> Result<ObservedPod> {
         let pod: Pod = serde_json::from_value(manifest)?;
         let name = pod.metadata.name.clone().unwrap_or_default();
-        let (api, params) = (self.api(), PostParams::default());
+        let api = self.api();
+        let params = PostParams::default();
         // The message of the API server names a missing permission, a quota or a denying webhook.
         let created = call("create", "a test pod", api.create(&params, &pod)).await;
         if created
@@ -124,7 +126,8 @@ impl<'a> TestPods<'a> {
     }
 
     pub(super) async fn delete(&self, name: &str) -> Result<(), CallError> {
-        let (api, params) = (self.api(), DeleteParams::default());
+        let api = self.api();
+        let params = DeleteParams::default();
         let request = delete(&api, name, &params);
         call("delete", format!("pod {name}"), request)
             .await
@@ -148,7 +151,8 @@ impl<'a> TestPods<'a> {
 
     /// Returns when the deleted pods are gone, so that their VFs are free.
     pub(super) async fn wait_until_gone(&self) {
-        let (pods, client) = (self.collection(), &self.reader.cluster.client);
+        let pods = self.collection();
+        let client = &self.reader.cluster.client;
         for name in &self.created {
             while let Ok(Some(_)) = pods.get::<Pod>(client, name).await {
                 sleep(POLL_PERIOD).await;

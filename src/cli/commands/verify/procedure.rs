@@ -52,8 +52,11 @@ impl TestRun<'_> {
     pub(super) async fn run(&mut self) -> Result<TestOutcome> {
         let started = Instant::now();
         self.pods.check_permissions(&self.next_name()).await?;
-        let first = self.nodes.first().cloned();
-        let mut placement = first.map_or(PodPlacement::Anywhere, PodPlacement::On);
+        let mut placement = self
+            .nodes
+            .first()
+            .cloned()
+            .map_or(PodPlacement::Anywhere, PodPlacement::On);
         self.start_pod(&placement).await?;
         let mut failing: Option<(FailureCause, Instant)> = None;
         loop {

@@ -67,8 +67,10 @@ impl VerifyReport {
         pods: &[ObservedPod],
         failure: Option<TestFailure>,
     ) -> Self {
-        let sent = pods.get(1).and_then(ObservedPod::report);
-        let sent = sent.unwrap_or_default();
+        let sent = pods
+            .get(1)
+            .and_then(ObservedPod::report)
+            .unwrap_or_default();
         let peer_mtu = sent.paths.iter().find_map(|it| Some(it.sizes?.peer_mtu));
         let placed = pods.iter().filter(|pod| !pod.node().is_empty());
         let results = placed.map(|pod| PodResult {

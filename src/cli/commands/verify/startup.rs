@@ -29,13 +29,12 @@ const WITHOUT_ADDRESS: &str = "IPAM plugin returned missing IP config";
 
 /// Returns the state of a pod whose container has not started.
 pub(super) fn judge(network: &TestedNetwork, pod: &ObservedPod) -> TestVerdict {
-    let (name, node) = (pod.name(), pod.node());
+    let name = pod.name();
+    let node = pod.node();
     let status = pod.pod.status.clone().unwrap_or_default();
     if status.phase.as_deref() == Some("Failed") {
-        let (reason, message) = (
-            status.reason.unwrap_or_default(),
-            status.message.unwrap_or_default(),
-        );
+        let reason = status.reason.unwrap_or_default();
+        let message = status.message.unwrap_or_default();
         return TestVerdict::Failed(FailureCause::PodRejected.with(
             format!("node {node} rejected the test pod: {reason}: {message}"),
             format!("kubectl sriov explain node/{node}"),
@@ -61,8 +60,10 @@ fn explain_unscheduled(
     supply: Option<NodeSupply>,
 ) -> TestFailure {
     let resources = network.resources.join(" and ");
-    let mut lacking = network.resources.iter();
-    let lacks_vf = lacking.any(|resource| message.contains(&format!("Insufficient {resource}")));
+    let lacks_vf = network
+        .resources
+        .iter()
+        .any(|resource| message.contains(&format!("Insufficient {resource}")));
     // The scheduler also says "Insufficient" about nodes that have no such NIC.
     match supply {
         Some(NodeSupply { offering: 0, .. }) => FailureCause::ResourceNotOffered.with(
@@ -86,7 +87,8 @@ fn explain_unscheduled(
 
 fn judge_container(pod: &ObservedPod) -> Option<TestVerdict> {
     let waiting = pod.container()?.waiting.as_ref()?;
-    let (node, reason) = (pod.node(), waiting.reason.as_deref()?);
+    let node = pod.node();
+    let reason = waiting.reason.as_deref()?;
     let message = waiting.message.as_deref().unwrap_or_default();
     let failure = match reason {
         "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName" => {
@@ -112,10 +114,13 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
     }
     let is_failure = |event: &&Event| event.reason.as_deref() == Some("FailedCreatePodSandBox");
     let failures = pod.events.iter().filter(is_failure);
-    let attempts = failures.clone().map(|event| occurrences(event).1);
-    let attempts = attempts.fold(0, u32::saturating_add);
+    let attempts = failures
+        .clone()
+        .map(|event| occurrences(event).1)
+        .fold(0, u32::saturating_add);
     let message = failures.max_by_key(|event| last_seen(event))?;
-    let (message, node) = (message.message.as_deref()?, pod.node());
+    let message = message.message.as_deref()?;
+    let node = pod.node();
     let what = format!("a CNI plugin failed on node {node}: {message}");
     let (failure, limit) = if message.contains(WITHOUT_ADDRESS) {
         let remedy = "if the network has static IPAM, give each pod an address with --ips";

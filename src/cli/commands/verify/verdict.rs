@@ -46,7 +46,8 @@ pub(super) fn route(a: &ObservedPod, b: &ObservedPod) -> String {
 
 /// Finds a failure that one started pod shows by itself.
 fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFailure> {
-    let (node, report) = (pod.node(), pod.report());
+    let node = pod.node();
+    let report = pod.report();
     if let (Some(ended), None) = (pod.termination(), &report) {
         let message = ended.message.as_deref().unwrap_or_default();
         let reason = ended.reason.as_deref().unwrap_or_default();
@@ -120,8 +121,10 @@ fn find_duplicate(network: &TestedNetwork, pods: &[ObservedPod]) -> Option<TestF
         return None;
     };
     let taken = first.addresses();
-    let mut addresses = second.addresses().into_iter();
-    let address = addresses.find(|address| taken.contains(address))?;
+    let address = second
+        .addresses()
+        .into_iter()
+        .find(|address| taken.contains(address))?;
     let (what, remedy) = match network.ipam.as_deref() {
         Some("host-local") => (
             ", because host-local assigns the same range on each node",
@@ -173,8 +176,10 @@ fn judge_traffic(
             "run the command again",
         ));
     }
-    let mut paths = report.paths.iter();
-    let failure = paths.find_map(|path| find_mtu_failure(responder, sender, path));
+    let failure = report
+        .paths
+        .iter()
+        .find_map(|path| find_mtu_failure(responder, sender, path));
     failure.map_or(TestVerdict::Passed, TestVerdict::Failed)
 }
 
@@ -185,7 +190,8 @@ fn explain_silence(
     path: &ProbedPath,
     has_other_answer: bool,
 ) -> TestFailure {
-    let (peer, route) = (path.peer, route(sender, responder));
+    let peer = path.peer;
+    let route = route(sender, responder);
     let has_arrived = !has_other_answer && responder.report().is_some_and(|it| it.requests > 0);
     let mut what = if has_arrived {
         format!(
@@ -217,8 +223,10 @@ fn find_mtu_failure(
     sender: &ObservedPod,
     path: &ProbedPath,
 ) -> Option<TestFailure> {
-    let (sizes, mtu) = (path.sizes?, sender.interface()?.mtu);
-    let (from, to) = (sender.node(), responder.node());
+    let sizes = path.sizes?;
+    let mtu = sender.interface()?.mtu;
+    let from = sender.node();
+    let to = responder.node();
     if sizes.peer_mtu != mtu {
         return Some(FailureCause::MtuMismatch.with(
             format!(

@@ -26,12 +26,14 @@ pub(super) async fn add_claimed_vfs(
     prefix: &str,
     pods: &mut [HoldingPod],
 ) {
-    let wanted = pods.iter().flat_map(|pod| {
-        pod.claims
-            .all()
-            .filter_map(|source| key(&pod.namespace, source))
-    });
-    let wanted: BTreeSet<ObjectKey> = wanted.collect();
+    let wanted: BTreeSet<ObjectKey> = pods
+        .iter()
+        .flat_map(|pod| {
+            pod.claims
+                .all()
+                .filter_map(|source| key(&pod.namespace, source))
+        })
+        .collect();
     let vfs = read_vfs(reader, &wanted).await;
     let Some(vfs) = vfs.read().filter(|vfs| !vfs.is_empty()) else {
         return;

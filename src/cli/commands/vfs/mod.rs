@@ -87,9 +87,12 @@ impl VfsCommand {
 
 impl VfQuery {
     async fn read(&self, cluster: &ConnectedCluster, format: ReportFormat) -> Result<VfReport> {
-        let (reader, filter) = (FactReader::new(cluster), &self.filter);
+        let reader = FactReader::new(cluster);
+        let filter = &self.filter;
         let prefix = format!("{}/", self.prefix(&reader).await);
-        let (mut nodes, mut wanted, mut pods) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut nodes = BTreeMap::new();
+        let mut wanted = BTreeMap::new();
+        let mut pods = Vec::new();
         let mut defined = Vec::new();
         let all_nodes = filter.nodes();
         let states = filter.narrow(
@@ -97,7 +100,8 @@ impl VfQuery {
             "metadata.name",
         );
         let policies = cluster.collection::<SriovNetworkNodePolicy>();
-        let (all_pods, mention) = (self.pods(), format!("\"{prefix}"));
+        let all_pods = self.pods();
+        let mention = format!("\"{prefix}");
         let has_device = |pod: &RawObject| {
             pod.text.contains(&mention) || pod.text.contains("\"resourceClaimName\"")
         };

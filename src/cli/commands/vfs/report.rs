@@ -114,7 +114,8 @@ struct NodeEntry {
 
 impl HoldingPod {
     pub(super) fn new(pod: &PodFields) -> Option<Self> {
-        let (node, claims) = (pod.holding_node()?, pod.claims());
+        let node = pod.holding_node()?;
+        let claims = pod.claims();
         let devices = pod.held_devices().map(|(_, devices)| devices);
         if devices.is_none() && claims.all().next().is_none() {
             return None;

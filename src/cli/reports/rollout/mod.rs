@@ -27,7 +27,7 @@ use crate::{
     base::text::{MAX_LINE, shorten},
     cli::snapshot::{
         installation::STOPPED,
-        judged_node::{NodeContext, ReadNode},
+        judged_node::{NodeContext, NodeWithVerdict},
     },
     rules::{
         model::{NodeSummary, pool::Pool},
@@ -110,8 +110,9 @@ struct CurrentConditions<'a>(&'a ObjectMeta, &'a [Condition]);
 
 impl<'a> CurrentConditions<'a> {
     fn get(self, type_: &str) -> Option<&'a Condition> {
-        let mut conditions = self.1.iter();
-        conditions.find(|it| it.type_ == type_ && it.observed_generation == self.0.generation)
+        self.1
+            .iter()
+            .find(|it| it.type_ == type_ && it.observed_generation == self.0.generation)
     }
 
     fn reason(self, kind: ConditionKind) -> Option<&'a str> {
@@ -207,7 +208,8 @@ impl RolloutReport {
         if name != DEFAULT_POLICY_NAME {
             // Neither a policy without VFs nor one for an empty node pool is `Ready`.
             let is_empty = policy.spec.as_ref().is_some_and(|spec| spec.num_vfs == 0);
-            let (object, status) = (format!("policy/{name}"), policy.status.as_ref());
+            let object = format!("policy/{name}");
+            let status = policy.status.as_ref();
             self.add_selection(object, &policy.metadata, status, |ready, matched| {
                 is_empty && matched > 0 || ready.reason == WAITING_FOR_NODES
             });
@@ -279,7 +281,8 @@ impl RolloutReport {
         policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
-        let Some(read) = ReadNode::new(Some(node.clone()), state, NodeContext::default(), now)
+        let Some(read) =
+            NodeWithVerdict::new(Some(node.clone()), state, NodeContext::default(), now)
         else {
             return;
         };
@@ -307,7 +310,7 @@ impl RolloutReport {
     }
 
     /// Describes a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.
-    fn find_unmoved(&self, read: &ReadNode) -> Option<(RolloutPhase, String, String)> {
+    fn find_unmoved(&self, read: &NodeWithVerdict) -> Option<(RolloutPhase, String, String)> {
         let node = &read.node;
         let pool = self
             .pools
@@ -341,11 +344,12 @@ impl RolloutReport {
 
 /// Returns the state, the reason and the message of a node that has not finished.
 fn find_unfinished(
-    read: &ReadNode,
+    read: &NodeWithVerdict,
     state: &SriovNetworkNodeState,
     policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
 ) -> Option<(RolloutPhase, String, String)> {
-    let (node, verdict) = (&read.node, &read.verdict);
+    let node = &read.node;
+    let verdict = &read.verdict;
     let nics = state.spec.interfaces.as_deref().unwrap_or_default();
     if !verdict.is_in_rollout() || nics.is_empty() && verdict.report == DaemonReport::Missing {
         return None;

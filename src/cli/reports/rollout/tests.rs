@@ -23,7 +23,8 @@ fn readiness(report: &DaemonReport) -> NodeReadiness {
 fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> SriovNetworkNodePolicy {
     let conditions = nodes.conditions(invalid).into_iter().map(|it| {
         let status = if it.status { "True" } else { "False" };
-        let (kind, now) = (it.kind.name(), Timestamp::UNIX_EPOCH);
+        let kind = it.kind.name();
+        let now = Timestamp::UNIX_EPOCH;
         Condition::new(&[], kind, status, it.reason, &it.message, Some(2), now)
     });
     object(json!({

@@ -117,8 +117,10 @@ fn serving(
     component: Component,
     configuration: WebhookConfiguration,
 ) -> CertificateStatus {
-    let live = gathered.configurations.get(&configuration);
-    let live = live.and_then(|live| live.read()?.as_ref());
+    let live = gathered
+        .configurations
+        .get(&configuration)
+        .and_then(|live| live.read()?.as_ref());
     let bundle = live.map(ca_bundle);
     let details = |secret: &Secret| details(secret, endpoint, bundle.as_ref(), gathered.now);
     let secret = find(&gathered.secrets, &endpoint.secret);
@@ -174,7 +176,8 @@ fn details(
 
 /// Returns the kind and the name of the issuer of a Secret, if users of other namespaces can get certificates from the same CA.
 fn find_shared_issuer(secret: &Secret) -> Option<String> {
-    let (annotations, data) = (secret.metadata.annotations.as_ref()?, secret.data.as_ref()?);
+    let annotations = secret.metadata.annotations.as_ref()?;
+    let data = secret.data.as_ref()?;
     let kind = annotations.get("cert-manager.io/issuer-kind")?;
     let name = annotations.get("cert-manager.io/issuer-name")?;
     let is_own_ca = data.get(CA_CRT) == data.get(TLS_CRT);

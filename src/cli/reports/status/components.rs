@@ -139,13 +139,18 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
     let selector = live.spec.as_ref().map(|spec| &spec.selector);
     let failing_pod = FailingPod::find(&gathered.pods, selector);
     // While old pods are left, each change of the status is a step of the update.
-    let writes = live.metadata.managed_fields.iter().flatten();
-    let steps = writes.filter(|write| write.subresource.is_none() || outdated > 0);
+    let steps = live
+        .metadata
+        .managed_fields
+        .iter()
+        .flatten()
+        .filter(|write| write.subresource.is_none() || outdated > 0);
     let last_step = steps.filter_map(|write| Some(write.time.as_ref()?.0)).max();
     let is_updating = last_step.is_some_and(|at| span(at, gathered.now) < UPDATE_STEP)
         && !failing_pod.as_ref().is_some_and(FailingPod::has_error);
-    let labels = node_selector(live).into_iter().flatten();
-    let labels: Vec<String> = labels
+    let labels: Vec<String> = node_selector(live)
+        .into_iter()
+        .flatten()
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
     WorkloadStatus {

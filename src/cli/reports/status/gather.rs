@@ -31,8 +31,8 @@ use crate::{
         client::ConnectedCluster,
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup, HoldsByNode},
-        judged_node::{NodeContext, ReadNode},
-        node::{NamedNode, NodesByName},
+        judged_node::{NodeContext, NodeWithVerdict},
+        node::{NameAndNode, NodesByName},
         operator_settings::find_variable,
         part::Part,
         readable::Readable,
@@ -189,7 +189,7 @@ pub(crate) async fn gather(
         reader.list(&machine_configs),
     );
     let node_states = kept.all(Part::NodeStates).await;
-    let nodes = kept.all::<NamedNode>(Part::Nodes).await;
+    let nodes = kept.all::<NameAndNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = time::now();
     let judged = judge(&node_states, &nodes, now);
@@ -232,13 +232,13 @@ fn judge(
     states: &Readable<Vec<SriovNetworkNodeState>>,
     nodes: &Readable<NodesByName>,
     now: Timestamp,
-) -> BTreeMap<String, ReadNode> {
+) -> BTreeMap<String, NodeWithVerdict> {
     let judged = states.read().into_iter().flatten().filter_map(|state| {
         let name = state.metadata.name.clone()?;
         let node = nodes.read().and_then(|nodes| nodes.get(&name)).cloned();
         Some((
             name,
-            ReadNode::new(node, state, NodeContext::default(), now)?,
+            NodeWithVerdict::new(node, state, NodeContext::default(), now)?,
         ))
     });
     judged.collect()
@@ -247,10 +247,10 @@ fn judge(
 /// Returns the holds in the conditions. Decides only about the nodes that have no conditions.
 async fn read_holds(
     reader: &FactReader<'_>,
-    judged: &BTreeMap<String, ReadNode>,
+    judged: &BTreeMap<String, NodeWithVerdict>,
     nodes: &Readable<NodesByName>,
 ) -> anyhow::Result<Vec<HeldGroup>> {
-    let is_shown = |name: &String| judged.get(name).is_some_and(ReadNode::shows_hold);
+    let is_shown = |name: &String| judged.get(name).is_some_and(NodeWithVerdict::shows_hold);
     let are_all_shown = nodes.read().is_some_and(|nodes| {
         let mut used = nodes
             .iter()
@@ -273,20 +273,23 @@ async fn read_holds(
 /// config daemons that are working come next.
 async fn read_logs(
     cluster: &ConnectedCluster,
-    judged: &BTreeMap<String, ReadNode>,
+    judged: &BTreeMap<String, NodeWithVerdict>,
     pods: &Readable<Vec<Pod>>,
 ) -> BTreeMap<String, DaemonLog> {
     let Some(pods) = pods.read() else {
         return BTreeMap::new();
     };
-    let unfinished = judged.iter().filter(|(_, node)| node.has_daemon_work());
-    let mut unfinished: Vec<_> = unfinished.collect();
+    let mut unfinished: Vec<_> = judged
+        .iter()
+        .filter(|(_, node)| node.has_daemon_work())
+        .collect();
     unfinished.sort_by_key(|(_, node)| (!node.verdict.phase.is_failure(), node.verdict.since));
     let with_pod = unfinished.into_iter().filter_map(|(name, node)| {
         let pod = find_pod(pods, CONFIG_DAEMON, name)?;
         Some((name, node, pod.metadata.name.as_deref()?))
     });
-    let (client, namespace) = (&cluster.client, &cluster.namespace);
+    let client = &cluster.client;
+    let namespace = &cluster.namespace;
     let logs = with_pod.take(MAX_LOGS).map(|(name, node, pod)| async move {
         let log = DaemonLog::read(client, namespace, pod, node.state.generation).await;
         (node.verdict.phase.is_failure() || log.has_failed).then(|| (name.clone(), log))
@@ -376,7 +379,8 @@ mod tests {
 
     #[tokio::test]
     async fn large_objects_of_users_do_not_stay_in_memory() {
-        let (api, large) = (FakeApi::default(), "x".repeat(100_000));
+        let api = FakeApi::default();
+        let large = "x".repeat(100_000);
         let metadata = json!({"name": "large", "namespace": "tenant", "annotations": {OWNER_ANNOTATION: large}});
         let spec = json!({"resourceName": large, "ipam": large});
         for path in [
@@ -392,10 +396,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_nodes_of_replicas_are_read() {
-        let (api, labels) = (
-            FakeApi::default(),
-            json!({"app.kubernetes.io/name": "sriov-operator"}),
-        );
+        let api = FakeApi::default();
+        let labels = json!({"app.kubernetes.io/name": "sriov-operator"});
         let metadata = json!({"name": "op", "namespace": "sriov", "labels": labels});
         let spec = json!({"selector": {"matchLabels": labels}, "template": {"metadata": metadata}});
         api.put(

@@ -34,13 +34,17 @@ impl From<DynamicObject> for ListedNetwork {
     fn from(object: DynamicObject) -> Self {
         let text =
             |value: &Value| shorten(value.as_str().unwrap_or_default(), MAX_TEXT).into_owned();
-        let (spec, conditions) = (&object.data["spec"], &object.data["status"]["conditions"]);
-        let mut conditions = conditions.as_array().into_iter().flatten();
-        let ready = conditions.find(|condition| {
-            condition["type"] == "Ready"
-                && condition["observedGeneration"].as_i64() >= object.metadata.generation
-        });
-        let ready = ready.unwrap_or(&Value::Null);
+        let spec = &object.data["spec"];
+        let conditions = &object.data["status"]["conditions"];
+        let ready = conditions
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|condition| {
+                condition["type"] == "Ready"
+                    && condition["observedGeneration"].as_i64() >= object.metadata.generation
+            })
+            .unwrap_or(&Value::Null);
         Self {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     base::text::{ShortList, node_count, one_line},
-    cli::snapshot::{daemon_log::DaemonLog, judged_node::ReadNode, readable::Readable},
+    cli::snapshot::{daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable},
     rules::{
         model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
         node::config_daemon::known_errors,
@@ -49,7 +49,7 @@ impl NodeProblem {
 }
 
 impl NodeFindings {
-    pub(super) fn add(&mut self, name: &str, node: &ReadNode, has_new_plugin: bool) {
+    pub(super) fn add(&mut self, name: &str, node: &NodeWithVerdict, has_new_plugin: bool) {
         if node.is_starting() {
             self.starting += 1;
         } else if has_new_plugin || !node.is_quiet() {

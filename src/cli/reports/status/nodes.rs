@@ -16,7 +16,7 @@ use crate::{
         time::annotation_text,
     },
     cli::snapshot::{
-        judged_node::{NodeContext, ReadNode},
+        judged_node::{NodeContext, NodeWithVerdict},
         node::{is_pod_new, resource_prefix},
     },
     k8s::pod::node_of,
@@ -134,13 +134,15 @@ impl NodesStatus {
         let prefix =
             resource_prefix(plugin.and_then(|plugin| plugin.spec.as_ref()?.template.spec.as_ref()));
         let pods = gathered.pods.read().into_iter().flatten();
-        let new_plugins = pods.filter(|pod| {
-            pod.labels()
-                .get("app")
-                .is_some_and(|app| app == DEVICE_PLUGIN)
-                && is_pod_new(pod, gathered.now)
-        });
-        let new_plugins: BTreeSet<&str> = new_plugins.filter_map(node_of).collect();
+        let new_plugins: BTreeSet<&str> = pods
+            .filter(|pod| {
+                pod.labels()
+                    .get("app")
+                    .is_some_and(|app| app == DEVICE_PLUGIN)
+                    && is_pod_new(pod, gathered.now)
+            })
+            .filter_map(node_of)
+            .collect();
         for state in reported {
             let name = state.metadata.name.as_deref().unwrap_or_default();
             let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));
@@ -148,7 +150,7 @@ impl NodesStatus {
                 prefix,
                 events: &[],
             };
-            let read = ReadNode::new(summary.cloned(), state, context, gathered.now);
+            let read = NodeWithVerdict::new(summary.cloned(), state, context, gathered.now);
             let mut node = node(state, read.as_ref());
             if let Some(read) = &read {
                 node.offered = summary.and_then(|_| offered(read, prefix));
@@ -180,7 +182,7 @@ impl NodesStatus {
     }
 }
 
-fn node(state: &SriovNetworkNodeState, read: Option<&ReadNode>) -> NodeStatus {
+fn node(state: &SriovNetworkNodeState, read: Option<&NodeWithVerdict>) -> NodeStatus {
     let status = state.status.as_ref();
     let found = status
         .and_then(|status| status.interfaces.as_deref())
@@ -214,9 +216,11 @@ fn node(state: &SriovNetworkNodeState, read: Option<&ReadNode>) -> NodeStatus {
     }
 }
 
-fn offered(read: &ReadNode, prefix: Option<&str>) -> Option<BTreeMap<String, u32>> {
-    let (node, resources) = (&read.node, read.state.vfs.iter());
-    resources
+fn offered(read: &NodeWithVerdict, prefix: Option<&str>) -> Option<BTreeMap<String, u32>> {
+    let node = &read.node;
+    read.state
+        .vfs
+        .iter()
         .map(|(resource, _)| Some((resource.to_string(), node.offered(prefix, resource)?)))
         .collect()
 }
@@ -239,12 +243,10 @@ fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
     }
 }
 
-fn drain(read: &ReadNode) -> Option<DrainStatus> {
+fn drain(read: &NodeWithVerdict) -> Option<DrainStatus> {
     let state = &read.state;
-    let (asked, current) = (
-        read.request().unwrap_or(IDLE),
-        state.drain_progress().unwrap_or(IDLE),
-    );
+    let asked = read.request().unwrap_or(IDLE);
+    let current = state.drain_progress().unwrap_or(IDLE);
     // An unknown value is shown too, because it can stop the config daemon.
     (asked != IDLE || current != IDLE).then(|| DrainStatus {
         asked: shorten(asked, MAX_STATE).into_owned(),

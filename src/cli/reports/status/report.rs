@@ -190,13 +190,14 @@ impl MirrorPod {
         let mirrors = pods
             .iter()
             .filter(|pod| pod.annotations().contains_key(MIRROR_ANNOTATION));
-        let mirrors = mirrors.filter_map(|pod| {
-            Some(Self {
-                name: pod.name_any(),
-                node: pod.spec.as_ref()?.node_name.clone()?,
+        mirrors
+            .filter_map(|pod| {
+                Some(Self {
+                    name: pod.name_any(),
+                    node: pod.spec.as_ref()?.node_name.clone()?,
+                })
             })
-        });
-        mirrors.collect()
+            .collect()
     }
 }
 
@@ -231,15 +232,18 @@ impl ConfigStatus {
         let features = config.spec.features();
         let gates = Feature::KNOWN.iter();
         let generation = config.metadata.generation;
-        let conditions = config.status.iter().flat_map(|status| &status.conditions);
-        let conditions = conditions.map(|condition| ConditionStatus {
-            type_: condition.type_.clone(),
-            status: condition.status.clone(),
-            reason: condition.reason.clone(),
-            message: condition.message.clone(),
-            since: condition.last_transition_time.clone(),
-            current: condition.observed_generation == generation,
-        });
+        let conditions = config
+            .status
+            .iter()
+            .flat_map(|status| &status.conditions)
+            .map(|condition| ConditionStatus {
+                type_: condition.type_.clone(),
+                status: condition.status.clone(),
+                reason: condition.reason.clone(),
+                message: condition.message.clone(),
+                since: condition.last_transition_time.clone(),
+                current: condition.observed_generation == generation,
+            });
         Self {
             generation,
             deleting_since: config.metadata.deletion_timestamp.as_ref().map(|at| at.0),
@@ -325,8 +329,11 @@ impl PolicyStatus {
             ("device=", text(&selector.device_id)),
             ("filter=", text(&selector.net_filter)),
         ];
-        let nics = nics.into_iter().filter(|(_, text)| !text.is_empty());
-        let nics: Vec<String> = nics.map(|(key, text)| format!("{key}{text}")).collect();
+        let nics: Vec<String> = nics
+            .into_iter()
+            .filter(|(_, text)| !text.is_empty())
+            .map(|(key, text)| format!("{key}{text}"))
+            .collect();
         let nodes = spec
             .node_selector
             .iter()

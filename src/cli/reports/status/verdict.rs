@@ -20,7 +20,8 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         [] => {}
         [only] => return (StatusVerdict::Unhealthy, short(&only.what)),
         [first, ..] => {
-            let (count, first) = (report.problems.len(), short(&first.what));
+            let count = report.problems.len();
+            let first = short(&first.what);
             let summary = format!("{count} problems. The first: {first}");
             return (StatusVerdict::Unhealthy, summary);
         }
@@ -32,8 +33,11 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         }
     }
     let rollout = find_rollout(gathered);
-    let first = rollout.deciding().next().map(|it| short(&it.line()));
-    let first = first.unwrap_or_default();
+    let first = rollout
+        .deciding()
+        .next()
+        .map(|it| short(&it.line()))
+        .unwrap_or_default();
     let mut workloads = report
         .components
         .iter()
@@ -65,7 +69,8 @@ fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
     for pool in gathered.pools.read().into_iter().flatten() {
         rollout.add_pool(pool);
     }
-    let (policies, nodes) = (by_name(policies), gathered.nodes.read());
+    let policies = by_name(policies);
+    let nodes = gathered.nodes.read();
     for state in gathered.node_states.read().into_iter().flatten() {
         if let Some(node) = nodes.and_then(|nodes| nodes.get(&state.name_any())) {
             rollout.add_node(node, state, &policies, gathered.now);

@@ -119,8 +119,10 @@ fn registered(live: &Value) -> RegisteredWebhook {
 
 /// Returns the `caBundle` of a webhook configuration.
 pub(crate) fn ca_bundle(live: &Value) -> Bundle {
-    let text = live.pointer("/webhooks/0/clientConfig/caBundle");
-    let text = text.and_then(Value::as_str).unwrap_or_default();
+    let text = live
+        .pointer("/webhooks/0/clientConfig/caBundle")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
     Bundle::from_live(&STANDARD.decode(text).unwrap_or_default())
 }
 
@@ -237,8 +239,9 @@ mod tests {
         for (key, value) in spec.as_object().unwrap() {
             pod["spec"][key] = value.clone();
         }
-        let policies = policies.iter().map(|policy| json!({ "spec": policy }));
         let policies: Vec<NetworkPolicy> = policies
+            .iter()
+            .map(|policy| json!({ "spec": policy }))
             .map(|policy| serde_json::from_value(policy).unwrap())
             .collect();
         webhook_access(&serde_json::from_value(pod).unwrap(), &policies)

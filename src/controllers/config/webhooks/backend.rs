@@ -35,8 +35,12 @@ pub(super) struct LiveService {
 impl From<&Service> for LiveService {
     fn from(service: &Service) -> Self {
         let spec = service.spec.clone().unwrap_or_default();
-        let port = spec.ports.iter().flatten().next();
-        let port = port.and_then(|port| port.target_port.as_ref());
+        let port = spec
+            .ports
+            .iter()
+            .flatten()
+            .next()
+            .and_then(|port| port.target_port.as_ref());
         Self {
             address: spec.cluster_ip.and_then(|address| address.parse().ok()),
             is_managed: is_managed(&service.metadata),
@@ -62,7 +66,8 @@ impl Backends {
         context: &ControllerContext,
         inputs: &mut ControllerInputs<ConfigKey>,
     ) -> Self {
-        let (settings, caches) = (&context.settings, &context.caches);
+        let settings = &context.settings;
+        let caches = &context.caches;
         let namespace = &settings.process.namespace;
         let is_dedicated = settings.components.serving == AdmissionServing::Dedicated;
         let daemon_sets = is_dedicated.then(|| {
@@ -121,8 +126,9 @@ impl Backends {
         };
         // The DaemonSet of the upstream operator has the same name, but its pods lack the new port.
         let replaces_pods = old.is_some_and(|old| !old.is_in_process);
-        let live = daemon_sets.get(&self.namespace, component.daemon_set()?);
-        let live = live.filter(|live| live.is_managed);
+        let live = daemon_sets
+            .get(&self.namespace, component.daemon_set()?)
+            .filter(|live| live.is_managed);
         let live = live.as_ref().and_then(|live| live.as_daemon_set());
         let is_ready =
             live.is_some_and(|live| is_ready(live) && (!replaces_pods || is_replaced(live)));
@@ -131,8 +137,10 @@ impl Backends {
 }
 
 fn is_ready(daemon_set: &DaemonSet) -> bool {
-    let status = daemon_set.status.as_ref();
-    status.is_some_and(|status| status.number_ready > 0)
+    daemon_set
+        .status
+        .as_ref()
+        .is_some_and(|status| status.number_ready > 0)
 }
 
 /// Returns whether all pods have the template of this operator.

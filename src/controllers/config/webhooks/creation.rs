@@ -85,7 +85,8 @@ impl WebhookPlanner {
             Component::Injector => INJECTOR_PATH,
             _ => VALIDATING_PATH,
         };
-        let (address, name) = (SocketAddr::new(address, 443), &webhook.endpoint.service);
+        let address = SocketAddr::new(address, 443);
+        let name = &webhook.endpoint.service;
         let error = match call_webhook(address, name, path, webhook.bundle_for_calls()).await {
             Ok(()) => {
                 state.is_reachable = true;

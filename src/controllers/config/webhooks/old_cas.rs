@@ -61,7 +61,8 @@ impl WebhookPlanner {
         let Ok(patch) = serde_json::from_value(patch) else {
             return Ok(());
         };
-        let (params, patch) = (patch_params(), Patch::Json::<()>(patch));
+        let params = patch_params();
+        let patch = Patch::Json::<()>(patch);
         let request = api.patch(configuration.name(), &params, &patch);
         let answer = call("remove an old CA from", configuration, request).await?;
         self.context.published.record_write(configuration, &answer);

@@ -82,6 +82,7 @@ impl WebhookPlan {
 }
 
 fn find_configuration(object: &ObjectRef) -> Option<WebhookConfiguration> {
-    let mut all = WebhookConfiguration::ALL.into_iter();
-    all.find(|one| one.name() == object.name && one.kind() == object.kind)
+    WebhookConfiguration::ALL
+        .into_iter()
+        .find(|one| one.name() == object.name && one.kind() == object.kind)
 }

@@ -94,8 +94,7 @@ impl<'a> DeployedWebhook<'a> {
     }
 
     fn is_verified_by(&self, bundle: Option<&Bundle>) -> bool {
-        let certificate = self.certificate.as_ref();
-        certificate.is_some_and(|certificate| {
+        self.certificate.as_ref().is_some_and(|certificate| {
             let verified = certificate.verify(&self.endpoint.service, bundle, self.now);
             verified.is_ok()
         })
@@ -146,8 +145,7 @@ mod tests {
     use crate::certs::testing::{ca, endpoints, now, serving_certificate};
 
     fn bundle<'a>(cas: impl IntoIterator<Item = &'a CertificateWithKey>) -> Bundle {
-        let cas = cas.into_iter();
-        cas.map(|ca| ca.certificate().clone()).collect()
+        cas.into_iter().map(|ca| ca.certificate().clone()).collect()
     }
 
     fn live(bundle: &Bundle, is_own: bool, ignores_failures: bool) -> LiveWebhookConfiguration {
@@ -178,7 +176,9 @@ mod tests {
 
     #[test]
     fn the_cas_of_an_earlier_issuer_stay_published_until_its_certificate_is_replaced() {
-        let (old, new, untrusted_ca) = (ca(), ca(), ca());
+        let old = ca();
+        let new = ca();
+        let untrusted_ca = ca();
         let endpoint = &endpoints()[0];
         let own = CaBundle::Own(bundle([&new]));
         let before = live(&bundle([&old]), false, false);
@@ -206,7 +206,8 @@ mod tests {
 
     #[test]
     fn the_operator_keeps_its_bundle_until_another_issuer_has_written_one() {
-        let (own, other) = (ca(), ca());
+        let own = ca();
+        let other = ca();
         let endpoint = &endpoints()[0];
         let others = CaBundle::Others(Bundle::default());
         let before = live(&bundle([&own]), true, false);
@@ -226,7 +227,9 @@ mod tests {
 
     #[test]
     fn the_ca_of_the_new_issuer_counts_although_the_operator_has_published_it() {
-        let (own, provided, other) = (ca(), ca(), ca());
+        let own = ca();
+        let provided = ca();
+        let other = ca();
         let endpoint = &endpoints()[0];
         let before = live(&bundle([&provided, &own, &other]), true, false);
         let others = CaBundle::Others(bundle([&other]));
@@ -238,9 +241,12 @@ mod tests {
 
     #[test]
     fn failures_are_ignored_until_the_bundle_of_another_issuer_works() {
-        let (right, wrong) = (ca(), ca());
+        let right = ca();
+        let wrong = ca();
         let endpoint = &endpoints()[0];
-        let (right, wrong, none) = (bundle([&right]), bundle([&wrong]), Bundle::default());
+        let right = bundle([&right]);
+        let wrong = bundle([&wrong]);
+        let none = Bundle::default();
         let others = CaBundle::Others(Bundle::default());
         for (registered, is_working, ignored) in [
             (None, false, true),

@@ -59,10 +59,8 @@ mod tests {
     fn only_cas_of_an_earlier_issuer_need_the_settle_time() {
         let settle_time = Duration::from_secs(60);
         let mut state = WebhookState::default();
-        let (none, old) = (
-            Bundle::default(),
-            [ca().certificate().clone()].into_iter().collect(),
-        );
+        let none = Bundle::default();
+        let old = [ca().certificate().clone()].into_iter().collect();
         assert_eq!(state.settles_in(false, &none, settle_time), None);
         let now = Some(Duration::ZERO);
         assert_eq!(state.settles_in(true, &none, settle_time), now);

@@ -83,8 +83,9 @@ impl Election {
     /// Returns the holder of the Lease.
     pub(super) fn holder(&self) -> Option<&str> {
         let spec = self.lease()?.spec.as_ref()?;
-        let holder = spec.holder_identity.as_deref();
-        holder.filter(|holder| !holder.is_empty())
+        spec.holder_identity
+            .as_deref()
+            .filter(|holder| !holder.is_empty())
     }
 
     /// Returns the Lease, with the version that a write has to name.
@@ -199,8 +200,10 @@ impl Election {
 
     /// Returns the content of the Lease that makes this replica the holder, or renews it. `now` is the time that others read.
     pub(super) fn claim(&self, now: Timestamp) -> LeaseSpec {
-        let before = self.lease().and_then(|lease| lease.spec.clone());
-        let before = before.unwrap_or_default();
+        let before = self
+            .lease()
+            .and_then(|lease| lease.spec.clone())
+            .unwrap_or_default();
         let (acquired, transitions) = if self.is_holder() {
             (before.acquire_time.clone(), before.lease_transitions)
         } else if self.lease().is_some() {

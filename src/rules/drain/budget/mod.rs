@@ -221,7 +221,8 @@ impl DrainBudget {
         if node.is_draining || node.is_granted {
             return Ok(());
         }
-        let (name, decision) = (Arc::clone(name), self.decide(&node.groups, given_up));
+        let name = Arc::clone(name);
+        let decision = self.decide(&node.groups, given_up);
         if decision.is_ok() {
             self.waiting.remove(&name);
             self.change(&name, |node| node.is_granted = true);
@@ -342,11 +343,14 @@ impl DrainBudget {
             return Vec::new();
         }
         let groups = self.groups();
-        let free = groups.iter().enumerate().map(|(index, group)| {
-            let limit = drain_limit(self.pools.get(index), group.size).unwrap_or(0);
-            limit.saturating_sub(group.draining.len())
-        });
-        let mut free: Vec<usize> = free.collect();
+        let mut free: Vec<usize> = groups
+            .iter()
+            .enumerate()
+            .map(|(index, group)| {
+                let limit = drain_limit(self.pools.get(index), group.size).unwrap_or(0);
+                limit.saturating_sub(group.draining.len())
+            })
+            .collect();
         let mut may_drain = |name: &&SharedName| {
             let [index] = self.nodes.get(*name)?.groups[..] else {
                 return None;

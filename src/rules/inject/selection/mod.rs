@@ -112,8 +112,9 @@ fn json_element(element: &str) -> Result<SelectedNetwork, String> {
     const PORTS: &str = "a list of {hostPort, containerPort, protocol, hostIP}";
     const BANDWIDTH: &str =
         "an object of whole numbers {ingressRate, ingressBurst, egressRate, egressBurst}";
-    let fields = JsonObject::read(&mut Scanner::new(element)).flatten();
-    let fields = fields.ok_or("not a JSON object")?;
+    let fields = JsonObject::read(&mut Scanner::new(element))
+        .flatten()
+        .ok_or("not a JSON object")?;
     let mut name = Cow::Borrowed("");
     let mut namespace = Cow::Borrowed("");
     for (key, value) in fields.iter().filter(|(_, value)| *value != "null") {

@@ -7,8 +7,9 @@ use super::*;
 /// Returns the selected networks as `namespace/name` or `name`.
 fn names(text: &str) -> Vec<String> {
     let selections = parse(NETWORKS, text).unwrap_or_else(|errors| panic!("{text}: {errors:?}"));
-    let networks = selections.networks.into_iter();
-    networks
+    selections
+        .networks
+        .into_iter()
         .map(|selected| match selected.namespace {
             Some(namespace) => format!("{namespace}/{}", selected.name),
             None => selected.name,

@@ -107,7 +107,8 @@ fn a_pod_gets_only_the_devices_that_its_claims_lack() {
             let Ok(Injection::Patched { patch, warnings }) = ask(&world, &pod, claims) else {
                 panic!("{pod} is not patched");
             };
-            let (pod, warnings) = (patched(&pod, &patch), warnings.join("\n"));
+            let pod = patched(&pod, &patch);
+            let warnings = warnings.join("\n");
             assert_eq!(limits(&pod)[FOO].as_str(), added, "{pod}");
             assert!(pod["spec"]["volumes"].is_array(), "{pod}");
             assert_eq!(warnings.is_empty(), warning.is_empty(), "{warnings}");

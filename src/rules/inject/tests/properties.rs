@@ -171,11 +171,11 @@ fn total(pod: &Value, resource: &str) -> u64 {
 /// Returns the number of attachments that need `example.com/foo`.
 fn foos(pod: &Value) -> u64 {
     let annotations = &pod["metadata"]["annotations"];
-    let networks = annotations[NETWORKS]
+    let all = annotations[NETWORKS]
         .as_str()
         .unwrap_or_default()
-        .split(',');
-    let all = networks.chain(annotations[DEFAULT_NETWORK].as_str());
+        .split(',')
+        .chain(annotations[DEFAULT_NETWORK].as_str());
     let foos =
         all.filter(|network| matches!(*network, "foo" | "default/foo" | "foo2" | "foo@net1.100"));
     foos.count().try_into().unwrap()

@@ -110,8 +110,8 @@ fn an_annotation_chooses_the_container() {
             ("s", "/spec/initContainers/1"),
         ] {
             let admitted = world.admitted(&pod(name));
-            let containers = ["containers", "initContainers"].map(|list| &admitted["spec"][list]);
-            let containers = containers
+            let containers = ["containers", "initContainers"]
+                .map(|list| &admitted["spec"][list])
                 .into_iter()
                 .flat_map(|list| list.as_array().unwrap());
             let with_devices = containers.filter(|it| it.get("resources").is_some());

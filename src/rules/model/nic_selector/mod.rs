@@ -350,7 +350,8 @@ fn group(mut entries: Vec<(&str, NicEntry, Option<VfRange>)>) -> Vec<NamedClaims
         .filter_map(|same| {
             let (name, first, _) = same.first()?;
             let claims = same.iter().filter_map(|(_, entry, range)| {
-                let (entry, range) = (*entry, (*range)?);
+                let entry = *entry;
+                let range = (*range)?;
                 Some(VfClaim { range, entry })
             });
             Some(NamedClaims {

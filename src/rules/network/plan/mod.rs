@@ -162,25 +162,29 @@ impl NetworkView<'_> {
     /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in namespace `kept`.
     fn own_nads(&self, kept: Option<&str>) -> Vec<StaleNad> {
         // The annotations only name the namespaces to search. `owner` decides if an object belongs to the network.
-        let named = self.object.into_iter();
-        let named = named.flat_map(|object| object.named_namespaces(&self.network.namespace));
-        let named: Vec<&str> = named.collect();
+        let named: Vec<&str> = self
+            .object
+            .into_iter()
+            .flat_map(|object| object.named_namespaces(&self.network.namespace))
+            .collect();
         let mut namespaces: BTreeSet<&str> = self.marked.iter().map(String::as_str).collect();
         namespaces.extend(&named);
         namespaces.retain(|namespace| {
             Some(*namespace) != kept
                 && (self.can_reach_others() || *namespace == self.network.namespace)
         });
-        let own = namespaces.into_iter().filter_map(|namespace| {
-            let nad = (self.nad)(namespace)?;
-            let is_stale = !nad.is_terminating && self.owner(&nad) == NadOwner::ThisNetwork;
-            is_stale.then(|| StaleNad {
-                namespace: namespace.to_owned(),
-                uid: nad.uid.to_string(),
-                is_leftover: !named.contains(&namespace),
+        namespaces
+            .into_iter()
+            .filter_map(|namespace| {
+                let nad = (self.nad)(namespace)?;
+                let is_stale = !nad.is_terminating && self.owner(&nad) == NadOwner::ThisNetwork;
+                is_stale.then(|| StaleNad {
+                    namespace: namespace.to_owned(),
+                    uid: nad.uid.to_string(),
+                    is_leftover: !named.contains(&namespace),
+                })
             })
-        });
-        own.collect()
+            .collect()
     }
 
     fn provision(&self, object: &StoredNetwork, wanted: WantedNad) -> NetworkPlan {

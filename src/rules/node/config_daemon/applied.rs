@@ -21,8 +21,7 @@ pub fn first_difference(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,
 ) -> Option<String> {
-    let mut interfaces = spec.interfaces.iter().flatten();
-    let nic = interfaces.find_map(|settings| {
+    let nic = spec.interfaces.iter().flatten().find_map(|settings| {
         let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
         let Some(pf) = reported.pf_of(settings) else {
             return Some(format!("the node does not report the NIC {name}"));
@@ -43,16 +42,18 @@ pub(crate) fn all_differences(
         .iter()
         .flatten()
         .filter(|settings| !is_external(settings));
-    let nics = interfaces.filter_map(|settings| {
-        let pf = reported.pf_of(settings)?;
-        let (first, mut found) = (nic_difference(pf, settings)?, differences(pf, settings));
-        if !found.contains(&first) {
-            found.insert(0, first);
-        }
-        let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
-        Some(format!("{name} {}", found.join(", ")))
-    });
-    let nics: Vec<String> = nics.collect();
+    let nics: Vec<String> = interfaces
+        .filter_map(|settings| {
+            let pf = reported.pf_of(settings)?;
+            let first = nic_difference(pf, settings)?;
+            let mut found = differences(pf, settings);
+            if !found.contains(&first) {
+                found.insert(0, first);
+            }
+            let name = non_empty(settings.name.as_ref()).unwrap_or(&settings.pci_address);
+            Some(format!("{name} {}", found.join(", ")))
+        })
+        .collect();
     if nics.is_empty() {
         return first_difference(reported, spec);
     }

@@ -31,7 +31,8 @@ pub(crate) struct RebootCauses {
 
 impl RebootCauses {
     pub(crate) fn new(reported: &ReportedNode, spec: &SriovNetworkNodeStateSpec) -> Self {
-        let (mut groups, mode) = (spec.groups(), spec.rdma_mode());
+        let mut groups = spec.groups();
+        let mode = spec.rdma_mode();
         Self {
             needs_iommu: groups.any(|group| group.device_type.as_deref() == Some("vfio-pci")),
             needs_firmware: spec.interfaces.iter().flatten().any(|wanted| {
@@ -85,7 +86,8 @@ pub(crate) fn ended_reboots(
     since: Option<Timestamp>,
     up_since: Option<Timestamp>,
 ) -> u32 {
-    let (mut count, mut last) = (0_u32, None);
+    let mut count = 0_u32;
+    let mut last = None;
     for (at, times) in events.into_iter().filter(|(at, _)| *at >= since) {
         count = count.saturating_add(times);
         last = last.max(at);

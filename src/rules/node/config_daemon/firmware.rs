@@ -40,7 +40,8 @@ fn card_changes(ports: &[(&ReportedPf, &Interface)]) -> Vec<NodeChange> {
     let mut settings = ports.iter().map(|(_, settings)| settings);
     let is_external = settings.any(|settings| settings.externally_managed == Some(true));
     let num_vfs = ports.iter().filter_map(|(_, settings)| settings.num_vfs);
-    let (old, new) = (first.total_vfs, num_vfs.max().unwrap_or_default());
+    let old = first.total_vfs;
+    let new = num_vfs.max().unwrap_or_default();
     let (effect, reason) = if is_external {
         (Fail, ", but the NIC is externally managed")
     } else {

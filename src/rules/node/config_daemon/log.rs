@@ -50,7 +50,9 @@ pub(crate) struct LastAttempt {
 impl LastAttempt {
     /// Reads the end of a log. `generation` is that of the node state, because a failure of an earlier spec does not count.
     pub(crate) fn new(log: &str, generation: Option<i64>) -> Self {
-        let (mut failed, mut errors, mut is_current) = (None, Vec::new(), true);
+        let mut failed = None;
+        let mut errors = Vec::new();
+        let mut is_current = true;
         for line in log.lines().filter_map(LogLine::parse) {
             if line.message == BEGINNING {
                 let read = line.details()["generation"].as_i64();

@@ -91,8 +91,8 @@ pub(crate) fn predict_changes_on(
         let text = "the config daemon restarts with its new settings";
         changes.push(NodeChange::of_node(NodeEffect::Configure, text));
     }
-    let changes = changes.into_iter();
     changes
+        .into_iter()
         .map(|change| change.with_settings(view.settings))
         .collect()
 }

@@ -67,8 +67,8 @@ fn selected_nic_changes(
 ) -> Vec<NodeChange> {
     let has_vfs = pf.num_vfs > 0 && !pf.is_virtual;
     let effect = if has_vfs { Drain } else { Configure };
-    let differences = differences(pf, after).into_iter();
-    let mut changes: Vec<NodeChange> = differences
+    let mut changes: Vec<NodeChange> = differences(pf, after)
+        .into_iter()
         .map(|text| NodeChange::of_nic(pf, effect, text))
         .collect();
     let has_more_vfs = pf.num_vfs > after.num_vfs.unwrap_or_default();
@@ -79,7 +79,8 @@ fn selected_nic_changes(
     if !changes.is_empty() {
         return changes;
     }
-    let (old, new) = (before.map(resources).unwrap_or_default(), resources(after));
+    let old = before.map(resources).unwrap_or_default();
+    let new = resources(after);
     if old != new {
         let text = format!("resources: {old} -> {new}");
         changes.push(NodeChange::of_nic(pf, Configure, text));
@@ -95,11 +96,13 @@ fn selected_nic_changes(
 
 /// Returns the settings that a NIC cannot get.
 fn failures(pf: &ReportedPf, after: &Interface, settings: DaemonSettings) -> Vec<NodeChange> {
-    let (limits, request) = (PfLimits::of_pf(pf, settings), PfRequest::from(after));
+    let limits = PfLimits::of_pf(pf, settings);
+    let request = PfRequest::from(after);
     // `firmware` reports the link type of a Mellanox NIC.
     let has_firmware_rule = pf.is_mellanox && !settings.disables_mellanox_plugin;
-    let exceeded = limits.exceeded(request);
-    let exceeded = exceeded.filter(|it| !(*it == PfLimit::ExternalLinkType && has_firmware_rule));
+    let exceeded = limits
+        .exceeded(request)
+        .filter(|it| !(*it == PfLimit::ExternalLinkType && has_firmware_rule));
     let failure = |limit: PfLimit| {
         let nic = format!("the NIC {}", limits.describe(limit, request));
         NodeChange::of_nic(pf, Fail, limit.error(request, &nic).to_string())
@@ -119,8 +122,10 @@ fn possible_difference(
     }
     let range = VfRange::of_group(group)?;
     let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
-        let groups = before.into_iter().flat_map(Interface::groups);
-        let groups = groups.filter(|it| has_setting(it));
+        let groups = before
+            .into_iter()
+            .flat_map(Interface::groups)
+            .filter(|it| has_setting(it));
         let ranges = normalized(groups.filter_map(VfRange::of_group).collect());
         ranges.iter().any(|it| it.common(range) == Some(range))
     };

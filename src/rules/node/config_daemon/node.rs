@@ -21,7 +21,8 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>, system: OperatingSystem) -> Opti
     if view.reported.is_virtual() {
         return None;
     }
-    let (stored, new) = (view.before.rdma_mode(), view.after.rdma_mode());
+    let stored = view.before.rdma_mode();
+    let new = view.after.rdma_mode();
     let reported = view.reported.rdma_mode.as_deref();
     // The node may not have applied the stored mode yet.
     let old = if stored == new && new.is_some() && reported.is_some() {
@@ -30,7 +31,8 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>, system: OperatingSystem) -> Opti
         stored
     };
     (old != new).then(|| {
-        let (old, new) = (old.unwrap_or("none"), new.unwrap_or("none"));
+        let old = old.unwrap_or("none");
+        let new = new.unwrap_or("none");
         let mut text = format!("rdmaMode: {old} -> {new}");
         if host::needs_manual_arguments(system) {
             text = describe_loop(&text, system, host::rdma_step(new));
@@ -71,8 +73,10 @@ fn describe_loop(change: &str, system: OperatingSystem, step: &str) -> String {
 /// vSwitch (`ovsServiceStateUpdate`), except on OpenShift.
 pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
     let uses_switchdev = |spec: &SriovNetworkNodeStateSpec| {
-        let mut interfaces = spec.interfaces.iter().flatten();
-        interfaces.any(|it| it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV))
+        spec.interfaces
+            .iter()
+            .flatten()
+            .any(|it| it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV))
     };
     let mut pfs = view.reported.pfs.iter();
     let is_in_use = uses_switchdev(view.before)
@@ -87,8 +91,12 @@ pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
 /// Returns the change of the software bridges.
 pub(super) fn bridges(view: &RolloutView<'_>) -> Option<NodeChange> {
     let names = |spec: &SriovNetworkNodeStateSpec| {
-        let names = spec.ovs_bridges().iter().map(|bridge| &*bridge.name);
-        let names = names.collect::<Vec<_>>().join(", ");
+        let names = spec
+            .ovs_bridges()
+            .iter()
+            .map(|bridge| &*bridge.name)
+            .collect::<Vec<_>>()
+            .join(", ");
         if names.is_empty() {
             "none".to_owned()
         } else {

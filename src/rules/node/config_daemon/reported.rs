@@ -64,8 +64,10 @@ pub struct ReportedVfs {
 
 impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
     fn from(status: &SriovNetworkNodeStateStatus) -> Self {
-        let system = status.system.as_ref();
-        let rdma_mode = system.and_then(|system| system.rdma_mode.as_ref());
+        let rdma_mode = status
+            .system
+            .as_ref()
+            .and_then(|system| system.rdma_mode.as_ref());
         Self {
             pfs: status.interfaces.iter().flatten().map(Into::into).collect(),
             rdma_mode: non_empty(rdma_mode).map(Box::from),
@@ -78,8 +80,9 @@ impl ReportedNode {
     /// Returns the probable state of a node with these NICs that the config daemon has configured with these interfaces.
     pub fn assumed(nics: &[Nic], interfaces: &[Interface]) -> Self {
         let pfs = nics.iter().map(|nic| {
-            let mut interfaces = interfaces.iter();
-            let settings = interfaces.find(|it| *it.pci_address == *nic.pci_address);
+            let settings = interfaces
+                .iter()
+                .find(|it| *it.pci_address == *nic.pci_address);
             ReportedPf::assumed(nic, settings)
         });
         Self {
@@ -100,8 +103,9 @@ impl ReportedNode {
 
     /// Returns the physical function to which these settings apply.
     pub(super) fn pf_of(&self, settings: &Interface) -> Option<&ReportedPf> {
-        let mut pfs = self.pfs.iter();
-        pfs.find(|pf| *pf.pci_address == *settings.pci_address)
+        self.pfs
+            .iter()
+            .find(|pf| *pf.pci_address == *settings.pci_address)
     }
 
     /// Returns true if the node is a virtual machine.
@@ -191,7 +195,8 @@ fn with_unassigned(mut assigned: Vec<ReportedVfs>, count: i64) -> Vec<ReportedVf
         })
     };
     assigned.sort_unstable_by_key(|vfs| vfs.range);
-    let (mut vfs, mut start) = (Vec::new(), 0);
+    let mut vfs = Vec::new();
+    let mut start = 0;
     for group in assigned {
         vfs.extend(unassigned(start, group.range.start()));
         start = group.range.end().saturating_add(1);

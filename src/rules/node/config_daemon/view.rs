@@ -26,6 +26,8 @@ pub(super) fn settings_of<'a>(
     spec: &'a SriovNetworkNodeStateSpec,
     pf: &ReportedPf,
 ) -> Option<&'a Interface> {
-    let mut interfaces = spec.interfaces.iter().flatten();
-    interfaces.find(|interface| *interface.pci_address == *pf.pci_address)
+    spec.interfaces
+        .iter()
+        .flatten()
+        .find(|interface| *interface.pci_address == *pf.pci_address)
 }

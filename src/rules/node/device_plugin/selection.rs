@@ -119,7 +119,9 @@ impl ConfiguredNic<'_> {
 
     /// Returns the virtual functions that match the selectors, in order.
     pub(crate) fn selected_vfs(&self, parsed: &ParsedSelectors<'_>, ids: &NicIds) -> Vec<VfRange> {
-        let (nic, selectors, is_virtual) = (self.nic, parsed.selectors, self.is_virtual());
+        let nic = self.nic;
+        let selectors = parsed.selectors;
+        let is_virtual = self.is_virtual();
         let any = |list: &[String], fits: &dyn Fn(&str) -> bool| {
             list.is_empty() || list.iter().any(|item| fits(item))
         };

@@ -184,15 +184,22 @@ impl From<ClaimFields> for ResourceClaim {
         let mut networks = config.unwrap_or_default();
         networks.retain(ConfigFields::has_network);
         let requests = requests.into_iter().flatten().map(|request| {
-            let options = request.exactly.into_iter().chain(request.first_available);
-            let options = options.map(|option| option.into_option(&request.name, &networks));
+            let options = request
+                .exactly
+                .into_iter()
+                .chain(request.first_available)
+                .map(|option| option.into_option(&request.name, &networks));
             DeviceRequest {
                 options: options.collect(),
             }
         });
         let allocation = claim.status.allocation.map(|allocation| {
-            let results = allocation.devices.results.into_iter().flatten();
-            let vfs = results.filter(|result| result.driver == DRIVER);
+            let vfs = allocation
+                .devices
+                .results
+                .into_iter()
+                .flatten()
+                .filter(|result| result.driver == DRIVER);
             vfs.map(ClaimedVf::from).collect()
         });
         Self {

@@ -18,8 +18,9 @@ const MAX_READABLE: usize = 36;
 
 /// Returns the name of the class and of the attributes of a resource. The hash tells `a_b` from `A-b`.
 pub(crate) fn object_name(resource: &str) -> String {
-    let readable = resource.chars().take(MAX_READABLE);
-    let readable: String = readable
+    let readable: String = resource
+        .chars()
+        .take(MAX_READABLE)
         .map(|it| {
             if it.is_ascii_alphanumeric() {
                 it.to_ascii_lowercase()

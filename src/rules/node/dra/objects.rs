@@ -72,8 +72,10 @@ impl ClaimObjects {
         namespace: &str,
         source: &ClaimSource,
     ) -> Result<&ResourceClaim, ClaimGap> {
-        let read = self.claims.get(&(namespace.to_owned(), source.clone()));
-        let read = read.ok_or(ClaimGap::NotRead)?;
+        let read = self
+            .claims
+            .get(&(namespace.to_owned(), source.clone()))
+            .ok_or(ClaimGap::NotRead)?;
         read.as_ref().ok_or(ClaimGap::Missing)
     }
 
@@ -143,8 +145,11 @@ impl ClaimObjects {
     fn resource<'a>(&'a self, option: &'a RequestOption) -> Option<Option<&'a str>> {
         let class = self.class(option);
         let of_class = class.and_then(|class| {
-            let selected = class.selected.resource.as_deref();
-            selected.or(class.extended_resource.as_deref())
+            class
+                .selected
+                .resource
+                .as_deref()
+                .or(class.extended_resource.as_deref())
         });
         if let Some(resource) = option.selected.resource.as_deref().or(of_class) {
             return Some(Some(resource));
@@ -189,7 +194,8 @@ impl ClaimedDevices {
 
     /// Returns true if the claims request a device that can be for this resource.
     pub(crate) fn can_serve(&self, resource: &str) -> bool {
-        let mut counts = self.counts.iter();
-        counts.any(|(own, count)| *count > 0 && own.as_deref().is_none_or(|own| own == resource))
+        self.counts
+            .iter()
+            .any(|(own, count)| *count > 0 && own.as_deref().is_none_or(|own| own == resource))
     }
 }

@@ -69,8 +69,10 @@ impl SelectedDevices {
 
 /// Returns the terms that `&&` joins, or `None` if the expression can be true without one of them.
 fn required_terms(expression: &str) -> Option<Vec<&str>> {
-    let (mut terms, mut start) = (Vec::new(), 0);
-    let (mut depth, mut is_quoted) = (0_u32, false);
+    let mut terms = Vec::new();
+    let mut start = 0;
+    let mut depth = 0_u32;
+    let mut is_quoted = false;
     for (at, byte) in expression.bytes().enumerate() {
         match byte {
             b'"' => is_quoted = !is_quoted,
@@ -92,11 +94,12 @@ fn required_terms(expression: &str) -> Option<Vec<&str>> {
 /// Returns the field and the text of `field=="text"` or `"text"==field`.
 fn comparison(term: &str) -> Option<(&str, &str)> {
     let (left, right) = term.split_once("==")?;
-    let mut orders = [(left, right), (right, left)].into_iter();
-    orders.find_map(|(field, literal)| {
-        let text = literal.strip_prefix('"')?.strip_suffix('"')?;
-        (!text.contains('"')).then_some((field, text))
-    })
+    [(left, right), (right, left)]
+        .into_iter()
+        .find_map(|(field, literal)| {
+            let text = literal.strip_prefix('"')?.strip_suffix('"')?;
+            (!text.contains('"')).then_some((field, text))
+        })
 }
 
 #[cfg(test)]

@@ -109,10 +109,8 @@ fn the_policy_of_a_node_names_the_vfs_that_the_real_driver_has_published() {
     ] {
         let after = recording(name)["after"].take();
         let part = |name: &str| after["nodeState"][name].clone();
-        let (spec, status) = (
-            serde_json::from_value(part("spec")),
-            serde_json::from_value(part("status")),
-        );
+        let spec = serde_json::from_value(part("spec"));
+        let status = serde_json::from_value(part("status"));
         let resources =
             crate::rules::node::resources::resources_by_address(&spec.unwrap(), &status.unwrap());
         let policy = resource_policy("worker-0", "worker-0", &resources).unwrap();

@@ -17,7 +17,8 @@ fn planned(
     stored: Option<&SriovNetworkNodeStateSpec>,
     change: impl FnOnce(&mut Vec<Nic>),
 ) -> NodePlan {
-    let (cluster, policies) = (world(), parsed(policies));
+    let cluster = world();
+    let policies = parsed(policies);
     let mut nics = cluster.nics("bm-0").unwrap().to_vec();
     change(&mut nics);
     plan(&NodeView {

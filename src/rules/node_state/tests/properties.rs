@@ -74,13 +74,17 @@ fn states_of(cluster: &Cluster) -> Vec<(String, SriovNetworkNodeStateSpec)> {
     let config = serde_json::from_value(config).unwrap();
     let mut names: Vec<&str> = cluster.nodes().names().collect();
     names.sort_unstable();
-    let states = names.into_iter().filter_map(|name| {
-        match find_placement(name, cluster, Some(&config), &[], None, None) {
-            DaemonPlacement::Selected(wanted) => Some((name.to_owned(), wanted.plan(None).spec)),
-            _ => None,
-        }
-    });
-    states.collect()
+    names
+        .into_iter()
+        .filter_map(
+            |name| match find_placement(name, cluster, Some(&config), &[], None, None) {
+                DaemonPlacement::Selected(wanted) => {
+                    Some((name.to_owned(), wanted.plan(None).spec))
+                }
+                _ => None,
+            },
+        )
+        .collect()
 }
 
 fn range(text: &str) -> (u32, u32) {

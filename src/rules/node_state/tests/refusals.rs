@@ -39,8 +39,11 @@ fn plan_of(cluster: &Cluster, node: &str) -> NodePlan {
 }
 
 fn offered(plan: &NodePlan) -> Vec<&str> {
-    let resources = plan.resources.iter().flatten();
-    resources.map(|it| it.resource_name.as_str()).collect()
+    plan.resources
+        .iter()
+        .flatten()
+        .map(|it| it.resource_name.as_str())
+        .collect()
 }
 
 fn fault(cluster: &Cluster, policy: &str, node: &str) -> Option<String> {

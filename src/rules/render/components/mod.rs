@@ -65,8 +65,10 @@ impl Component {
 
     /// Returns the name of the DaemonSet, if the component has one. Its pods have the label `app` with this value.
     pub fn daemon_set(self) -> Option<&'static str> {
-        let mut objects = self.objects().iter();
-        let daemon_set = objects.find(|object| object.kind == "DaemonSet")?;
+        let daemon_set = self
+            .objects()
+            .iter()
+            .find(|object| object.kind == "DaemonSet")?;
         Some(daemon_set.name)
     }
 

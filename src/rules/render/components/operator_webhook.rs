@@ -55,7 +55,8 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         image_variable: "SRIOV_NETWORK_WEBHOOK_IMAGE",
         arguments: Vec::new(),
     };
-    let (mutating, validating) = (input.operator_registration, input.validating_registration);
+    let mutating = input.operator_registration;
+    let validating = input.validating_registration;
     let values = webhook
         .values(input)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?

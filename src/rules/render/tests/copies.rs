@@ -8,15 +8,21 @@ use crate::process::load_renderer;
 /// Returns the values of an object that come from variables, and that no version has changed.
 fn variable_parts(object: &Value) -> Value {
     let containers = ["initContainers", "containers"].map(|list| {
-        let containers = pod(object)[list].as_array().into_iter().flatten();
-        let parts = containers.map(|container| {
-            let arguments = container["args"].as_array().into_iter().flatten();
-            let arguments = arguments.filter_map(Value::as_str).map(str::trim_end);
-            let arguments: Vec<&str> = arguments
-                .filter(|it| !it.starts_with("--allow-paths"))
-                .collect();
-            json!([container["image"], arguments])
-        });
+        let parts = pod(object)[list]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|container| {
+                let arguments: Vec<&str> = container["args"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_str)
+                    .map(str::trim_end)
+                    .filter(|it| !it.starts_with("--allow-paths"))
+                    .collect();
+                json!([container["image"], arguments])
+            });
         parts.collect::<Value>()
     });
     let environment =
@@ -38,12 +44,14 @@ fn variable_parts(object: &Value) -> Value {
 fn objects(
     outcomes: Vec<(Component, Result<DesiredComponent, ComponentError>)>,
 ) -> BTreeMap<String, Value> {
-    let objects = outcomes.into_iter().flat_map(|(_, outcome)| match outcome {
-        Ok(DesiredComponent::On(rendered)) => rendered.objects,
-        Err(ComponentError::Render(error)) => panic!("{error}"),
-        _ => Vec::new(),
-    });
-    let objects = objects.filter(|it| it["apiVersion"] != "rbac.authorization.k8s.io/v1");
+    let objects = outcomes
+        .into_iter()
+        .flat_map(|(_, outcome)| match outcome {
+            Ok(DesiredComponent::On(rendered)) => rendered.objects,
+            Err(ComponentError::Render(error)) => panic!("{error}"),
+            _ => Vec::new(),
+        })
+        .filter(|it| it["apiVersion"] != "rbac.authorization.k8s.io/v1");
     objects
         .map(|it| (format!("{} {}", it["kind"], it["metadata"]["name"]), it))
         .collect()
@@ -59,7 +67,8 @@ fn a_copy_gets_the_values_of_the_built_in_templates() {
     for version in ["early", "0.1.0"] {
         let renderer = copy(version);
         for (variant, world) in variants::all() {
-            let (copied, built_in) = (objects(world.all_with(&renderer)), objects(world.all()));
+            let copied = objects(world.all_with(&renderer));
+            let built_in = objects(world.all());
             assert!(copied.len() >= 3, "{version} {variant}");
             for (name, object) in &copied {
                 assert_eq!(
@@ -100,7 +109,8 @@ fn partial_copy(files: &[(&str, &str)]) -> tempfile::TempDir {
 
 #[test]
 fn missing_folders_and_files_fall_back_to_the_built_in_ones() {
-    let (service, webhook) = ("010-service.yaml", "080-mutating.yaml");
+    let service = "010-service.yaml";
+    let webhook = "080-mutating.yaml";
     for files in [
         &[(webhook, webhook)][..],
         &[(service, service), (webhook, "090-moved.yaml")],

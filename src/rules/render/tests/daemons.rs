@@ -160,8 +160,8 @@ fn pods_ask_for_reserved_cpus_only_if_the_namespace_allows_them() {
         let annotations = allowed.map(|types| json!({"workload.openshift.io/allowed": types}));
         let namespace = json!({"metadata": {"annotations": annotations}});
         for component in [Component::ConfigDaemon, Component::DevicePlugin] {
-            let (mut rendered, mut expected) =
-                (world.rendered(component), world.rendered(component));
+            let mut rendered = world.rendered(component);
+            let mut expected = world.rendered(component);
             rendered.use_reserved_cpus(&serde_json::from_value(namespace.clone()).unwrap());
             let daemon_set = expected.objects.last_mut().unwrap();
             let key = "target.workload.openshift.io/management";

@@ -32,8 +32,10 @@ struct CurrentHold {
 
 impl<'a> CurrentHolds<'a> {
     pub fn new(pools: &'a [Pool], config: &RolloutSettings, now: Timestamp) -> Self {
-        let holds = pools.iter().map(|pool| CurrentHold::of_pool(pool, now));
-        let holds = holds.chain([CurrentHold::new(config, now)]);
+        let holds = pools
+            .iter()
+            .map(|pool| CurrentHold::of_pool(pool, now))
+            .chain([CurrentHold::new(config, now)]);
         Self {
             pools,
             holds: holds.collect(),
@@ -58,14 +60,17 @@ impl<'a> CurrentHolds<'a> {
             .filter_map(|(pool, hold)| {
                 (is_without_pool && pool.selector_error().is_some()).then_some(hold)
             });
-        let holds = config.into_iter().chain(of_pools).chain(of_invalid_pools);
-        let holds = holds.filter_map(|current| {
-            if current.is_for_drains && !needs_drain {
-                return None;
-            }
-            let hold = current.hold.as_ref()?;
-            Some((hold, current.pool.as_ref()))
-        });
+        let holds = config
+            .into_iter()
+            .chain(of_pools)
+            .chain(of_invalid_pools)
+            .filter_map(|current| {
+                if current.is_for_drains && !needs_drain {
+                    return None;
+                }
+                let hold = current.hold.as_ref()?;
+                Some((hold, current.pool.as_ref()))
+            });
         // A window must not hide a pause, which holds more and does not end by itself.
         holds.min_by_key(|(hold, _)| hold.reason != HoldReason::Paused)
     }

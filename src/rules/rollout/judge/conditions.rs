@@ -34,7 +34,8 @@ impl NodeVerdict {
         } else {
             ""
         };
-        let (phase, since) = (self.phase.name(), self.since.unwrap_or(now));
+        let phase = self.phase.name();
+        let since = self.since.unwrap_or(now);
         let generation = state.generation;
         conditions.push(Condition::new(
             &[],

@@ -34,8 +34,11 @@ pub(super) struct FailureEvidence {
 }
 
 fn firmware(state: &NodeStateSummary) -> (usize, u64) {
-    let nics = state.nics.iter();
-    let settings: Vec<_> = nics.map(|nic| (nic.total_vfs, &nic.link_type)).collect();
+    let settings: Vec<_> = state
+        .nics
+        .iter()
+        .map(|nic| (nic.total_vfs, &nic.link_type))
+        .collect();
     (settings.len(), fingerprint(settings))
 }
 

@@ -185,7 +185,8 @@ impl NodeHistory {
             && seen.allocation.step == Some(MoveStep::Start)
             && report == DaemonReport::Applied
             && short.iter().any(|it| it.offered == 0);
-        let (is_new_spec, vfs) = (seen.has_new_spec(&before), count_vfs(state));
+        let is_new_spec = seen.has_new_spec(&before);
+        let vfs = count_vfs(state);
         let has_step = is_new_spec
             || seen.has_step(&before)
             || vfs > self.most_vfs

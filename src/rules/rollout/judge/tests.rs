@@ -149,7 +149,8 @@ impl Followed {
 
     /// Writes the conditions, and replaces the leader. The config daemon has written last at `reported`.
     fn change_leader(&mut self, seconds: i64, reported: i64) {
-        let (verdict, (_, state)) = (self.verdict(seconds), summaries(&self.node, &self.state));
+        let verdict = self.verdict(seconds);
+        let (_, state) = summaries(&self.node, &self.state);
         let conditions = verdict.conditions_of("a", &state, self.hold, None, at(seconds));
         self.state["status"]["conditions"] = json!(conditions);
         self.state["metadata"]["managedFields"] = json!([
@@ -172,7 +173,8 @@ fn each_phase_has_its_own_name_and_ends_in_a_failure_if_it_has_a_limit() {
 #[test]
 fn only_a_config_daemon_that_has_to_work_can_stall() {
     use NodePhase::{Configuring, Draining, Failing, Ready, Stalled};
-    let (idle, required) = ("Idle", "Drain_Required");
+    let idle = "Idle";
+    let required = "Drain_Required";
     for (request, progress, status, before, after) in [
         (idle, idle, "Succeeded", Ready, Ready),
         (idle, idle, "InProgress", Configuring, Stalled),

@@ -62,15 +62,18 @@ pub(crate) fn short_resources(
     state: &NodeStateSummary,
     prefix: Option<&str>,
 ) -> Vec<ShortResource> {
-    let short = state.vfs.iter().filter_map(|(resource, existing)| {
-        let offered = node.offered(prefix, resource)?;
-        (offered < *existing).then(|| ShortResource {
-            resource: resource.clone(),
-            offered,
-            existing: *existing,
+    state
+        .vfs
+        .iter()
+        .filter_map(|(resource, existing)| {
+            let offered = node.offered(prefix, resource)?;
+            (offered < *existing).then(|| ShortResource {
+                resource: resource.clone(),
+                offered,
+                existing: *existing,
+            })
         })
-    });
-    short.collect()
+        .collect()
 }
 
 /// Returns true if a canary has finished, but lacks a NIC. Only a person can tell if the change has cost the NIC.
@@ -156,7 +159,8 @@ impl NodeVerdict {
         state: &NodeStateSummary,
         lost_settings: Option<&str>,
     ) {
-        let (text, details) = (&self.text, &state.details);
+        let text = &self.text;
+        let details = &state.details;
         let differences = details.differences.as_deref();
         let with = |separator: &str, fact: Option<&str>| match fact {
             Some(fact) => Cow::from(format!("{text}{separator}{fact}")),
@@ -201,7 +205,8 @@ impl NodeVerdict {
     }
 
     fn finished_text(&self, node: &NodeSummary, state: &NodeStateSummary) -> Cow<'static, str> {
-        let (mut text, mode) = (self.text.clone(), node.allocation().mode);
+        let mut text = self.text.clone();
+        let mode = node.allocation().mode;
         if let Some(problem) = node.allocation_problem() {
             text = format!("{text}, and the node keeps {mode}: {problem}").into();
         } else if mode == AllocationMode::Dra {

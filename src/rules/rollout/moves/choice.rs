@@ -69,11 +69,11 @@ fn wanted_mode(input: &ModeInput<'_>) -> Result<(AllocationMode, Option<String>)
     if input.node.allocation() == NodeAllocation::default() && input.pools.iter().all(is_plain) {
         return plugin(None);
     }
-    let own = input
+    let own: Vec<&Pool> = input
         .pools
         .iter()
-        .filter(|pool| pool.is_match(|key| input.node.labels.get(key)));
-    let own: Vec<&Pool> = own.collect();
+        .filter(|pool| pool.is_match(|key| input.node.labels.get(key)))
+        .collect();
     if !input.config.spec.features().is_enabled(Feature::DraPools) {
         let asks = !own.iter().copied().all(is_plain);
         return plugin(asks.then(|| "the feature gate draPools is off".to_owned()));

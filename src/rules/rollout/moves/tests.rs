@@ -230,7 +230,8 @@ fn a_move_begins_only_on_a_node_that_is_up_and_has_no_other_work() {
         json_patch::merge(&mut whole, node);
         let mut applied = json!({ "status": { "syncStatus": "Succeeded" } });
         json_patch::merge(&mut applied, state);
-        let (node, state) = (decode(&whole), NodeStateSummary::of(&applied).unwrap());
+        let node = decode(&whole);
+        let state = NodeStateSummary::of(&applied).unwrap();
         (can_begin(&node, &state), is_unused(&node, &state))
     };
     let none = json!({});

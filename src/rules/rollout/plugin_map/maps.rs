@@ -82,8 +82,11 @@ pub(crate) struct PluginMap<'a>(pub(crate) &'a ConfigMap);
 
 impl<'a> PluginMap<'a> {
     pub(super) fn data(self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let data = self.0.data.iter().flatten();
-        data.map(|(key, value)| (key.as_str(), value.as_str()))
+        self.0
+            .data
+            .iter()
+            .flatten()
+            .map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
     /// Returns the configuration of a node.

@@ -210,7 +210,8 @@ fn each_lack_of_room_has_its_cause() {
 fn the_nodes_that_differ_are_returned() {
     let before = map(&[("a", "1"), ("b", "1"), ("c", "1")], "c");
     let after = map(&[("a", "1"), ("b", "2"), ("d", "1")], "");
-    let (before, after) = (Some(PluginMap(&before)), Some(PluginMap(&after)));
+    let before = Some(PluginMap(&before));
+    let after = Some(PluginMap(&after));
     assert_eq!(changed_nodes(before, after), ["b", "c", "d"].map(Box::from));
     assert_eq!(changed_nodes(before, None).len(), 3);
     assert!(changed_nodes(before, before).is_empty());

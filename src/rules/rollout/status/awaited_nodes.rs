@@ -64,7 +64,8 @@ impl AwaitedNodes {
         if let Some(fault) = findings.fault {
             return Some(Self::Unfit(fault.to_owned()));
         }
-        let (mut has_nic, mut without_nic) = (false, ShortList::default().with_noun("node"));
+        let mut has_nic = false;
+        let mut without_nic = ShortList::default().with_noun("node");
         for node in findings.selected {
             let nics = cluster.nics(node.name()).unwrap_or_default();
             if nics.iter().any(|nic| policy.nics().is_match(nic)) {
@@ -180,9 +181,10 @@ mod tests {
         if let Some(awaited) = AwaitedNodes::find(&policy, findings, &cluster) {
             awaited.adjust(&mut conditions);
         }
-        let texts = conditions.iter();
-        let texts = texts.map(|it| format!("{} {}: {}", it.status, it.reason, it.message));
-        texts.collect()
+        conditions
+            .iter()
+            .map(|it| format!("{} {}: {}", it.status, it.reason, it.message))
+            .collect()
     }
 
     const WAITS: Option<&str> = Some("true");

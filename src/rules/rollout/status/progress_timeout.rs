@@ -33,8 +33,7 @@ pub fn last_change<'a>(
 
 /// Returns when an object was changed last, except for the conditions of the operator.
 pub(crate) fn changed_at(metadata: &ObjectMeta) -> Option<Timestamp> {
-    let entries = metadata.managed_fields.iter().flatten();
-    let changes = entries.map(|entry| {
+    let changes = metadata.managed_fields.iter().flatten().map(|entry| {
         let manager = entry.manager.as_deref().unwrap_or_default();
         (manager, entry.time.as_ref().map(|time| time.0))
     });

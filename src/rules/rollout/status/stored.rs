@@ -123,8 +123,9 @@ impl StoredConditions {
         conditions: &[Condition],
         applied: impl IntoIterator<Item = (&'a str, &'a OwnedFields)>,
     ) -> Self {
-        let kinds = applied.into_iter();
-        let others = kinds.flat_map(|(manager, fields)| fields.kinds(manager).collect::<Vec<_>>());
+        let others = applied
+            .into_iter()
+            .flat_map(|(manager, fields)| fields.kinds(manager).collect::<Vec<_>>());
         Self::with_others(conditions, others.collect())
     }
 
@@ -184,8 +185,10 @@ impl StoredConditions {
 
     /// Returns the time since which a condition of the operator has this status, or `None` if it has another one.
     pub(crate) fn since(&self, kind: ConditionKind, status: bool) -> Option<Timestamp> {
-        let mut transitions = self.transitions.iter();
-        let found = transitions.find(|known| (known.0, known.1) == (kind, status));
+        let found = self
+            .transitions
+            .iter()
+            .find(|known| (known.0, known.1) == (kind, status));
         found.map(|(_, _, since)| *since)
     }
 
@@ -300,7 +303,8 @@ mod tests {
     fn conditions_of_other_field_managers_are_left_alone() {
         let none = StoredConditions::default();
         let before = none.next(&wanted(true, ""), None, at(1));
-        let (ready, drain) = (applied("Ready"), applied("DrainComplete"));
+        let ready = applied("Ready");
+        let drain = applied("DrainComplete");
         let types = |applied: &[(&str, &OwnedFields)]| {
             let stored = StoredConditions::new(&before, applied.iter().copied());
             let next = stored.next(&wanted(false, "new"), Some(7), at(2));

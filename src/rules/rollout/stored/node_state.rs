@@ -215,8 +215,10 @@ impl NodeStateMetadata {
 
     /// Returns the fields of each field manager that uses server-side apply.
     fn applied(&self) -> impl Iterator<Item = (&str, &OwnedFields)> {
-        let entries = self.managed_fields.iter();
-        let applied = entries.filter(|entry| &*entry.operation == "Apply");
+        let applied = self
+            .managed_fields
+            .iter()
+            .filter(|entry| &*entry.operation == "Apply");
         applied.map(|entry| (&*entry.manager, &entry.fields_v1))
     }
 }

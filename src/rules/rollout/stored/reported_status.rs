@@ -116,8 +116,9 @@ impl ReportedStatus {
 }
 
 fn find_degraded(conditions: &[Condition]) -> Option<&Condition> {
-    let mut conditions = conditions.iter();
-    conditions.find(|one| one.type_ == ConditionKind::Degraded.name() && one.status == "True")
+    conditions
+        .iter()
+        .find(|one| one.type_ == ConditionKind::Degraded.name() && one.status == "True")
 }
 
 /// Decodes the status with its VFs, if the spec has settings to compare.

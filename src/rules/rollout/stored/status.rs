@@ -20,9 +20,11 @@ pub struct StoredStatus {
 
 impl StoredStatus {
     pub(super) fn new(metadata: &ObjectMeta, status: Option<&MatchedNodesStatus>) -> Self {
-        let entries = metadata.managed_fields.iter().flatten();
-        let applied = entries.filter(|entry| entry.operation.as_deref() == Some("Apply"));
-        let applied: Vec<(&str, OwnedFields)> = applied
+        let applied: Vec<(&str, OwnedFields)> = metadata
+            .managed_fields
+            .iter()
+            .flatten()
+            .filter(|entry| entry.operation.as_deref() == Some("Apply"))
             .filter_map(|entry| {
                 let fields = OwnedFields::deserialize(&entry.fields_v1.as_ref()?.0).ok()?;
                 Some((entry.manager.as_deref()?, fields))

@@ -42,23 +42,24 @@ pub(crate) struct Recording {
 impl Recording {
     pub(crate) fn all() -> Vec<Self> {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/recordings");
-        let paths = fs::read_dir(folder)
+        let mut paths: Vec<_> = fs::read_dir(folder)
             .unwrap()
-            .map(|entry| entry.unwrap().path());
-        let mut paths: Vec<_> = paths
+            .map(|entry| entry.unwrap().path())
             .filter(|path| path.extension().is_some_and(|it| it == "json"))
             .collect();
         paths.sort();
         assert_eq!(paths.len(), 24);
-        let recordings = paths.iter().map(|path| {
-            let file = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
-            Self {
-                name: path.file_stem().unwrap().to_string_lossy().into_owned(),
-                moments: replay::moments(&file),
-                file,
-            }
-        });
-        recordings.collect()
+        paths
+            .iter()
+            .map(|path| {
+                let file = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
+                Self {
+                    name: path.file_stem().unwrap().to_string_lossy().into_owned(),
+                    moments: replay::moments(&file),
+                    file,
+                }
+            })
+            .collect()
     }
 
     fn fault(&self) -> Option<Fault> {
@@ -73,8 +74,9 @@ impl Recording {
     }
 
     fn cause(&self, moment: &Moment) -> Option<&'static str> {
-        let mut causes = self.fault()?.2.iter();
-        causes
+        self.fault()?
+            .2
+            .iter()
             .find(|(seconds, _)| seconds.contains(&moment.seconds))
             .map(|(_, cause)| *cause)
     }
@@ -82,7 +84,9 @@ impl Recording {
     /// Asserts that a command finds no problem in a healthy moment, and that it names the cause of a broken one.
     pub(crate) fn check(&self, mut find_problems: impl FnMut(&Moment) -> Vec<String>) {
         for moment in &self.moments {
-            let (problems, name, seconds) = (find_problems(moment), &self.name, moment.seconds);
+            let problems = find_problems(moment);
+            let name = &self.name;
+            let seconds = moment.seconds;
             if self.is_healthy(moment) {
                 assert_eq!(problems, [""; 0], "{name} after {seconds} s");
             } else if let Some(cause) = self.cause(moment) {
@@ -97,8 +101,10 @@ impl Recording {
 }
 
 fn condition<'a>(object: &'a Value, type_: &str) -> &'a Value {
-    let mut conditions = object["status"]["conditions"].as_array().unwrap().iter();
-    conditions
+    object["status"]["conditions"]
+        .as_array()
+        .unwrap()
+        .iter()
         .find(|condition| condition["type"] == type_)
         .unwrap()
 }

@@ -172,7 +172,8 @@ impl Moment {
     }
 
     fn apply(&mut self, entry: &Value, history: &mut NodeHistory) {
-        let (value, now) = (entry["value"].clone(), annotation_text(self.now));
+        let value = entry["value"].clone();
+        let now = annotation_text(self.now);
         match (text(&entry["action"]), text(&entry["object"]), text(&entry["field"])) {
             ("apply", ..) => self.set_policy(text(&entry["policy"]), Some(&entry["spec"])),
             ("delete", ..) => self.set_policy(text(&entry["policy"]), None),
@@ -252,8 +253,13 @@ impl Moment {
 
     /// Sets the status of a NIC. A recording has only the different drivers and MTUs of the VFs, and the first VFs have the largest MTU.
     fn set_nic(&mut self, name: &str, recorded: &Value) {
-        let mut nics = self.nics.as_array_mut().unwrap().iter_mut();
-        let nic = nics.find(|nic| nic["name"] == name).unwrap();
+        let nic = self
+            .nics
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .find(|nic| nic["name"] == name)
+            .unwrap();
         for field in ["numVfs", "mtu", "linkAdminState", "linkSpeed"] {
             json_patch::merge(nic, &json!({field: recorded[field]}));
         }
@@ -331,7 +337,8 @@ impl Moment {
     }
 
     fn write_conditions(&mut self, history: &mut NodeHistory) {
-        let (state, verdict) = (self.summary(), self.judge(history));
+        let state = self.summary();
+        let verdict = self.judge(history);
         let conditions = verdict.conditions_of(NODE, &state, None, None, self.now);
         if !state.conditions.is_equal_to(&conditions) {
             self.state["status"]["conditions"] = json!(conditions);

@@ -213,10 +213,10 @@ impl RolloutTracker {
 
     /// Returns why nodes cannot drain, by node.
     pub(crate) fn blocked_drains(&self) -> BTreeMap<Box<str>, String> {
-        let nodes = self.nodes.iter();
-        let blocked =
-            nodes.filter_map(|(name, node)| Some((name.clone(), node.blocked_drain.clone()?)));
-        blocked.collect()
+        self.nodes
+            .iter()
+            .filter_map(|(name, node)| Some((name.clone(), node.blocked_drain.clone()?)))
+            .collect()
     }
 
     fn decide(&mut self, decisions: &BTreeMap<&str, HoldDecision>, next: &mut Requeues) {

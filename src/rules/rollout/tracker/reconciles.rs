@@ -49,8 +49,9 @@ impl Reconciles {
     }
 
     pub(super) fn has_node(&self, node: &str) -> bool {
-        let mut sets = [&self.queued, &self.running, &self.failed].into_iter();
-        sets.any(|nodes| nodes.contains(node) || nodes.contains(ALL_NODES))
+        [&self.queued, &self.running, &self.failed]
+            .into_iter()
+            .any(|nodes| nodes.contains(node) || nodes.contains(ALL_NODES))
     }
 
     pub(super) fn has_failed(&self, node: &str) -> bool {

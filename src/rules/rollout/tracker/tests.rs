@@ -162,7 +162,8 @@ fn holds_and_blocked_drains_are_reported_once() {
 
 #[test]
 fn only_a_request_from_before_the_spec_waits_after_the_write() {
-    let (mut tracker, now) = (idle(), tokio::time::Instant::now().into_std());
+    let mut tracker = idle();
+    let now = tokio::time::Instant::now().into_std();
     for has_request in [false, true] {
         tracker.apply(
             SpecFound {

@@ -30,7 +30,8 @@ pub fn claims(
     view: ClusterView<'_>,
     settings: &ValidationSettings,
 ) -> Vec<NicClaim> {
-    let (cluster, selector) = (view.cluster, policy.nics());
+    let cluster = view.cluster;
+    let selector = policy.nics();
     let mut claims = Vec::new();
     for node in selected_nodes(policy, view) {
         for nic in cluster.nics(node.name()).unwrap_or_default() {

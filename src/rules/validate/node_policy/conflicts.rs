@@ -228,20 +228,23 @@ impl<'a> Conflicts<'a> {
         }
         for ((entry, other), places) in &self.overlaps {
             validation.add_error_with(|| {
-                let (other, places) = (quote(other), places.join("; "));
+                let other = quote(other);
+                let places = places.join("; ");
                 let detail = format!("overlaps policy {other}, which uses {places}");
                 FieldError::invalid(entry.path(), entry_text(spec, *entry), detail)
             });
         }
         let own = self.policy.is_externally_managed();
         for (other, places) in &self.externally_managed {
-            let (other, places) = (quote(other), places.join("; "));
+            let other = quote(other);
+            let places = places.join("; ");
             let detail = format!("policy {other} has {} for the same NIC: {places}", !own);
             validation.add_error(FieldError::invalid("spec.externallyManaged", own, detail));
         }
         let own = self.policy.is_topology_excluded();
         for (other, places) in &self.exclude_topology {
-            let (other, places) = (quote(other), places.join("; "));
+            let other = quote(other);
+            let places = places.join("; ");
             let detail = format!(
                 "policy {other} has {} for the same resourceName: {places}",
                 !own
@@ -249,7 +252,8 @@ impl<'a> Conflicts<'a> {
             validation.add_error(FieldError::invalid("spec.excludeTopology", own, detail));
         }
         for ((other, wins), places) in &self.overruled {
-            let (other, places) = (quote(other), places.join("; "));
+            let other = quote(other);
+            let places = places.join("; ");
             let winner = if *wins { "that" } else { "this" };
             validation.add_warning_of(WarningKind::Nodes, format!(
                 "spec.priority: policy {other} selects the same VFs, and only {winner} policy gets them: {places}"

@@ -40,7 +40,8 @@ pub(crate) fn check<'a>(
     rollout: &mut Rollout<'a>,
     validation: &mut Validation,
 ) {
-    let (cluster, selector) = (view.cluster, policy.nics());
+    let cluster = view.cluster;
+    let selector = policy.nics();
     let nodes = selected_nodes(policy, view);
     if nodes.is_empty() {
         if !validation.has_error_at("spec.nodeSelector") {
@@ -158,8 +159,10 @@ impl NicLimits {
     }
 
     fn check(&mut self, policy: &ParsedPolicy, place: &NicPlace<'_>, settings: DaemonSettings) {
-        let (spec, nic) = (policy.spec(), place.nic);
-        let (limits, request) = (PfLimits::of_nic(nic, settings), PfRequest::from(policy));
+        let spec = policy.spec();
+        let nic = place.nic;
+        let limits = PfLimits::of_nic(nic, settings);
+        let request = PfRequest::from(policy);
         for limit in limits.exceeded(request) {
             let nics = self.exceeded.entry(limit).or_default();
             nics.add(|| format!("{place} {}", limits.describe(limit, request)));
@@ -219,13 +222,15 @@ struct NameCount<'a> {
 impl<'a> NamePresence<'a> {
     /// Creates a counter for each name, or no counters if the searches would exceed [`MAX_SEARCHES`].
     fn new(selector: &'a NicQuery, nodes: usize) -> Self {
-        let names = selector.names().map(|(name, entry)| NameCount {
-            name,
-            entry,
-            missing_count: 0,
-            missing: ShortList::default(),
-        });
-        let names: Vec<_> = names.collect();
+        let names: Vec<_> = selector
+            .names()
+            .map(|(name, entry)| NameCount {
+                name,
+                entry,
+                missing_count: 0,
+                missing: ShortList::default(),
+            })
+            .collect();
         let is_short = names.len().saturating_mul(nodes) <= MAX_SEARCHES;
         Self(if is_short { names } else { Vec::new() })
     }

@@ -66,7 +66,8 @@ impl<'a> SharedResource<'a> {
     pub(super) fn report(&self, validation: &mut Validation) {
         let own = self.policy;
         for (other, nodes) in self.others.values() {
-            let (name, nodes) = (quote(other.name()), nodes.join("; "));
+            let name = quote(other.name());
+            let nodes = nodes.join("; ");
             if let Some((field, cause)) = filter_conflict(own, other) {
                 let detail = format!("{cause}: {nodes}");
                 validation.add_error(FieldError::forbidden(field, detail));
@@ -92,7 +93,8 @@ fn differing_fields(
     a: &ParsedPolicy,
     b: &ParsedPolicy,
 ) -> impl Iterator<Item = &'static str> + use<> {
-    let (a, b) = (a.spec(), b.spec());
+    let a = a.spec();
+    let b = b.spec();
     let differs = |a: Option<bool>, b: Option<bool>| a.unwrap_or_default() != b.unwrap_or_default();
     let [a_type, b_type] =
         [a, b].map(|it| non_empty(it.device_type.as_ref()).unwrap_or("netdevice"));

@@ -30,9 +30,12 @@ pub(crate) fn find_wait(policy: &ParsedPolicy, cluster: &Cluster) -> Option<Stri
     if !policy.may_wait_for_nodes() {
         return None;
     }
-    let (nodes, selector) = (cluster.nodes(), policy.node_selector());
-    let selected = nodes.selection(selector).map(|it| nodes.selected(&it));
-    let selected = selected.unwrap_or_default();
+    let nodes = cluster.nodes();
+    let selector = policy.node_selector();
+    let selected = nodes
+        .selection(selector)
+        .map(|it| nodes.selected(&it))
+        .unwrap_or_default();
     if selected.is_empty() {
         return Some(no_match::describe_no_node(selector, nodes));
     }
@@ -91,7 +94,8 @@ fn check_any_nic(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut Vali
         largest.total_vfs = MELLANOX_MAX_VFS;
     }
     let limits = PfLimits::of_nic(&largest, cluster.daemon_settings());
-    let (limit, request) = (PfLimit::NumVfs, PfRequest::from(policy));
+    let limit = PfLimit::NumVfs;
+    let request = PfRequest::from(policy);
     if limits.exceeded(request).any(|exceeded| exceeded == limit) {
         let nics = format!("each selected NIC {}", limits.describe(limit, request));
         validation.add_error(limit.error(request, &nics));
@@ -117,7 +121,8 @@ fn shares_nodes(policy: &ParsedPolicy, other: &ParsedPolicy) -> bool {
             .iter()
             .all(|(key, value)| long.get(key) == Some(value))
     };
-    let (own, others) = (policy.node_selector(), other.node_selector());
+    let own = policy.node_selector();
+    let others = other.node_selector();
     other.name() != DEFAULT_POLICY_NAME && (contains(own, others) || contains(others, own))
 }
 

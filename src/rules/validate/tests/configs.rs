@@ -222,7 +222,8 @@ fn the_systemd_mode_warns_about_the_control_plane_of_openshift() {
     };
     let systemd = || json!({"configurationMode": "systemd"});
     let selecting = |key: &str, value: &str| json!({"configurationMode": "systemd", "configDaemonNodeSelector": {key: value}});
-    let (openshift, compact) = (ClusterType::OpenShift, ["master", "worker"]);
+    let openshift = ClusterType::OpenShift;
+    let compact = ["master", "worker"];
     assert!(warns(openshift, &compact, systemd()));
     assert!(warns(
         openshift,

@@ -47,7 +47,8 @@ fn spec(change: &Value) -> Value {
 
 /// Returns the warnings for a change of a policy, without the last words.
 fn warnings(cluster: &Cluster, change: &Value) -> Vec<String> {
-    let (old, new) = (spec(&json!({})), spec(change));
+    let old = spec(&json!({}));
+    let new = spec(change);
     warnings_of(
         cluster,
         &TestObject::update(ResourceKind::NodePolicy, "p", old, new),
@@ -57,8 +58,9 @@ fn warnings(cluster: &Cluster, change: &Value) -> Vec<String> {
 fn warnings_of(cluster: &Cluster, object: &TestObject) -> Vec<String> {
     let validation = object.validation(cluster, &rules());
     assert!(validation.is_allowed(), "{}", validation.status_message());
-    let warnings = validation.warnings().into_iter();
-    warnings
+    validation
+        .warnings()
+        .into_iter()
         .filter_map(|it| Some(it.strip_suffix("; see: sriov-operator plan")?.to_owned()))
         .collect()
 }

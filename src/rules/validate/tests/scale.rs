@@ -32,7 +32,8 @@ fn cluster(size: usize) -> Cluster {
         );
         let interfaces: Vec<_> = (0..4)
             .map(|pf| {
-                let (name, address) = (format!("ens1f{pf}"), format!("0000:18:00.{pf}"));
+                let name = format!("ens1f{pf}");
+                let address = format!("0000:18:00.{pf}");
                 reported_nic(&json!({"name": name, "pciAddress": address}))
             })
             .collect();
@@ -69,7 +70,8 @@ fn the_cost_does_not_depend_on_the_size_of_the_cluster() {
         );
         work::comparisons(|| assert_allowed(&policy.validation(&cluster, &rules()), &[]))
     };
-    let (small, large) = (comparisons(1_000), comparisons(10_000));
+    let small = comparisons(1_000);
+    let large = comparisons(10_000);
     assert_eq!(small, large);
     assert_eq!(
         large,

@@ -16,7 +16,8 @@ fn check_and_server_agree_on_every_recorded_case() {
         "pool.json",
     ] {
         for case in read_conformance(file).as_array().unwrap() {
-            let (object, expect) = (&case["object"], &case["expect"]);
+            let object = &case["object"];
+            let expect = &case["expect"];
             let is_pod = object["kind"] == "Pod";
             // The command checks neither deletions nor the schema of pods.
             if case["operation"] == "DELETE" || (is_pod && expect["by"] == "apiserver") {

@@ -67,8 +67,10 @@ fn the_node_states_for_policies_and_pools_are_shown() {
     // A pool affects only the nodes that it changes. A denied object affects none.
     let names = |documents: &[Value]| -> Vec<String> {
         let report = super::json(&report(documents));
-        let states = report["nodeStates"].as_array().unwrap().iter();
-        states
+        report["nodeStates"]
+            .as_array()
+            .unwrap()
+            .iter()
             .map(|state| state["node"].as_str().unwrap().to_owned())
             .collect()
     };

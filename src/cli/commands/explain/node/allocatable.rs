@@ -35,8 +35,11 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let is_new = facts
         .pod(DEVICE_PLUGIN)
         .is_some_and(|pod| is_pod_new(pod, facts.now));
-    let mut findings = judged.verdict.findings.iter();
-    let has_finding = findings.any(|it| matches!(it, NodeFinding::ShortResource(_)));
+    let has_finding = judged
+        .verdict
+        .findings
+        .iter()
+        .any(|it| matches!(it, NodeFinding::ShortResource(_)));
     let explain = match judged.verdict.phase {
         NodePhase::NotOffered => Explanation::problem,
         NodePhase::Ready if !is_new => Explanation::problem,
@@ -44,13 +47,14 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         NodePhase::Offering if !is_new && judged.is_quiet() => Explanation::information,
         _ => return Vec::new(),
     };
-    let (prefix, is_dra) = (
-        facts.prefix(),
-        judged.node.allocation().mode == AllocationMode::Dra,
-    );
-    let (mut missing, mut evidence) = (Vec::new(), Vec::new());
+    let prefix = facts.prefix();
+    let is_dra = judged.node.allocation().mode == AllocationMode::Dra;
+    let mut missing = Vec::new();
+    let mut evidence = Vec::new();
     for short in short_resources(&judged.node, &judged.state, prefix) {
-        let (resource, offered, existing) = (&*short.resource, short.offered, short.existing);
+        let resource = &*short.resource;
+        let offered = short.offered;
+        let existing = short.existing;
         let field = if is_dra {
             format!("{resource} in {}", annotation_path(DRA_DEVICES))
         } else {
@@ -89,7 +93,8 @@ fn driver_cause(facts: &NodeFacts) -> AllocatableCause {
             facts.kubectl(&format!("describe daemonset {DRIVER_DAEMON_SET}")),
         );
     };
-    let (name, object) = (name_of(pod), format!("Pod {}", name_of(pod)));
+    let name = name_of(pod);
+    let object = format!("Pod {}", name_of(pod));
     match why_not_running(pod) {
         Some(reason) => (
             "The pod of the DRA driver does not run.",
@@ -128,7 +133,8 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             facts.kubectl(&format!("describe daemonset {DEVICE_PLUGIN}")),
         );
     };
-    let (name, object) = (name_of(pod), format!("Pod {}", name_of(pod)));
+    let name = name_of(pod);
+    let object = format!("Pod {}", name_of(pod));
     if let Some(reason) = why_not_running(pod) {
         return (
             "The pod of the device plugin does not run.",
@@ -226,7 +232,8 @@ mod tests {
 
     #[test]
     fn a_device_plugin_that_has_just_started_is_no_problem() {
-        let (mut facts, mut pod) = (one_of_four(), plugin_pod());
+        let mut facts = one_of_four();
+        let mut pod = plugin_pod();
         pod["metadata"]["creationTimestamp"] = json!("2027-01-15T07:59:30Z");
         facts.pods = Readable::Read(vec![object(pod)]);
         facts.judge();

@@ -5,7 +5,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::ReadNode,
+        snapshot::judged_node::NodeWithVerdict,
     },
     k8s::pod::why_not_running,
     rules::{
@@ -50,7 +50,7 @@ fn show(facts: &NodeFacts, annotation: &str, value: &str) -> Evidence {
     Evidence::new(&facts.node_name(), &annotation_path(annotation), value)
 }
 
-fn explain_move(facts: &NodeFacts, judged: &ReadNode, step: MoveStep) -> Explanation {
+fn explain_move(facts: &NodeFacts, judged: &NodeWithVerdict, step: MoveStep) -> Explanation {
     let mut evidence = vec![show(facts, ALLOCATION_MOVE, step.as_str())];
     let mut next = format!(
         "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
@@ -59,7 +59,8 @@ fn explain_move(facts: &NodeFacts, judged: &ReadNode, step: MoveStep) -> Explana
     if let Some(pod) = facts.pod(DEVICE_PLUGIN)
         && step != MoveStep::Drain
     {
-        let (name, reason) = (name_of(pod), why_not_running(pod));
+        let name = name_of(pod);
+        let reason = why_not_running(pod);
         next = match reason {
             Some(_) => facts.kubectl(&format!("describe pod {name}")),
             None => facts.kubectl(&format!("logs {name} --all-containers --tail=100")),

@@ -7,7 +7,7 @@ use crate::{
     caches::node_selector,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{judged_node::ReadNode, node::is_pod_new},
+        snapshot::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
     k8s::pod::{is_creating, why_not_running},
     rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
@@ -28,8 +28,8 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     };
     let labels = facts.node()?.labels();
     let selector = node_selector(daemon_set).into_iter().flatten();
-    let missing = selector.filter(|(key, value)| labels.get(*key) != Some(*value));
-    let missing: Vec<String> = missing
+    let missing: Vec<String> = selector
+        .filter(|(key, value)| labels.get(*key) != Some(*value))
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
     if !missing.is_empty() {
@@ -76,9 +76,10 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
             facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),
         ));
     };
-    let (name, reason) = (name_of(pod), why_not_running(pod)?);
+    let name = name_of(pod);
+    let reason = why_not_running(pod)?;
     let is_new = is_pod_new(pod, facts.now);
-    let is_young = is_new || facts.judged().is_some_and(ReadNode::is_starting);
+    let is_young = is_new || facts.judged().is_some_and(NodeWithVerdict::is_starting);
     let is_starting = is_young && is_creating(&reason);
     let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
     let next = facts.kubectl(&format!("describe pod {name}"));

@@ -48,8 +48,10 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
     .to_owned();
     // Events expire, so use them only to explain a wait that ends without the user's help.
     let event = last_event(&facts.events, |event| {
-        let reason = event.reason.as_deref();
-        reason.is_some_and(|reason| reason.starts_with("Drain"))
+        event
+            .reason
+            .as_deref()
+            .is_some_and(|reason| reason.starts_with("Drain"))
     });
     let waiting = event.filter(|event| event.reason.as_deref() == Some("DrainWaiting"));
     let cause = match &judged.blocked_drain {
@@ -171,8 +173,10 @@ mod tests {
             node["spec"] = json!({"unschedulable": true});
         });
         let next = |facts: &NodeFacts| {
-            let answers = explain(facts).into_iter();
-            answers.map(|answer| answer.next).collect::<Vec<_>>()
+            explain(facts)
+                .into_iter()
+                .map(|answer| answer.next)
+                .collect::<Vec<_>>()
         };
         assert_eq!(next(&facts), ["kubectl uncordon worker-1"]);
         change_node(&mut facts, |node| {

@@ -15,7 +15,7 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::{
             daemon_log::DaemonLog,
-            judged_node::{NodeContext, ReadNode},
+            judged_node::{NodeContext, NodeWithVerdict},
             node::resource_prefix,
             readable::Readable,
         },
@@ -45,7 +45,7 @@ pub(crate) struct NodeFacts {
     /// The Events about the node state.
     pub(super) events: Readable<Vec<Event>>,
     /// The result of [`Self::judge`].
-    pub(super) judged: Option<ReadNode>,
+    pub(super) judged: Option<NodeWithVerdict>,
     /// The log of the config daemon, if it has not finished.
     pub(super) log: Option<DaemonLog>,
     /// The reason why a change of the node or its drain waits.
@@ -69,7 +69,7 @@ impl NodeFacts {
     }
 
     /// Returns the verdict about the node, or `None` without a node state.
-    pub(super) fn judged(&self) -> Option<&ReadNode> {
+    pub(super) fn judged(&self) -> Option<&NodeWithVerdict> {
         self.judged.as_ref()
     }
 
@@ -83,7 +83,7 @@ impl NodeFacts {
             events: self.events.read().map(Vec::as_slice).unwrap_or_default(),
         };
         let state = self.state();
-        self.judged = state.and_then(|state| ReadNode::new(node, state, context, self.now));
+        self.judged = state.and_then(|state| NodeWithVerdict::new(node, state, context, self.now));
     }
 
     /// Returns the prefix of the resources.

@@ -4,7 +4,7 @@ use super::facts::NodeFacts;
 use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::ReadNode,
+        snapshot::judged_node::NodeWithVerdict,
     },
     rules::model::nic_selector::MELLANOX,
 };
@@ -17,11 +17,10 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let reported = status.and_then(|status| status.interfaces.as_ref());
     let wanted = state.spec.interfaces.iter().flatten();
     let unable = wanted.filter_map(|wanted| {
-        let mut reported = reported.into_iter().flatten();
-        let nic = reported.find(|nic| nic.pci_address == wanted.pci_address)?;
+        let nic = reported.into_iter().flatten().find(|nic| nic.pci_address == wanted.pci_address)?;
         let is_able = nic.total_vfs.is_some_and(|total| total > 0) || nic.num_vfs.is_some_and(|vfs| vfs > 0);
         // The config daemon enables SR-IOV in the firmware of a Mellanox NIC, which reports no VFs until the reboot.
-        let can_become_able = nic.vendor.as_deref() == Some(MELLANOX) && !facts.judged().is_some_and(ReadNode::is_settled);
+        let can_become_able = nic.vendor.as_deref() == Some(MELLANOX) && !facts.judged().is_some_and(NodeWithVerdict::is_settled);
         if is_able || can_become_able || wanted.num_vfs.unwrap_or_default() == 0 {
             return None;
         }

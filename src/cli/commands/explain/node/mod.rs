@@ -41,6 +41,8 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
 
 /// Answers all questions.
 pub(crate) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let answers = QUESTIONS.iter().flat_map(|explain| explain(facts));
-    answers.collect()
+    QUESTIONS
+        .iter()
+        .flat_map(|explain| explain(facts))
+        .collect()
 }

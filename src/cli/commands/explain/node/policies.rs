@@ -11,7 +11,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::ReadNode,
+        snapshot::judged_node::NodeWithVerdict,
     },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
@@ -78,7 +78,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         }
     }
     // A config daemon that starts reports no NICs.
-    if !nics.is_empty() || facts.judged().is_some_and(ReadNode::is_settled) {
+    if !nics.is_empty() || facts.judged().is_some_and(NodeWithVerdict::is_settled) {
         let unmatched = selecting
             .iter()
             .filter(|policy| !nics.iter().any(|nic| policy.nics().is_match(nic)));
@@ -144,8 +144,12 @@ fn explain_nic(
     nic: &Nic,
     matching: &[&ParsedPolicy],
 ) -> Explanation {
-    let mut wanted = state.spec.interfaces.iter().flatten();
-    let wanted = wanted.find(|wanted| *wanted.pci_address == *nic.pci_address);
+    let wanted = state
+        .spec
+        .interfaces
+        .iter()
+        .flatten()
+        .find(|wanted| *wanted.pci_address == *nic.pci_address);
     let groups: Vec<&VfGroup> = wanted
         .into_iter()
         .flat_map(|wanted| wanted.vf_groups.iter().flatten())
@@ -161,8 +165,9 @@ fn explain_nic(
     let mut evidence = vec![Evidence::new(&facts.state_name(), &field, shown)];
     let (winners, losers): (Vec<&ParsedPolicy>, Vec<&ParsedPolicy>) =
         matching.iter().copied().partition(|policy| {
-            let mut groups = groups.iter();
-            groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
+            groups
+                .iter()
+                .any(|group| group.policy_name.as_deref() == Some(policy.name()))
         });
     for policy in matching {
         let object = format!("SriovNetworkNodePolicy {}", policy.name());
@@ -175,7 +180,9 @@ fn explain_nic(
         ))
     };
     if let Some(waiting) = waiting_nics(std::slice::from_ref(nic), matching).first() {
-        let (policy, existing, needed) = (&waiting.policy, waiting.existing, waiting.needed);
+        let policy = &waiting.policy;
+        let existing = waiting.existing;
+        let needed = waiting.needed;
         let field = format!("status.interfaces[{label}].numVfs");
         evidence.push(Evidence::new(&facts.state_name(), &field, existing));
         return Explanation::problem(

@@ -8,7 +8,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::ReadNode,
+        snapshot::judged_node::NodeWithVerdict,
     },
     rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::status::NodePhase},
     settings::format_duration,
@@ -38,7 +38,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     }
 }
 
-fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> Explanation {
+fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &NodeWithVerdict) -> Explanation {
     let status = state.status.as_ref();
     let sync_status = status.and_then(|status| status.sync_status.as_deref());
     let object = facts.state_name();
@@ -49,7 +49,8 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
         "status.conditions[Phase]",
         describe_phase(facts, node),
     ));
-    let (verdict, log) = (&node.verdict, facts.log.as_ref());
+    let verdict = &node.verdict;
+    let log = facts.log.as_ref();
     let has_failed = log.is_some_and(|log| log.has_failed);
     let mut text = if verdict.phase.is_failure() {
         format!("The node is not configured: {}.", verdict.text)
@@ -90,7 +91,7 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &ReadNode) -> 
 }
 
 /// Returns the phase with its duration, such as `Configuring for 3m`.
-fn describe_phase(facts: &NodeFacts, node: &ReadNode) -> String {
+fn describe_phase(facts: &NodeFacts, node: &NodeWithVerdict) -> String {
     let mut text = node.verdict.phase.name().to_owned();
     if let Some(since) = node.verdict.since {
         let lasted = Duration::from_secs(span(since, facts.now).as_secs());

@@ -21,7 +21,8 @@ impl NodeFacts {
     /// Reads the facts. Fails if the node does not exist.
     pub(crate) async fn read(reader: &FactReader<'_>, name: &str) -> Result<Self> {
         let cluster = reader.cluster;
-        let (nodes, pods) = (Collection::of::<Node>(None), cluster.collection::<Pod>());
+        let nodes = Collection::of::<Node>(None);
+        let pods = cluster.collection::<Pod>();
         let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
         let about = format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
         let parts = [

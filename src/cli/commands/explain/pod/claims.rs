@@ -26,7 +26,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 
 fn explain_claim(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> {
     let objects = &facts.claim_objects;
-    let (object, resource) = (source.to_string(), source.kind().to_lowercase());
+    let object = source.to_string();
+    let resource = source.kind().to_lowercase();
     let claim = match objects.claim(&facts.namespace, source) {
         Ok(claim) => claim,
         Err(ClaimGap::Missing) => {

@@ -11,7 +11,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     cli::{
         commands::explain::explanation::Explanation,
-        snapshot::{node::NamedNode, pod_networks::selected_networks, readable::Readable},
+        snapshot::{node::NameAndNode, pod_networks::selected_networks, readable::Readable},
     },
     rules::{
         inject::Nad,
@@ -136,16 +136,19 @@ impl PodFacts {
     }
 
     pub(super) fn phase(&self) -> &str {
-        let status = self.pod.status.as_ref();
-        let phase = status.and_then(|status| status.phase.as_deref());
+        let phase = self
+            .pod
+            .status
+            .as_ref()
+            .and_then(|status| status.phase.as_deref());
         phase.unwrap_or_default()
     }
 }
 
 impl OfferingNode {
     /// Returns `None` if the node offers none of the devices.
-    pub(super) fn new(node: NamedNode, requested: &DeviceCounts) -> Option<Self> {
-        let NamedNode(name, summary) = node;
+    pub(super) fn new(node: NameAndNode, requested: &DeviceCounts) -> Option<Self> {
+        let NameAndNode(name, summary) = node;
         // The pod can have the wrong prefix.
         let is_requested = |name: &str| {
             requested

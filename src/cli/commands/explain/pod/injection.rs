@@ -25,11 +25,13 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     }
     let requested = requested_devices(&facts.pod);
     let needed = needed_devices(facts);
-    let missing = needed.iter().filter_map(|(name, needed)| {
-        let requested = requested.get(name).copied().unwrap_or_default();
-        Some((name.as_str(), u64::try_from(needed - requested).ok()?))
-    });
-    let mut missing: BTreeMap<&str, u64> = missing.collect();
+    let mut missing: BTreeMap<&str, u64> = needed
+        .iter()
+        .filter_map(|(name, needed)| {
+            let requested = requested.get(name).copied().unwrap_or_default();
+            Some((name.as_str(), u64::try_from(needed - requested).ok()?))
+        })
+        .collect();
     let claimed = facts
         .claim_objects
         .devices(&facts.namespace, &facts.claims.own());
@@ -152,8 +154,10 @@ fn creation_times(
 
 /// Returns whether the namespace selector excludes the namespace by its name.
 fn is_exempt(webhook: &MutatingWebhook, namespace: &str) -> bool {
-    let selector = webhook.namespace_selector.as_ref();
-    let expressions = selector.and_then(|selector| selector.match_expressions.as_ref());
+    let expressions = webhook
+        .namespace_selector
+        .as_ref()
+        .and_then(|selector| selector.match_expressions.as_ref());
     expressions.into_iter().flatten().any(|expression| {
         expression.key == "kubernetes.io/metadata.name"
             && expression.operator == "NotIn"

@@ -6,7 +6,7 @@ use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         reports::pod_nics::{has_vf, nic_name, resources_of},
-        snapshot::judged_node::{NodeContext, ReadNode},
+        snapshot::judged_node::{NodeContext, NodeWithVerdict},
     },
     rules::{
         model::vf_use::requested_devices,
@@ -23,13 +23,13 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         return Vec::new();
     };
     // After a change, the config daemon reports a NIC before its link is negotiated.
-    let judged = ReadNode::new(None, state, NodeContext::default(), facts.now);
+    let judged = NodeWithVerdict::new(None, state, NodeContext::default(), facts.now);
     if judged.is_some_and(|node| !node.is_quiet()) {
         return Vec::new();
     }
     let node = state.metadata.name.as_deref().unwrap_or_default();
     let nics = nics_without_link(&state.spec, status).filter(|nic| is_used(facts, state, nic));
-    let answers = nics.map(|nic| {
+    nics.map(|nic| {
         let name = nic_name(nic);
         let field = format!("status.interfaces[{name}].linkSpeed");
         let speed = nic.link_speed.as_deref().unwrap_or("missing");
@@ -38,8 +38,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
             vec![Evidence::new(&format!("SriovNetworkNodeState {node}"), &field, speed)],
             format!("sriov-operator explain node/{node}"),
         )
-    });
-    answers.collect()
+    }).collect()
 }
 
 /// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows this.

@@ -30,6 +30,8 @@ const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
 
 /// Answers all questions.
 pub(crate) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let answers = QUESTIONS.iter().flat_map(|explain| explain(facts));
-    answers.collect()
+    QUESTIONS
+        .iter()
+        .flat_map(|explain| explain(facts))
+        .collect()
 }

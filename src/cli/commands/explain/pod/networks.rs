@@ -38,7 +38,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 /// Explains the networks that do not exist, and those that need no virtual function.
 fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
     let explanations = facts.networks.iter().filter_map(|network| {
-        let (namespace, name) = (&network.namespace, &network.name);
+        let namespace = &network.namespace;
+        let name = &network.name;
         let object = format!("NetworkAttachmentDefinition {namespace}/{name}");
         match &network.nad {
             Readable::Read(None) => Some(Explanation::problem(

@@ -18,7 +18,7 @@ use crate::{
     cli::{
         commands::explain::{events::read_events, pod_vfs},
         snapshot::{
-            node::NamedNode, operator_settings, pod_networks::selected_networks,
+            node::NameAndNode, operator_settings, pod_networks::selected_networks,
             readable::Readable, reader::FactReader,
         },
     },
@@ -71,7 +71,8 @@ impl PodFacts {
             read_nodes(reader, &pod),
             read_node_state(reader, &pod, &claims),
         );
-        let (now, mut neighbors) = (time::now(), Vec::new());
+        let now = time::now();
+        let mut neighbors = Vec::new();
         let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
         if let (Some(state), Some("Pending")) = (&node_state, phase) {
             neighbors = pod_vfs::read(reader, state, now).await;
@@ -121,16 +122,18 @@ async fn read_networks(
         (key, nad)
     });
     let nads: BTreeMap<_, _> = join_all(nads).await.into_iter().collect();
-    let networks = selected.into_iter().filter_map(|key| {
-        let nad = nads.get(&key)?.clone();
-        let (namespace, name) = key;
-        Some(PodNetwork {
-            namespace,
-            name,
-            nad,
+    selected
+        .into_iter()
+        .filter_map(|key| {
+            let nad = nads.get(&key)?.clone();
+            let (namespace, name) = key;
+            Some(PodNetwork {
+                namespace,
+                name,
+                nad,
+            })
         })
-    });
-    networks.collect()
+        .collect()
 }
 
 async fn read_nad(
@@ -155,7 +158,7 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
         return Readable::Read(Vec::new());
     }
     let mut found: Vec<OfferingNode> = Vec::new();
-    let add = |node: NamedNode| found.extend(OfferingNode::new(node, &requested));
+    let add = |node: NameAndNode| found.extend(OfferingNode::new(node, &requested));
     let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
     let examined = found.iter_mut().filter(|node| node.can_run(pod));
     let examined = examined.take(MAX_EXAMINED).map(|node| async move {

@@ -15,9 +15,9 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         "The pod has failed."
     };
     let message = status.and_then(|status| status.message.as_deref());
-    let fields = [("status.reason", reason), ("status.message", message)].into_iter();
-    let fields =
-        fields.filter_map(|(field, value)| Some(Evidence::message(&facts.object(), field, value?)));
+    let fields = [("status.reason", reason), ("status.message", message)]
+        .into_iter()
+        .filter_map(|(field, value)| Some(Evidence::message(&facts.object(), field, value?)));
     vec![Explanation::problem(
         &format!(
             "{text} It does not start again. Delete it, so that its controller creates a new one."

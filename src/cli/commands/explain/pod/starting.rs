@@ -102,17 +102,18 @@ fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
 /// Returns the states of the containers that wait because of an error, or that have failed.
 pub(super) fn stopped_containers(facts: &PodFacts) -> Vec<Evidence> {
     let containers = facts.pod.status.iter().flat_map(container_statuses);
-    let stopped = containers.filter_map(|container| {
-        let state = container.state.as_ref()?;
-        let failed = state.terminated.as_ref().filter(|it| it.exit_code != 0);
-        let waiting = state.waiting.as_ref().map(|it| [&it.reason, &it.message]);
-        let texts = waiting.or(failed.map(|it| [&it.reason, &it.message]))?;
-        let texts: Vec<&str> = texts.into_iter().filter_map(Option::as_deref).collect();
-        let is_starting = matches!(texts[..], [CREATING | "PodInitializing", ..]);
-        let field = format!("the container {}", container.name);
-        (!is_starting).then(|| Evidence::message(&facts.object(), &field, &texts.join(": ")))
-    });
-    stopped.collect()
+    containers
+        .filter_map(|container| {
+            let state = container.state.as_ref()?;
+            let failed = state.terminated.as_ref().filter(|it| it.exit_code != 0);
+            let waiting = state.waiting.as_ref().map(|it| [&it.reason, &it.message]);
+            let texts = waiting.or(failed.map(|it| [&it.reason, &it.message]))?;
+            let texts: Vec<&str> = texts.into_iter().filter_map(Option::as_deref).collect();
+            let is_starting = matches!(texts[..], [CREATING | "PodInitializing", ..]);
+            let field = format!("the container {}", container.name);
+            (!is_starting).then(|| Evidence::message(&facts.object(), &field, &texts.join(": ")))
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -164,7 +165,8 @@ mod tests {
 
     #[test]
     fn the_cause_after_the_prefixes_of_the_kubelet_and_multus_is_shown() {
-        let (mut facts, sandbox) = (facts(), "0123456789abcdef".repeat(4));
+        let mut facts = facts();
+        let sandbox = "0123456789abcdef".repeat(4);
         let cause =
             "failed to allocate for range 0: network 203.0.113.1/32 too small to allocate from";
         let message = format!(

@@ -82,10 +82,10 @@ fn explain_resource(
             "kubectl get resourceslices".to_owned(),
         ));
     }
-    let offering = nodes
+    let offering: Vec<&OfferingNode> = nodes
         .iter()
-        .filter(|node| node.offered.contains_key(resource));
-    let offering: Vec<&OfferingNode> = offering.collect();
+        .filter(|node| node.offered.contains_key(resource))
+        .collect();
     if offering.is_empty() {
         return explain_prefix(facts, nodes, resource)
             .or_else(|| Some(explain_missing(facts, resource)));
@@ -94,8 +94,11 @@ fn explain_resource(
     let show = |node: &OfferingNode, value: String| {
         Evidence::new(&format!("Node {}", node.name), &field, value)
     };
-    let usable = offering.iter().filter(|node| node.can_run(&facts.pod));
-    let usable: Vec<&OfferingNode> = usable.copied().collect();
+    let usable: Vec<&OfferingNode> = offering
+        .iter()
+        .filter(|node| node.can_run(&facts.pod))
+        .copied()
+        .collect();
     if usable.is_empty() {
         let evidence = offering.iter().map(|node| {
             let reason = node.obstacle(&facts.pod).unwrap_or_default();
@@ -108,11 +111,13 @@ fn explain_resource(
         ));
     }
     // Without the permission to list pods, nobody knows which devices are free.
-    let examined = usable.iter().filter_map(|node| {
-        let used = node.used.as_ref()?.get(resource).copied();
-        Some((*node, node.offered[resource], used.unwrap_or_default()))
-    });
-    let examined: Vec<(&OfferingNode, i64, i64)> = examined.collect();
+    let examined: Vec<(&OfferingNode, i64, i64)> = usable
+        .iter()
+        .filter_map(|node| {
+            let used = node.used.as_ref()?.get(resource).copied();
+            Some((*node, node.offered[resource], used.unwrap_or_default()))
+        })
+        .collect();
     let (first, ..) = examined.first()?;
     let has_free = |(_, offered, used): &(&OfferingNode, i64, i64)| offered - used >= count;
     if examined.iter().any(has_free) {
@@ -174,11 +179,16 @@ fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, 
     );
     let name = without_prefix(resource);
     let policies = facts.policies.read();
-    let policy = policies.into_iter().flatten().find(|policy| {
-        let spec = policy.spec.as_ref();
-        spec.is_some_and(|spec| spec.resource_name == name)
-    });
-    let policy = policy.and_then(|policy| policy.metadata.name.as_deref());
+    let policy = policies
+        .into_iter()
+        .flatten()
+        .find(|policy| {
+            policy
+                .spec
+                .as_ref()
+                .is_some_and(|spec| spec.resource_name == name)
+        })
+        .and_then(|policy| policy.metadata.name.as_deref());
     match (policies, policy) {
         (_, Some(policy)) => (
             format!(

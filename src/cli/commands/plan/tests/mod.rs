@@ -62,8 +62,10 @@ fn policy(change: &Value) -> Value {
 }
 
 fn effects(plan: &Value) -> Vec<String> {
-    let nodes = plan["nodes"].as_array().unwrap().iter();
-    nodes
+    plan["nodes"]
+        .as_array()
+        .unwrap()
+        .iter()
         .map(|node| format!("{} {}", node["name"], node["effect"]).replace('"', ""))
         .collect()
 }
@@ -384,8 +386,10 @@ fn a_missing_file_has_its_own_exit_code() {
 fn dump_with(change: impl FnOnce(&mut Vec<Value>)) -> Result<(PlanCommand, ClusterState)> {
     use crate::cli::snapshot::{file::FileLimit, input};
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
-    let documents = input::read(&[dump.into()], FileLimit::Dump)?.into_iter();
-    let mut items = documents.map(|it| it.object).collect();
+    let mut items = input::read(&[dump.into()], FileLimit::Dump)?
+        .into_iter()
+        .map(|it| it.object)
+        .collect();
     change(&mut items);
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, json!({"kind": "List", "items": items}).to_string())?;

@@ -18,8 +18,8 @@ fn recordings() -> Vec<(String, Value)> {
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/recordings");
     let paths = std::fs::read_dir(directory)
         .unwrap()
-        .map(|it| it.unwrap().path());
-    let paths = paths.filter(|path| path.extension().is_some_and(|it| it == "json"));
+        .map(|it| it.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|it| it == "json"));
     let mut all: Vec<(String, Value)> = paths
         .map(|path| {
             let name = path.file_stem().unwrap().to_string_lossy().into_owned();
@@ -93,7 +93,9 @@ impl Prediction {
             namespace: NAMESPACE.into(),
             dev_mode: false,
         };
-        let (mut flags, mut objects, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
+        let mut flags = Vec::new();
+        let mut objects = Vec::new();
+        let mut warnings = Vec::new();
         let mut state = cluster(moment);
         for step in steps {
             let name = step["policy"].as_str().unwrap();
@@ -121,8 +123,12 @@ impl Prediction {
     }
 
     fn texts(&self) -> Vec<&str> {
-        let changes = self.node["changes"].as_array().into_iter().flatten();
-        changes.map(|it| it["text"].as_str().unwrap()).collect()
+        self.node["changes"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|it| it["text"].as_str().unwrap())
+            .collect()
     }
 }
 
@@ -137,8 +143,10 @@ fn steps(recording: &Value) -> Vec<&Value> {
 }
 
 fn count(recording: &Value, field: &str, value: impl Fn(&Value) -> bool) -> usize {
-    let observed = recording["observed"].as_array().unwrap().iter();
-    observed
+    recording["observed"]
+        .as_array()
+        .unwrap()
+        .iter()
         .filter(|it| it["field"] == field && value(&it["value"]))
         .count()
 }
@@ -149,8 +157,11 @@ fn start(recording: &Value) -> Value {
     let applied_at = steps(recording)
         .first()
         .and_then(|step| step["seconds"].as_f64());
-    let observed = recording["observed"].as_array().unwrap().iter();
-    let mut earlier = observed.filter(|it| it["seconds"].as_f64() < applied_at);
+    let mut earlier = recording["observed"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|it| it["seconds"].as_f64() < applied_at);
     if earlier.any(|it| it["field"] == "status enp2s0") {
         let interfaces = &recording["after"]["nodeState"]["status"]["interfaces"];
         moment["nodeState"]["status"]["interfaces"] = interfaces.clone();
@@ -285,7 +296,8 @@ fn the_mtu_names_the_virtual_functions_of_its_policy() {
 
 #[test]
 fn external_virtual_functions_drain_the_node_when_they_return_after_a_reboot() {
-    let (rebooted, empty) = (recording("13"), recording("12"));
+    let rebooted = recording("13");
+    let empty = recording("12");
     assert_eq!(rebooted["summary"]["drains"], 1);
     let mut moment = empty["before"].clone();
     moment["policies"] = rebooted["before"]["policies"].clone();

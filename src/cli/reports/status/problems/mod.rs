@@ -64,7 +64,8 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
 
 /// Returns false if the cluster has no CRDs, no workload and no webhook of the operator.
 pub(super) fn is_installed(report: &StatusReport) -> bool {
-    let (mut components, mut webhooks) = (report.components.iter(), report.webhooks.iter());
+    let mut components = report.components.iter();
+    let mut webhooks = report.webhooks.iter();
     !report.config.is_unknown_kind()
         || components.any(|component| component.workload != Readable::Read(None))
         || webhooks.any(|webhook| webhook.registered != Readable::Read(None))
@@ -81,7 +82,8 @@ struct Problems<'a> {
 
 impl Problems<'_> {
     fn add(&mut self, what: impl Into<String>, remedy: impl Into<String>) {
-        let (what, remedy) = (what.into(), remedy.into());
+        let what = what.into();
+        let remedy = remedy.into();
         let problem = StatusProblem { what, remedy };
         if !self.found.contains(&problem) {
             self.found.push(problem);
@@ -332,7 +334,8 @@ impl Problems<'_> {
     }
 
     fn check_certificate(&mut self, certificate: &CertificateStatus) {
-        let (secret, mode) = (&certificate.secret, self.report.certificate_mode);
+        let secret = &certificate.secret;
+        let mode = self.report.certificate_mode;
         let kubectl = self.kubectl.clone();
         let details = match &certificate.certificate {
             Readable::Read(Some(details)) => details,
@@ -390,7 +393,8 @@ impl Problems<'_> {
     fn check_policies(&mut self) {
         for policy in self.report.policies.read().into_iter().flatten() {
             if let Some(error) = &policy.error {
-                let (name, kubectl) = (&policy.name, &self.kubectl);
+                let name = &policy.name;
+                let kubectl = &self.kubectl;
                 self.add(
                     format!(
                         "SriovNetworkNodePolicy {name} is invalid: {error}; {EFFECT_OF_INVALID}"
@@ -432,7 +436,9 @@ impl Problems<'_> {
         }
         let networks = self.report.networks.read().into_iter().flatten();
         for network in networks.filter(|network| network.ready == "False") {
-            let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
+            let kind = network.kind;
+            let namespace = &network.namespace;
+            let name = &network.name;
             self.add(
                 format!(
                     "{kind} {namespace}/{name} is not ready: {}",
@@ -452,7 +458,9 @@ impl Problems<'_> {
             return;
         };
         for network in self.report.networks.read().into_iter().flatten() {
-            let (kind, namespace, name) = (network.kind, &network.namespace, &network.name);
+            let kind = network.kind;
+            let namespace = &network.namespace;
+            let name = &network.name;
             let resource = &network.resource_name;
             let is_created = policies
                 .iter()

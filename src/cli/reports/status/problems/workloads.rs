@@ -19,7 +19,9 @@ impl Problems<'_> {
             let Readable::Read(Some(workload)) = &component.workload else {
                 continue;
             };
-            let (name, ready, desired) = (&workload.name, workload.ready, workload.desired);
+            let name = &workload.name;
+            let ready = workload.ready;
+            let desired = workload.desired;
             if component.name == "config-daemon"
                 && let Some(labels) = &workload.selects_no_node
                 && !self.awaits_nodes()

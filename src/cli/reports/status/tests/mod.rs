@@ -213,8 +213,8 @@ fn problems(change: impl FnOnce(&mut StatusObjects)) -> Vec<String> {
     let mut world = world();
     change(&mut world);
     let problems = StatusReport::new(&world).problems;
-    let lines = problems.iter();
-    lines
+    problems
+        .iter()
         .map(|problem| format!("{} -> {}", problem.what, problem.remedy))
         .collect()
 }

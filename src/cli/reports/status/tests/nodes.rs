@@ -59,7 +59,8 @@ fn nodes_have_wanted_and_reported_vfs_and_drains() {
 
 #[test]
 fn long_states_of_a_node_are_shortened() {
-    let (mut world, long) = (world(), "x".repeat(100_000));
+    let mut world = world();
+    let long = "x".repeat(100_000);
     world.node_states = Readable::Read(vec![object(json!({
         "metadata": {"name": "a", "annotations": {"sriovnetwork.openshift.io/desired-state": long}},
         "status": {"syncStatus": long, "lastSyncError": long},
@@ -157,7 +158,8 @@ fn a_policy_that_is_not_ready_is_a_problem_unless_it_progresses_or_is_held() {
         ("SomeNodesProgressing", 0),
         ("Paused", 0),
     ] {
-        let (mut world, mut policy) = (world(), policy::<Value>("a", &json!(1)));
+        let mut world = world();
+        let mut policy = policy::<Value>("a", &json!(1));
         let mut progressing = condition("Progressing", "False", "");
         progressing["reason"] = reason.into();
         policy["metadata"]["generation"] = 3.into();

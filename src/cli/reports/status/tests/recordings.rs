@@ -50,8 +50,11 @@ fn the_status_has_a_problem_only_while_the_node_has_one() {
             world.policies = Readable::Read(object(json!(moment.policies)));
             world.node_states = Readable::Read(vec![object(moment.state.clone())]);
             world.nodes = Readable::Read([(NODE.to_owned(), object(moment.node.clone()))].into());
-            let problems = StatusReport::new(&world).problems.into_iter();
-            problems.map(|problem| problem.what).collect()
+            StatusReport::new(&world)
+                .problems
+                .into_iter()
+                .map(|problem| problem.what)
+                .collect()
         });
     }
 }

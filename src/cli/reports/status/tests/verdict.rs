@@ -65,10 +65,8 @@ fn the_wide_screen_shows_all_nodes_with_their_policies() {
     };
     world.node_states = Readable::Read((10..50).map(state).collect());
     let report = StatusReport::new(&world);
-    let (narrow, wide) = (
-        report.text(false).unwrap(),
-        report.wide_text(false).unwrap(),
-    );
+    let narrow = report.text(false).unwrap();
+    let wide = report.wide_text(false).unwrap();
     assert!(narrow.contains("and 35 more"), "{narrow}");
     assert!(!wide.contains(" more, which"), "{wide}");
     assert_eq!(wide.matches("0000:01:00.0   mine\n").count(), 40, "{wide}");

@@ -90,10 +90,8 @@ fn a_new_pod_of_the_config_daemon_compares_the_node() {
 
 #[test]
 fn the_first_switchdev_may_restart_a_node_of_kubernetes() {
-    let (legacy, switchdev) = (
-        settings(json!({})),
-        settings(json!({"eSwitchMode": "switchdev"})),
-    );
+    let legacy = settings(json!({}));
+    let switchdev = settings(json!({"eSwitchMode": "switchdev"}));
     let drain = "Drain ens1f0: eSwitchMode: legacy -> switchdev";
     let maybe = "maybe Restart node: first switchdev, if the node has Open vSwitch without hardware offload";
     check(
@@ -209,7 +207,8 @@ fn an_externally_managed_nic_keeps_its_virtual_functions() {
 fn a_virtual_machine_ignores_the_rdma_mode() {
     let machine = nic(json!({"netFilter": "openstack/NetworkID:a"}));
     let status = json!({"syncStatus": "Succeeded", "interfaces": [machine], "system": {"rdmaMode": "shared"}});
-    let (none, exclusive) = (json!({}), json!({"system": {"rdmaMode": "exclusive"}}));
+    let none = json!({});
+    let exclusive = json!({"system": {"rdmaMode": "exclusive"}});
     let daemon = [DaemonSettings::default(); 2];
     assert_eq!(
         changes(&status, &none, &exclusive, daemon),

@@ -70,7 +70,8 @@ fn changes(
 ) -> Vec<String> {
     let status: SriovNetworkNodeStateStatus = serde_json::from_value(status.clone()).unwrap();
     let spec = |spec: &Value| serde_json::from_value(spec.clone()).unwrap();
-    let (before, after) = (spec(before), spec(after));
+    let before = spec(before);
+    let after = spec(after);
     let changes = predict_changes(&RolloutView {
         reported: &ReportedNode::from(&status),
         before: &before,
@@ -216,8 +217,8 @@ fn a_change_of_the_firmware_restarts_the_node() {
     let status = [0, 1].map(|number| connect_x(port(number, json!({}))));
     let describe_changes = |ports: &[Value], daemon: DaemonSettings| {
         let ports: Vec<Value> = ports.iter().map(|it| settings(it.clone())).collect();
-        let changes = describe_changes(&status, &[], &ports, [daemon; 2]).into_iter();
-        changes
+        describe_changes(&status, &[], &ports, [daemon; 2])
+            .into_iter()
             .filter(|it| !it.contains("numVfs"))
             .collect::<Vec<_>>()
     };

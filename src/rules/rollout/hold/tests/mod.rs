@@ -26,8 +26,9 @@ fn at(text: &str) -> Timestamp {
 }
 
 fn pool(annotations: &[(&str, &str)]) -> Pool {
-    let annotations = annotations.iter().copied();
     let annotations: BTreeMap<String, String> = annotations
+        .iter()
+        .copied()
         .map(|(key, value)| (key.into(), value.into()))
         .collect();
     let pool = Pool::new("bm", &serde_json::from_value(json!({})).unwrap());
@@ -80,8 +81,9 @@ fn decide_at(pool: &Pool, nodes: &[RolloutNode<'_>], now: &str) -> Value {
         HoldDecision::Hold { hold, .. } => format!("{name} {}", hold.reason.as_str()),
     };
     let nodes: Vec<String> = decisions.nodes.iter().map(text).collect();
-    let marks = decisions.marks.iter();
-    let marks: Vec<String> = marks
+    let marks: Vec<String> = decisions
+        .marks
+        .iter()
         .map(|(name, mark)| format!("{name} {mark:?}"))
         .collect();
     json!([nodes.join(", "), marks.join(", "), decisions.next])
@@ -143,7 +145,9 @@ fn the_config_holds_nodes_of_all_pools_and_the_text_names_the_annotation() {
     ] {
         let mut alone = changed("a");
         alone.pools.clear();
-        let (pools, config, nodes) = ([pool(&[])], config(value), [alone, changed("b")]);
+        let pools = [pool(&[])];
+        let config = config(value);
+        let nodes = [alone, changed("b")];
         let decisions = decide(&RolloutState {
             pools: &pools,
             config: &config,
@@ -196,7 +200,8 @@ fn a_closed_window_holds_changes_that_need_a_drain() {
             "2026-12-20T04:00:00Z"
         ])
     );
-    let (pools, config) = ([pool(&[window])], no_config());
+    let pools = [pool(&[window])];
+    let config = no_config();
     let decisions = decide(&RolloutState {
         pools: &pools,
         config: &config,
@@ -339,7 +344,8 @@ fn a_node_in_several_pools_waits_for_the_canaries_of_one_of_them() {
         pools: vec![0, 1],
         ..changed(name)
     };
-    let (config, nodes) = (no_config(), [in_both("a"), in_both("b")]);
+    let config = no_config();
+    let nodes = [in_both("a"), in_both("b")];
     let decisions = decide(&RolloutState {
         pools: &pools,
         config: &config,

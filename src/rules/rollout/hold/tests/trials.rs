@@ -84,8 +84,10 @@ impl TestPool {
     }
 
     fn member(&mut self, name: &str) -> &mut RolloutMember<'static> {
-        let mut members = self.members.iter_mut();
-        members.find(|it| it.node.name == name).unwrap()
+        self.members
+            .iter_mut()
+            .find(|it| it.node.name == name)
+            .unwrap()
     }
 
     fn want(&mut self, names: &'static str, wanted: &str) {

@@ -144,7 +144,8 @@ fn a_policy_with_nodes_gets_a_warning_about_a_waiting_one() {
 fn a_policy_can_change_while_its_pool_is_empty() {
     let update =
         |old, new| TestObject::update(ResourceKind::NodePolicy, "new", spec(old), spec(new));
-    let (cluster, old) = (world(), in_pool(json!({})));
+    let cluster = world();
+    let old = in_pool(json!({}));
     let more = update(old.clone(), in_pool(json!({"numVfs": 8})));
     assert_denied(&more.validation(&cluster, &rules()), &[WAIT_FOR_NODES]);
     let validation = annotated(more, "true").validation(&cluster, &rules());
