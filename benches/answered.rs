@@ -1,4 +1,5 @@
-//! Answers a complete review with the routes of the operator, without a socket and with a cluster in memory.
+//! Answers a complete review with the routes of the operator, without a socket and with a cluster
+//! in memory.
 
 use std::sync::Arc;
 
@@ -47,7 +48,8 @@ impl Injector {
     }
 }
 
-/// Returns a function that answers the review, and panics if the answer does not contain `expected`.
+/// Returns a function that answers the review, and panics if the answer does not contain
+/// `expected`.
 pub(crate) fn answer(
     injector: Injector,
     review: Vec<u8>,

@@ -1,7 +1,8 @@
-//! The baseline: a process with the listener of the operator, whose handler reads the body and returns a constant.
+//! The baseline: a process with the listener of the operator, whose handler reads the body and
+//! returns a constant.
 //!
-//! The constant is the answer of the operator, so that both send the same bytes. The difference between both is the cost of the
-//! decision.
+//! The constant is the answer of the operator, so that both send the same bytes. The difference
+//! between both is the cost of the decision.
 
 use std::{path::Path, sync::Arc, time::Duration};
 

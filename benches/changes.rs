@@ -1,4 +1,5 @@
-//! Measures the start of the operator, the time until a change of its config or of `nri-control-switches` applies, and its requests.
+//! Measures the start of the operator, the time until a change of its config or of
+//! `nri-control-switches` applies, and its requests.
 
 use std::time::{Duration, Instant};
 
@@ -103,7 +104,8 @@ pub(crate) async fn measure(report: &mut Report, scene: &mut Scene) -> Result<()
     Ok(())
 }
 
-/// Returns the number of reads and writes until now. A watch counts as one read, and requests for the Lease do not count.
+/// Returns the number of reads and writes until now. A watch counts as one read, and requests for
+/// the Lease do not count.
 pub(crate) fn calls(scene: &Scene) -> Result<(usize, usize)> {
     let calls = scene.cluster.calls()?;
     let writes = calls.iter().filter(|call| call.is_write()).count();

@@ -20,7 +20,8 @@ use crate::{
 
 const SMALL: usize = 500;
 const LARGE: usize = 5_000;
-/// The runs with the large input. The small one runs ten times as often, because the kernel counts in steps of 10 ms.
+/// The runs with the large input. The small one runs ten times as often, because the kernel counts
+/// in steps of 10 ms.
 const RUNS: usize = 2;
 
 /// Measures the commands with one policy for each host.

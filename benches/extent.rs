@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// The time in which the operator reconciles each key once. It equals `controllers::PERIOD`, which is not public.
+/// The time in which the operator reconciles each key once. It equals `controllers::PERIOD`, which
+/// is not public.
 pub(crate) const PERIOD: Duration = Duration::from_secs(300);
 
 /// The sizes and durations of the benchmark.

@@ -24,8 +24,8 @@ const AT_ONCE: usize = 32;
 /// The time limit until the operator has created the node states of ten thousand nodes.
 const IDLE_WITHIN: Duration = Duration::from_secs(180);
 
-/// Creates objects, many at a time. A node state can exist already, because the operator also creates it. It then only gets the
-/// status that the config daemon would report.
+/// Creates objects, many at a time. A node state can exist already, because the operator also
+/// creates it. It then only gets the status that the config daemon would report.
 pub(crate) async fn create(admin: &User, objects: impl Iterator<Item = Value>) -> Result<()> {
     futures::stream::iter(objects)
         .map(|object| async move {
@@ -45,7 +45,8 @@ pub(crate) async fn create(admin: &User, objects: impl Iterator<Item = Value>) -
         .await
 }
 
-/// Creates the nodes of `range` with their node states. The policies select some of the first `pool` nodes.
+/// Creates the nodes of `range` with their node states. The policies select some of the first
+/// `pool` nodes.
 pub(crate) async fn nodes(scene: &Scene, range: std::ops::Range<usize>, pool: usize) -> Result<()> {
     let (begin, size) = (Instant::now(), range.end);
     let admin = scene.admin();

@@ -1,5 +1,5 @@
-//! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the number of writes, the
-//! memory, and the cost of an idle operator.
+//! Measures node policies on a large cluster: the time until all nodes follow a changed policy, the
+//! number of writes, the memory, and the cost of an idle operator.
 
 use std::time::{Duration, Instant};
 
@@ -27,13 +27,15 @@ use crate::{
     written::{Written, most_of},
 };
 
-/// The number of policies. One of them selects every node, and each other one selects the nodes of one rack.
+/// The number of policies. One of them selects every node, and each other one selects the nodes of
+/// one rack.
 const POLICIES: usize = 100;
 /// The policy that selects every node.
 const EVERYWHERE: &str = "all";
 /// The number of concurrent requests of the plain client.
 const PLAIN_WRITERS: usize = 16;
-/// The time after which a new leader has listed the nodes again. The audit log shows no write for this work.
+/// The time after which a new leader has listed the nodes again. The audit log shows no write for
+/// this work.
 const LEADS: Duration = Duration::from_secs(30);
 /// The series that counts the reconciles of the controller of policies.
 const RECONCILES: &str =
@@ -116,8 +118,8 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     scene.was_allowed_everything()
 }
 
-/// Restarts the operator in the settled cluster, and counts its requests during `idle`. If `idle` is a whole period, also compares
-/// the processor time with that of the start.
+/// Restarts the operator in the settled cluster, and counts its requests during `idle`. If `idle`
+/// is a whole period, also compares the processor time with that of the start.
 async fn measure_idle(
     report: &mut Report,
     scene: &mut Scene,
@@ -130,7 +132,8 @@ async fn measure_idle(
     written.settled(scene, Instant::now(), 0).await?;
     let process = scene.operator.process_id()?;
     let started = cpu(process)?;
-    // A controller takes its keys at the beginning of a period. In the first period, its caches are still empty.
+    // A controller takes its keys at the beginning of a period. In the first period, its caches are
+    // still empty.
     let first = IdleWork::measure(scene, idle).await?;
     written.count(scene)?;
     let second = IdleWork::measure(scene, idle).await?;
@@ -143,7 +146,8 @@ async fn measure_idle(
         report.add_without_limit("processor time of the start", started / 1e3, "ms");
         let name = "processor time of an idle period, compared to the start";
         report.add_without_limit(name, second.cpu / started, "times");
-        // Both periods have the same probes and renewals of the Lease, so only the reconciles make the difference.
+        // Both periods have the same probes and renewals of the Lease, so only the reconciles make
+        // the difference.
         let more = second.reconciles - first.reconciles;
         ensure!(
             more > first.reconciles,
@@ -183,8 +187,9 @@ impl IdleWork {
     }
 }
 
-/// Returns the seconds in which a client without any logic changes the MTU in all node states, with the same writes as the operator. The
-/// client has the account of the operator, so that authentication and the audit log cost the same.
+/// Returns the seconds in which a client without any logic changes the MTU in all node states, with
+/// the same writes as the operator. The client has the account of the operator, so that
+/// authentication and the audit log cost the same.
 async fn time_plain_writes(account: &User) -> Result<f64> {
     let mut patches = Vec::new();
     for mut state in account.list(NODE_STATE).await? {

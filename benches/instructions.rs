@@ -1,7 +1,8 @@
-//! Counts the instructions of pure functions with callgrind, and compares them with `instructions.json`.
+//! Counts the instructions of pure functions with callgrind, and compares them with
+//! `instructions.json`.
 //!
-//! The counts hardly depend on the machine, so that they show small changes that times would hide. `BENCH_INSTRUCTIONS=write`
-//! updates the file. Give the reason in the commit.
+//! The counts hardly depend on the machine, so that they show small changes that times would hide.
+//! `BENCH_INSTRUCTIONS=write` updates the file. Give the reason in the commit.
 
 use std::{collections::BTreeMap, path::PathBuf, process::Command};
 
@@ -26,7 +27,8 @@ const COUNTED: [&str; 8] = [
 ];
 /// The number of calls. Under callgrind, a call takes about fifty times as long.
 const CALLS: usize = 10;
-/// The allowed growth. Other versions of the compiler and of libraries also change the counts a little.
+/// The allowed growth. Other versions of the compiler and of libraries also change the counts a
+/// little.
 const TOLERANCE: f64 = 1.05;
 
 type Counts = BTreeMap<String, f64>;

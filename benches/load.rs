@@ -1,5 +1,5 @@
-//! Sends the same request repeatedly over open TLS connections. The client does little work itself, because it shares the
-//! processors with the server.
+//! Sends the same request repeatedly over open TLS connections. The client does little work itself,
+//! because it shares the processors with the server.
 
 use std::{
     net::SocketAddr,
@@ -66,8 +66,8 @@ pub(crate) fn count(count: usize) -> f64 {
 }
 
 impl Target {
-    /// Creates a target for the server at `address` with this DNS name. `bundle` contains the PEM certificates that verify the
-    /// server.
+    /// Creates a target for the server at `address` with this DNS name. `bundle` contains the PEM
+    /// certificates that verify the server.
     pub(crate) fn new(address: SocketAddr, name: &str, bundle: &[u8]) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(bundle) {
@@ -180,7 +180,8 @@ struct Connection {
 }
 
 impl Connection {
-    /// Sends a request and reads the answer into the buffer. Returns the lengths of its head and its body.
+    /// Sends a request and reads the answer into the buffer. Returns the lengths of its head and
+    /// its body.
     async fn exchange(&mut self, request: &[u8]) -> Result<(usize, usize)> {
         timeout(ANSWER_WITHIN, self.exchange_untimed(request))
             .await
@@ -208,7 +209,8 @@ impl Connection {
     }
 }
 
-/// Returns the lengths of head and body, or `None` if the head is incomplete. Any status except 200 is an error.
+/// Returns the lengths of head and body, or `None` if the head is incomplete. Any status except 200
+/// is an error.
 fn parse_lengths(answer: &[u8]) -> Result<Option<(usize, usize)>> {
     let Some(end) = answer.windows(4).position(|four| four == b"\r\n\r\n") else {
         return Ok(None);

@@ -1,4 +1,5 @@
-//! `make bench` measures the speed, the memory and the requests of the operator, and compares each result with its limit.
+//! `make bench` measures the speed, the memory and the requests of the operator, and compares each
+//! result with its limit.
 //!
 //! ```text
 //! report       prints the results, as text and as JSON (BENCH_JSON=file), and writes the plot into BENCH_PLOTS
@@ -21,8 +22,9 @@
 //! world        generates nodes, node states, policies, networks and reviews
 //! ```
 //!
-//! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only the part `fleet`, with 1000 nodes.
-//! `-- gpu-fleet 1000` and `-- endpoints` run only these parts, and `-- offline` the parts without an API server.
+//! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
+//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000` and `-- endpoints` run only these parts,
+//! and `-- offline` the parts without an API server.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 

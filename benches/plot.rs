@@ -1,4 +1,5 @@
-//! Draws the memory and the start time of a replica by the size of the cluster, as one SVG with two bar charts.
+//! Draws the memory and the start time of a replica by the size of the cluster, as one SVG with two
+//! bar charts.
 
 use std::{fmt::Write as _, path::Path};
 

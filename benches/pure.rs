@@ -67,8 +67,8 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
     Ok(())
 }
 
-/// Returns the time of a call in microseconds. A tenth of the calls is faster, because other work of the machine makes calls
-/// slower.
+/// Returns the time of a call in microseconds. A tenth of the calls is faster, because other work
+/// of the machine makes calls slower.
 fn time(call: &dyn Fn()) -> f64 {
     let start = Instant::now();
     let mut times = Vec::new();

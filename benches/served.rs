@@ -1,5 +1,5 @@
-//! Compares an endpoint of the operator with the baseline. Both are measured in turns, so that other work of the machine affects
-//! both.
+//! Compares an endpoint of the operator with the baseline. Both are measured in turns, so that
+//! other work of the machine affects both.
 
 use std::time::Duration;
 

@@ -158,7 +158,8 @@ async fn validation(
     served::compare(report, &endpoint, baseline, process, extent).await
 }
 
-/// Restarts the operator. Returns the time until it is ready, and also measures the memory during the first list.
+/// Restarts the operator. Returns the time until it is ready, and also measures the memory during
+/// the first list.
 async fn restart(report: &mut Report, scene: &mut Scene, size: usize) -> Result<f64> {
     let most = |limit| match size {
         ..=LARGE => Limit::AtMost(limit),

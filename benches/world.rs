@@ -1,5 +1,5 @@
-//! Generates the cluster and the reviews: nodes with 8 KB of images and annotations, node states with 4 PFs of 8 VFs each, 20
-//! policies, networks, and pods of 6 KB.
+//! Generates the cluster and the reviews: nodes with 8 KB of images and annotations, node states
+//! with 4 PFs of 8 VFs each, 20 policies, networks, and pods of 6 KB.
 
 use serde_json::{Value, json};
 use sriov_operator::rules::model::Cluster;
@@ -17,13 +17,15 @@ pub(crate) fn node_name(number: usize) -> String {
     format!("node-{number:05}")
 }
 
-/// Returns true if the policies select this node. They select the same number of nodes for any size, evenly distributed.
+/// Returns true if the policies select this node. They select the same number of nodes for any
+/// size, evenly distributed.
 fn is_selected(number: usize, of: usize) -> bool {
     let step = (of / SELECTED).max(1);
     number.is_multiple_of(step) && number / step < SELECTED
 }
 
-/// Returns how many of `size` nodes the policies select, if they select only some of the first `of` nodes.
+/// Returns how many of `size` nodes the policies select, if they select only some of the first `of`
+/// nodes.
 pub(crate) fn selected(size: usize, of: usize) -> usize {
     (0..size).filter(|number| is_selected(*number, of)).count()
 }
@@ -168,7 +170,8 @@ pub(crate) fn cluster(nodes: usize) -> Cluster {
     cluster_of(nodes, (0..POLICIES).map(policy))
 }
 
-/// Returns 1000 nodes, of which 900 have the label `wide`. Each stored policy has its own nodes, and neighbors have different policies.
+/// Returns 1000 nodes, of which 900 have the label `wide`. Each stored policy has its own nodes,
+/// and neighbors have different policies.
 pub(crate) fn mixed_cluster() -> Cluster {
     let team = |number: usize| format!("team-{}", number % POLICIES);
     let nodes = (0..1_000).map(|number| {

@@ -9,7 +9,8 @@ use anyhow::{Result, ensure};
 
 use crate::{load::count, support::scene::Scene};
 
-/// If the operator writes nothing for this time, it has finished. Conditions can wait 10 s for a config daemon.
+/// If the operator writes nothing for this time, it has finished. Conditions can wait 10 s for a
+/// config daemon.
 const QUIET: Duration = Duration::from_secs(12);
 /// The time limit until the operator has finished.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
@@ -22,7 +23,8 @@ pub(crate) struct Written {
     all: usize,
     /// Writes of node states, except for their conditions.
     pub(crate) states: usize,
-    /// Writes of each Node and node state by its path, except for conditions. The creation of a node state has no such path.
+    /// Writes of each Node and node state by its path, except for conditions. The creation of a
+    /// node state has no such path.
     pub(crate) objects: HashMap<String, usize>,
     /// Writes of the conditions of each node state.
     pub(crate) statuses: HashMap<String, usize>,
@@ -41,8 +43,8 @@ impl Written {
         }
     }
 
-    /// Waits until the operator has written this number of node states, and writes nothing more. Returns the seconds from `began`
-    /// to the last write of a spec.
+    /// Waits until the operator has written this number of node states, and writes nothing more.
+    /// Returns the seconds from `began` to the last write of a spec.
     pub(crate) async fn settled(
         &mut self,
         scene: &Scene,

@@ -1,7 +1,8 @@
-//! Fuzz tests for the stable compiler. Each target is a function that panics if the operator handles an input wrongly.
+//! Fuzz tests for the stable compiler. Each target is a function that panics if the operator
+//! handles an input wrongly.
 //!
-//! proptest creates the inputs from recorded objects, and finds the shortest input that fails. Every test run includes a few
-//! inputs. `FUZZ_CASES` sets their number for each target.
+//! proptest creates the inputs from recorded objects, and finds the shortest input that fails.
+//! Every test run includes a few inputs. `FUZZ_CASES` sets their number for each target.
 //!
 //! If a target fails, add a unit test with the input beside the wrong code.
 

@@ -35,8 +35,8 @@ const PATHS: [&str; 3] = [
 
 static WORLD: LazyLock<Arc<World>> = LazyLock::new(|| Arc::new(World::recorded()));
 
-/// Sends any bytes to a webhook. The answer is a review with the uid of the request, or an HTTP error with a `Status`. A patch
-/// applies to the object of the request.
+/// Sends any bytes to a webhook. The answer is a review with the uid of the request, or an HTTP
+/// error with a `Status`. A patch applies to the object of the request.
 pub(crate) fn review(route: usize, body: &[u8]) {
     static ROUTER: LazyLock<Router> = LazyLock::new(|| {
         let webhooks: [Arc<dyn AdmissionWebhook>; 3] = [
@@ -128,7 +128,8 @@ pub(crate) fn selection(text: &str) {
     }
 }
 
-/// Injects resources into any pod. The patch applies to the pod, and the patched pod needs no second patch.
+/// Injects resources into any pod. The patch applies to the pod, and the patched pod needs no
+/// second patch.
 pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
     let control_switches = ControlSwitches {
         hugepages,
@@ -164,7 +165,8 @@ pub(crate) fn injection(pod: &Value, [hugepages, honor_existing]: [bool; 2]) {
     assert!(!match_condition(&control_switches).is_empty());
 }
 
-/// Validates any object as every kind, as a new object and as an update, in a cluster with another changed object.
+/// Validates any object as every kind, as a new object and as an update, in a cluster with another
+/// changed object.
 pub(crate) fn validation(object: &Value, old: &Value, stored: &Value) {
     let mut cluster = WORLD.cluster.clone();
     cluster.insert_object(stored, NAMESPACE);
@@ -195,7 +197,8 @@ pub(crate) fn validation(object: &Value, old: &Value, stored: &Value) {
     }
 }
 
-/// Renders the components for any config. Each component returns objects with a kind, a name and no null, or an error.
+/// Renders the components for any config. Each component returns objects with a kind, a name and no
+/// null, or an error.
 pub(crate) fn rendering(config: &Value, openshift: bool) {
     static RENDERER: LazyLock<Renderer> = LazyLock::new(|| Renderer::embedded().unwrap());
     let Ok(spec) = serde_json::from_value::<SriovOperatorConfigSpec>(config["spec"].clone()) else {

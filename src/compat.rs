@@ -1,5 +1,6 @@
-//! The public items of release 0.1.0 that have moved, as re-exports and adapters that the documentation hides. The crate itself does not use
-//! them. `tests/offline/released_paths.rs` lists all paths of the release.
+//! The public items of release 0.1.0 that have moved, as re-exports and adapters that the
+//! documentation hides. The crate itself does not use them. `tests/offline/released_paths.rs` lists
+//! all paths of the release.
 
 use std::path::Path;
 

@@ -25,7 +25,8 @@
 //!
 //! # Layers
 //!
-//! A module uses only the modules above it in this table, and the imports of files form no cycle. `tests/offline/layers.rs` checks both.
+//! A module uses only the modules above it in this table, and the imports of files form no cycle.
+//! `tests/offline/layers.rs` checks both.
 //!
 //! | module | subject |
 //! | --- | --- |

@@ -18,7 +18,8 @@ pub(crate) fn object<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
 }
 
-/// Returns `value` with a JSON merge patch applied. Null removes a field, and a list replaces the whole list.
+/// Returns `value` with a JSON merge patch applied. Null removes a field, and a list replaces the
+/// whole list.
 pub(crate) fn merged(mut value: Value, patch: &Value) -> Value {
     json_patch::merge(&mut value, patch);
     value
@@ -38,7 +39,8 @@ pub(crate) fn custom_resource_in(namespace: &str, kind: &str, name: &str, spec: 
     resource
 }
 
-/// Returns the spec of a policy that creates 4 VFs of the resource `fast` on one PF of all nodes. `patch` is a merge patch of the spec.
+/// Returns the spec of a policy that creates 4 VFs of the resource `fast` on one PF of all nodes.
+/// `patch` is a merge patch of the spec.
 pub(crate) fn policy_spec(pf_name: &str, patch: &Value) -> Value {
     let spec = json!({
         "resourceName": "fast",
@@ -61,7 +63,8 @@ pub(crate) fn node_state(namespace: &str, name: &str, spec: &Value, status: &Val
     state
 }
 
-/// Returns the Intel NIC `ens1f0` as the status of a node state lists it. The NIC supports 64 VFs. `patch` is a merge patch of the NIC.
+/// Returns the Intel NIC `ens1f0` as the status of a node state lists it. The NIC supports 64 VFs.
+/// `patch` is a merge patch of the NIC.
 pub(crate) fn reported_nic(patch: &Value) -> Value {
     let nic = json!({
         "name": "ens1f0",
@@ -73,7 +76,8 @@ pub(crate) fn reported_nic(patch: &Value) -> Value {
     merged(nic, patch)
 }
 
-/// Returns the pod `p` with one container `c`. `networks` is the value of its annotation for Multus.
+/// Returns the pod `p` with one container `c`. `networks` is the value of its annotation for
+/// Multus.
 pub(crate) fn pod_with_networks(networks: &str) -> Value {
     json!({
         "apiVersion": "v1",

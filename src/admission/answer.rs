@@ -59,7 +59,8 @@ pub(super) fn encode(uid: &str, decision: &Decision) -> Result<Vec<u8>, serde_js
         response,
     })?;
     if let Some(patch) = patch {
-        // The patch is appended as text, because the serializer would spend time on a search for characters to escape.
+        // The patch is appended as text, because the serializer would spend time on a search for
+        // characters to escape.
         text.truncate(text.len().saturating_sub(END.len()));
         let mut text = String::from_utf8(text).map_err(serde::ser::Error::custom)?;
         text.reserve(patch.len() / 3 * 4 + 32);

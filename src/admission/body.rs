@@ -1,4 +1,5 @@
-//! Reads the body of a request. Limits its size, its time, and the memory of all bodies and of all long responses.
+//! Reads the body of a request. Limits its size, its time, and the memory of all bodies and of all
+//! long responses.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -17,9 +18,10 @@ use super::http_error::HttpError;
 /// The size up to which a response needs no share of a budget. Nearly all responses are shorter.
 const SHORT_RESPONSE: usize = 16 * 1024;
 
-/// Limits the memory of all bodies together, or of all long responses. A client address can use only as much memory as it leaves free,
-/// so that no client can take all of it. If the memory is full, the requests of the client that uses the most end first. A small body
-/// can also evict a large body from the same address, because all users share the address of an API server.
+/// Limits the memory of all bodies together, or of all long responses. A client address can use
+/// only as much memory as it leaves free, so that no client can take all of it. If the memory is
+/// full, the requests of the client that uses the most end first. A small body can also evict a
+/// large body from the same address, because all users share the address of an API server.
 #[derive(Clone)]
 pub(super) struct BodyBudget(Arc<Mutex<MemoryUse>>);
 
@@ -35,7 +37,8 @@ struct MemoryUse {
 #[derive(Default)]
 struct ClientMemory {
     bytes: usize,
-    /// The bytes of each body, and the signal that ends its request. The first body is the oldest one.
+    /// The bytes of each body, and the signal that ends its request. The first body is the oldest
+    /// one.
     bodies: BTreeMap<u64, (usize, CancellationToken)>,
 }
 
@@ -78,8 +81,9 @@ impl BodyBudget {
         self.share(client, Some(number))
     }
 
-    /// Returns the response for the client. A long one keeps its share until the client has received it, because a client that reads
-    /// nothing could otherwise fill the memory with its responses.
+    /// Returns the response for the client. A long one keeps its share until the client has
+    /// received it, because a client that reads nothing could otherwise fill the memory with its
+    /// responses.
     pub(super) fn respond(&self, client: IpAddr, response: Vec<u8>) -> Result<Bytes, HttpError> {
         if response.len() <= SHORT_RESPONSE {
             return Ok(response.into());
@@ -106,7 +110,8 @@ impl MemoryUse {
         self.by_client.entry(client).or_default().bytes += bytes;
     }
 
-    /// Returns the oldest body of the client that uses the most memory, if `client` uses less even with `bytes` more.
+    /// Returns the oldest body of the client that uses the most memory, if `client` uses less even
+    /// with `bytes` more.
     fn find_body_of_others(&self, client: IpAddr, bytes: usize) -> Option<(IpAddr, u64)> {
         let wanted = self.used(client).saturating_add(bytes);
         let largest = self.by_client.iter().max_by_key(|(_, memory)| memory.bytes);
@@ -248,7 +253,8 @@ async fn read_all(
         let start = size;
         size = size.saturating_add(data.len());
         if kept.is_empty() {
-            // Read the rest of the body, because a client reads the response only after it has sent the body.
+            // Read the rest of the body, because a client reads the response only after it has sent
+            // the body.
             continue;
         }
         share.extend(start + kept.len())?;

@@ -1,4 +1,5 @@
-//! The two webhooks for the SR-IOV custom resources. They pass the object and the cluster to [`validate`].
+//! The two webhooks for the SR-IOV custom resources. They pass the object and the cluster to
+//! [`validate`].
 
 use std::sync::Arc;
 
@@ -81,7 +82,8 @@ impl ValidatingWebhook {
         }
     }
 
-    /// Returns the warnings about a deletion, or `None` if the request has no object that can be decoded.
+    /// Returns the warnings about a deletion, or `None` if the request has no object that can be
+    /// decoded.
     fn deletion_warnings(&self, request: &AdmissionRequest<'_>) -> Option<Vec<String>> {
         if request.group != api::GROUP {
             return None;
@@ -104,8 +106,9 @@ impl ValidatingWebhook {
         Some(self.stores.deletion_warnings(&subject, &self.settings))
     }
 
-    /// Validates the object. Returns `None` if the decision needs a new list of the policies. A decoded object can take a hundred
-    /// times the memory of its review, so the webhook drops it before the list.
+    /// Validates the object. Returns `None` if the decision needs a new list of the policies. A
+    /// decoded object can take a hundred times the memory of its review, so the webhook drops it
+    /// before the list.
     fn decide_from_caches(
         &self,
         request: &AdmissionRequest<'_>,
@@ -163,7 +166,8 @@ impl ResourceMetadata {
 }
 
 impl<'a> CustomResource<'a> {
-    /// Decodes the custom resource of a request. Returns `None` for other objects and for deletions.
+    /// Decodes the custom resource of a request. Returns `None` for other objects and for
+    /// deletions.
     pub fn new(request: &'a AdmissionRequest<'a>) -> Option<Result<Self, Denial>> {
         let is_written = matches!(request.operation, Operation::Create | Operation::Update);
         if !is_written || request.group != api::GROUP || !request.sub_resource.is_empty() {
@@ -173,7 +177,8 @@ impl<'a> CustomResource<'a> {
         let read = || {
             let object = request.object.unwrap_or_default();
             let metadata = ResourceMetadata::of(&object)?;
-            // An update can contain an invalid time that the API server drops later, so the stored object must have one too.
+            // An update can contain an invalid time that the API server drops later, so the stored
+            // object must have one too.
             let is_being_deleted = metadata.deletion_timestamp.is_some() && {
                 let stored = ResourceMetadata::of(&request.old_object.unwrap_or_default())?;
                 stored.deletion_timestamp.is_some()
@@ -200,8 +205,9 @@ impl<'a> CustomResource<'a> {
         })
     }
 
-    /// Returns true for a new object with a deletion time, which a server-side apply can create. The validation would ignore the
-    /// object, and with some times the API server cannot read the objects of its kind any more.
+    /// Returns true for a new object with a deletion time, which a server-side apply can create.
+    /// The validation would ignore the object, and with some times the API server cannot read the
+    /// objects of its kind any more.
     fn is_created_with_deletion_time(&self) -> bool {
         matches!(self.request.operation, Operation::Create)
             && self.metadata.deletion_timestamp.is_some()

@@ -10,7 +10,8 @@ pub enum Decision {
     Allow {
         /// The text of a JSON patch, which is not empty.
         patch: Option<Vec<u8>>,
-        /// The warnings for the user, within the limits of [`limit_warnings`](crate::base::text::limit_warnings).
+        /// The warnings for the user, within the limits of
+        /// [`limit_warnings`](crate::base::text::limit_warnings).
         warnings: Vec<String>,
     },
     /// The API server must not store the object.
@@ -59,8 +60,8 @@ impl Denial {
         Self::new(422, "Invalid", message)
     }
 
-    /// The object is not allowed at the moment. The reason is not `Invalid`, because `kubectl apply --force` would delete and
-    /// recreate the object.
+    /// The object is not allowed at the moment. The reason is not `Invalid`, because
+    /// `kubectl apply --force` would delete and recreate the object.
     pub fn forbidden(message: impl Into<String>) -> Self {
         Self::new(403, "Forbidden", message)
     }
@@ -105,7 +106,8 @@ pub struct StatusDetails {
 /// The reason why there is no decision. The request can be valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DecisionError {
-    /// A decision is not possible yet, for example because a cache is not filled. The API server tries again until its deadline.
+    /// A decision is not possible yet, for example because a cache is not filled. The API server
+    /// tries again until its deadline.
     Unavailable(String),
     /// A bug of the operator. The failure policy decides.
     Bug(String),

@@ -1,5 +1,5 @@
-//! The HTTP errors for requests without a uid or a decision. The body is a `metav1.Status` in JSON, because the API server drops
-//! any other body and shows the user only the code.
+//! The HTTP errors for requests without a uid or a decision. The body is a `metav1.Status` in JSON,
+//! because the API server drops any other body and shows the user only the code.
 
 use axum::{
     body::Body,
@@ -40,8 +40,8 @@ pub(super) enum HttpError {
     SlowBody,
     #[error("too many reviews at the same time; try again in a second")]
     Overloaded,
-    /// Like [`Self::Overloaded`], but the API server does not repeat the call. A user can choose the size of a pod, and could otherwise
-    /// make each worker of a controller wait for 10 seconds.
+    /// Like [`Self::Overloaded`], but the API server does not repeat the call. A user can choose
+    /// the size of a pod, and could otherwise make each worker of a controller wait for 10 seconds.
     #[error("too many large reviews or responses at the same time")]
     TooManyLarge,
     #[error("{0}")]
@@ -82,8 +82,8 @@ impl HttpError {
         self.status().0
     }
 
-    /// Returns true if the client should try again in a second. After 429 and 503 with `Retry-After`, the API server tries again
-    /// until its deadline.
+    /// Returns true if the client should try again in a second. After 429 and 503 with
+    /// `Retry-After`, the API server tries again until its deadline.
     const fn is_temporary(&self) -> bool {
         matches!(
             self,

@@ -1,11 +1,12 @@
-//! Limits the log lines about requests, so that a flood of requests does not replace the other lines of the log.
+//! Limits the log lines about requests, so that a flood of requests does not replace the other
+//! lines of the log.
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::warn;
 
-/// The most log lines about requests in a minute. Everybody who reaches the port can send requests, and a kubelet keeps only 50 MiB of
-/// a log.
+/// The most log lines about requests in a minute. Everybody who reaches the port can send requests,
+/// and a kubelet keeps only 50 MiB of a log.
 const LINES_PER_MINUTE: u32 = 600;
 
 /// Counts the lines of the current minute.

@@ -6,7 +6,8 @@ use prometheus_client::metrics::{counter::Counter, gauge::Gauge, histogram::Hist
 
 use crate::observe::metrics::{InProgress, LabeledMetric, Metrics};
 
-/// The metrics of one webhook. The time series that every request updates are fields, because a search for them takes too long.
+/// The metrics of one webhook. The time series that every request updates are fields, because a
+/// search for them takes too long.
 pub(super) struct WebhookMetrics {
     webhook: &'static str,
     in_flight: Gauge,
@@ -54,13 +55,15 @@ impl WebhookMetrics {
         self.latency.observe(latency.as_secs_f64());
     }
 
-    /// Records a decision. `outcome` is `allowed`, `patched` or `denied`. `operation` is `unknown` if the review is invalid.
+    /// Records a decision. `outcome` is `allowed`, `patched` or `denied`. `operation` is `unknown`
+    /// if the review is invalid.
     pub(super) fn record_decision(&self, operation: &'static str, outcome: &'static str) {
         let labels = [self.webhook, operation, outcome];
         self.decisions.with(labels).inc();
     }
 
-    /// Records a bug that prevented a decision: an error of the handler (`handler`) or a panic (`panic`).
+    /// Records a bug that prevented a decision: an error of the handler (`handler`) or a panic
+    /// (`panic`).
     pub(super) fn record_bug(&self, kind: &'static str) {
         self.bugs.with([self.webhook, kind]).inc();
         self.former_bugs.with([self.webhook, kind]).inc();

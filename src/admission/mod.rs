@@ -4,8 +4,9 @@
 //! request -> router: path, method, type -> body: size, time, memory -> review: decode -> AdmissionWebhook -> Decision -> answer
 //! ```
 //!
-//! Each webhook implements [`AdmissionWebhook`], and decides with the pure functions of [`validate`](crate::rules::validate) or
-//! [`inject`](crate::rules::inject). If a request has no uid or no decision, the response is an HTTP error (see `http_error`).
+//! Each webhook implements [`AdmissionWebhook`], and decides with the pure functions of
+//! [`validate`](crate::rules::validate) or [`inject`](crate::rules::inject). If a request has no
+//! uid or no decision, the response is an HTTP error (see `http_error`).
 
 mod answer;
 mod body;

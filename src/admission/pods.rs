@@ -1,4 +1,5 @@
-//! The webhook for pods. It passes the pod, the known networks and the claims of the pod to [`inject`].
+//! The webhook for pods. It passes the pod, the known networks and the claims of the pod to
+//! [`inject`].
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,8 +27,9 @@ use crate::{
 
 /// The time for which a review waits for a list of the networks.
 const LIST_WAIT: Duration = Duration::from_secs(7);
-/// The same time for a pod with an owner. A controller has a few workers for all namespaces, and each of them waits for its review.
-/// So a user could stop the controller with pods that name a missing network. After a denial, the controller tries again later.
+/// The same time for a pod with an owner. A controller has a few workers for all namespaces, and
+/// each of them waits for its review. So a user could stop the controller with pods that name a
+/// missing network. After a denial, the controller tries again later.
 const LIST_WAIT_WITH_OWNER: Duration = Duration::from_millis(500);
 /// The time in which the operator can create the definition of a network that was applied together
 /// with the pod.
@@ -41,7 +43,8 @@ pub struct PodWebhook {
 }
 
 impl PodWebhook {
-    /// Creates the webhook. `failure_policy` returns the failure policy of the registered webhook configuration.
+    /// Creates the webhook. `failure_policy` returns the failure policy of the registered webhook
+    /// configuration.
     pub fn new(
         stores: Arc<PodStores>,
         multus_namespace: String,
@@ -59,7 +62,8 @@ impl PodWebhook {
         request: &AdmissionRequest<'_>,
         deadline: Option<Instant>,
     ) -> DecisionResult {
-        // A decoded pod can take much more memory than its review, so the webhook drops it before the list.
+        // A decoded pod can take much more memory than its review, so the webhook drops it before
+        // the list.
         let mut injection = self.inject_with_networks(request, None).await?;
         if injection == Injection::UnknownNetwork {
             injection = Box::pin(self.wait_for_unknown_network(request, deadline)).await?;
@@ -225,8 +229,8 @@ pub fn new_pod<'a>(request: &'a AdmissionRequest<'_>) -> Option<Result<PodReview
 }
 
 impl Decision {
-    /// Creates the decision from the result of an injection. A denial has the code 400, as with the upstream injector. With the
-    /// code 422, kubectl would not show the message.
+    /// Creates the decision from the result of an injection. A denial has the code 400, as with the
+    /// upstream injector. With the code 422, kubectl would not show the message.
     pub fn from_injection(injection: Injection) -> DecisionResult {
         match injection {
             Injection::Unchanged { warnings } => Ok(Self::allow_with(None, warnings)),

@@ -16,7 +16,8 @@ pub(super) fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError>
     if parts.method != Method::POST {
         return Err(HttpError::Method(parts.method.clone()));
     }
-    // An API server always sends the length. Chunk headers can have any length, and the limits of a body do not count them.
+    // An API server always sends the length. Chunk headers can have any length, and the limits of a
+    // body do not count them.
     if parts.headers.contains_key(TRANSFER_ENCODING) {
         return Err(HttpError::TransferEncoding);
     }
@@ -39,8 +40,8 @@ pub(super) fn check_head(parts: &Parts, is_empty: bool) -> Result<(), HttpError>
     Ok(())
 }
 
-/// Returns the time limit for a decision: the timeout of the API server, which is 1 to 30 seconds, minus the time for the
-/// response.
+/// Returns the time limit for a decision: the timeout of the API server, which is 1 to 30 seconds,
+/// minus the time for the response.
 pub(super) fn time_limit(query: Option<&str>) -> Duration {
     let mut parameters = query.into_iter().flat_map(|query| query.split('&'));
     let timeout = parameters.find_map(|parameter| {

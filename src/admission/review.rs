@@ -1,5 +1,5 @@
-//! Decodes an `AdmissionReview` v1 in one pass. The objects stay the text that the API server sent, so that a webhook decodes
-//! only what it uses.
+//! Decodes an `AdmissionReview` v1 in one pass. The objects stay the text that the API server sent,
+//! so that a webhook decodes only what it uses.
 
 use std::borrow::Cow;
 
@@ -25,7 +25,8 @@ pub struct AdmissionRequest<'a> {
     pub sub_resource: Cow<'a, str>,
     /// Empty if the API server generates the name.
     pub name: Cow<'a, str>,
-    /// The namespace of the request, which the metadata of the object may lack. Empty for cluster-scoped kinds.
+    /// The namespace of the request, which the metadata of the object may lack. Empty for
+    /// cluster-scoped kinds.
     pub namespace: Cow<'a, str>,
     pub operation: Operation,
     /// True if the API server will not store the object.

@@ -1,5 +1,6 @@
-//! The routes of the webhooks. A route checks and decodes the request, calls the webhook, and writes the response. It also
-//! handles deadlines, overload, shutdown and panics, and records each request in the log and the metrics.
+//! The routes of the webhooks. A route checks and decodes the request, calls the webhook, and
+//! writes the response. It also handles deadlines, overload, shutdown and panics, and records each
+//! request in the log and the metrics.
 //!
 //! A review passes these stages: `read_body`, `wait_for_turn`, `decode_and_decide` and
 //! `call_webhook`. Its [`ReviewClass`] sets the limits.
@@ -70,8 +71,9 @@ pub struct ReviewLimits {
 }
 
 impl Default for ReviewLimits {
-    /// A review can contain two objects of 3 MiB, which is the limit of the API server. An API server sends fewer than 1000
-    /// concurrent reviews, because it processes at most 600 requests at the same time.
+    /// A review can contain two objects of 3 MiB, which is the limit of the API server. An API
+    /// server sends fewer than 1000 concurrent reviews, because it processes at most 600 requests
+    /// at the same time.
     fn default() -> Self {
         Self {
             review_bytes: 7 * 1024 * 1024,
@@ -93,7 +95,8 @@ struct RouterState {
     /// The reviews of expensive webhooks.
     expensive_reviews: ReviewTurns,
     lines: LineLimit,
-    /// The lines of the level debug have their own limit, so that allowed reviews do not hide denials.
+    /// The lines of the level debug have their own limit, so that allowed reviews do not hide
+    /// denials.
     debug_lines: LineLimit,
     stop: CancellationToken,
 }
@@ -153,7 +156,8 @@ struct WebhookRoute {
     metrics: Arc<WebhookMetrics>,
 }
 
-/// Creates the routes of the webhooks. After `stop` is canceled, requests without a decision get the HTTP status 503.
+/// Creates the routes of the webhooks. After `stop` is canceled, requests without a decision get
+/// the HTTP status 503.
 pub fn router(
     webhooks: impl IntoIterator<Item = Arc<dyn AdmissionWebhook>>,
     limits: ReviewLimits,
@@ -334,7 +338,8 @@ impl WebhookRoute {
         request: &AdmissionRequest<'_>,
         context: ReviewContext,
     ) -> Result<Decision, HttpError> {
-        // Reviews of SR-IOV resources that wait for a list must not use the permits for reviews of pods.
+        // Reviews of SR-IOV resources that wait for a list must not use the permits for reviews of
+        // pods.
         let _permit = if context.class == ReviewClass::CustomResource {
             None
         } else {
@@ -342,15 +347,17 @@ impl WebhookRoute {
             Some(permit.map_err(|_| HttpError::Overloaded)?)
         };
         let webhook = self.webhook.path();
-        // The span adds the uid to the log lines of the webhook. It exists only at the level debug, because a span takes as much
-        // time as a decision, and the webhook logs nothing at the level info.
+        // The span adds the uid to the log lines of the webhook. It exists only at the level debug,
+        // because a span takes as much time as a decision, and the webhook logs nothing at the
+        // level info.
         let span = debug_span!(
             "review",
             uid = &*request.uid,
             webhook,
             operation = request.operation.as_str(),
         );
-        // A webhook can do its work before it returns the future. The `async` block lets `catch_unwind` cover that work too.
+        // A webhook can do its work before it returns the future. The `async` block lets
+        // `catch_unwind` cover that work too.
         let decision = async {
             self.webhook
                 .decide_before(request, context.wait_until)
@@ -384,7 +391,8 @@ impl WebhookRoute {
         }
     }
 
-    /// Decides by the failure policy, like the API server after a failed call, but with a message for the user.
+    /// Decides by the failure policy, like the API server after a failed call, but with a message
+    /// for the user.
     fn decide_by_policy(
         &self,
         request: &AdmissionRequest<'_>,
@@ -437,7 +445,8 @@ impl WebhookRoute {
             return;
         }
         let duration_us = u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX);
-        // Names are shortened so that they cannot fill the log. They cannot forge lines, because the log quotes strings.
+        // Names are shortened so that they cannot fill the log. They cannot forge lines, because
+        // the log quotes strings.
         let uid = &*request.uid;
         let kind = &*shorten(&request.kind, MAX_SUBDOMAIN);
         let namespace = &*shorten(&request.namespace, MAX_SUBDOMAIN);

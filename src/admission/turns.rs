@@ -1,10 +1,14 @@
-//! Runs large or expensive reviews one at a time, and divides the time between the client addresses.
+//! Runs large or expensive reviews one at a time, and divides the time between the client
+//! addresses.
 //!
-//! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would be ready to run, and a review of an
-//! API server, a probe and the Lease would wait for all of them. The next turn goes to the address that will have used the least
-//! time after its next review (fair queuing). So the short reviews of an API server do not wait for a long review of each other address.
+//! Everybody who reaches the port can send thousands of reviews. Without turns, all of them would
+//! be ready to run, and a review of an API server, a probe and the Lease would wait for all of
+//! them. The next turn goes to the address that will have used the least time after its next review
+//! (fair queuing). So the short reviews of an API server do not wait for a long review of each
+//! other address.
 //!
-//! The turns run on their own thread. As tasks, each turn would wait for all busy connections, and a long turn would delay the probes.
+//! The turns run on their own thread. As tasks, each turn would wait for all busy connections, and
+//! a long turn would delay the probes.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -27,7 +31,8 @@ use tracing::instrument::WithSubscriber;
 /// The number of addresses above which the used time of idle addresses is forgotten.
 const MAX_CLIENTS: usize = 4096;
 
-/// The expected time of a review for each byte. It only decides the order, because an address is charged the time that it has used.
+/// The expected time of a review for each byte. It only decides the order, because an address is
+/// charged the time that it has used.
 const TIME_PER_BYTE: Duration = Duration::from_nanos(100);
 
 /// The turns of reviews. Clones share the turns.
@@ -48,8 +53,8 @@ struct WaitingReviews {
     is_running: bool,
     /// The addresses that wait, or that have used more than `least_used`.
     clients: HashMap<IpAddr, ClientReviews>,
-    /// The least used time of the waiting addresses at the last turn. An address begins with this time, so that it cannot save time while
-    /// it is idle.
+    /// The least used time of the waiting addresses at the last turn. An address begins with this
+    /// time, so that it cannot save time while it is idle.
     least_used: Duration,
     /// The number of the last review.
     last: u64,
@@ -64,8 +69,9 @@ struct ClientReviews {
 /// The work of a review in one turn.
 type ReviewStep = Box<dyn FnOnce() + Send>;
 
-/// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel thousands of reviews in a second. If
-/// they stayed in the queue, they would use memory and delay the other reviews of their address.
+/// A waiting review, which leaves the queue when this is dropped. An untrusted client can cancel
+/// thousands of reviews in a second. If they stayed in the queue, they would use memory and delay
+/// the other reviews of their address.
 struct QueuedReview<'a> {
     turns: &'a ReviewTurns,
     client: IpAddr,
@@ -77,8 +83,8 @@ struct QueuedReview<'a> {
 struct ReviewWaker(Notify);
 
 impl ReviewTurns {
-    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while it waits. It waits for
-    /// a turn only until `last_turn`.
+    /// Runs `work` for a review with this size. It has a turn only while it computes, and not while
+    /// it waits. It waits for a turn only until `last_turn`.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         client: IpAddr,
@@ -231,7 +237,8 @@ mod tests {
         Instant::now() + Duration::from_secs(60)
     }
 
-    /// Returns the address of the first turn. Each review has an address, the milliseconds that it has used, and a size.
+    /// Returns the address of the first turn. Each review has an address, the milliseconds that it
+    /// has used, and a size.
     fn first_of(reviews: impl IntoIterator<Item = (u8, u64, usize)>) -> IpAddr {
         let mut waiting = WaitingReviews::default();
         for (last, used, bytes) in reviews {

@@ -14,7 +14,8 @@ pub type DecisionResult = Result<Decision, DecisionError>;
 
 /// A webhook, which decides about the requests to its path.
 pub trait AdmissionWebhook: Send + Sync {
-    /// Returns the path in the webhook configuration. The metrics use the path as the label `webhook`.
+    /// Returns the path in the webhook configuration. The metrics use the path as the label
+    /// `webhook`.
     fn path(&self) -> &'static str;
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult>;
@@ -29,12 +30,14 @@ pub trait AdmissionWebhook: Send + Sync {
         self.decide(request)
     }
 
-    /// Returns true if a decision can take much processor time. The reviews of all these webhooks run one at a time.
+    /// Returns true if a decision can take much processor time. The reviews of all these webhooks
+    /// run one at a time.
     fn is_expensive(&self) -> bool {
         false
     }
 
-    /// Returns the failure policy of the webhook configuration, which can change while the process runs.
+    /// Returns the failure policy of the webhook configuration, which can change while the process
+    /// runs.
     fn failure_policy(&self) -> FailurePolicy {
         FailurePolicy::Fail
     }

@@ -61,7 +61,8 @@ pub struct Condition {
 }
 
 impl Condition {
-    /// Creates a condition. It keeps the transition time of the condition in `before` that has the same type and status.
+    /// Creates a condition. It keeps the transition time of the condition in `before` that has the
+    /// same type and status.
     pub fn new(
         before: &[Self],
         type_: &str,

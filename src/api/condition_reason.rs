@@ -1,5 +1,5 @@
-//! The reasons of all conditions. Programs read them, so they keep their names. The phases of nodes and the holds are enums with the
-//! same promise.
+//! The reasons of all conditions. Programs read them, so they keep their names. The phases of nodes
+//! and the holds are enums with the same promise.
 
 // The config.
 pub(crate) const CONFIG_READY: &str = "OperatorConfigReady";

@@ -1,7 +1,8 @@
 //! Creates the CRDs from the types.
 //!
-//! schemars writes a JSON schema, but the API server needs a structural OpenAPI v3 schema. [`structural`] removes titles, nulls,
-//! and the formats that the CRDs of the upstream operator do not have.
+//! schemars writes a JSON schema, but the API server needs a structural OpenAPI v3 schema.
+//! [`structural`] removes titles, nulls, and the formats that the CRDs of the upstream operator do
+//! not have.
 
 use kube::Resource;
 use schemars::{JsonSchema, generate::SchemaSettings};
@@ -17,8 +18,8 @@ use super::{
     operator_config::SriovOperatorConfigStatus,
 };
 
-/// Marks an integer that keeps the format `int64`. schemars writes a format for every integer, but the CRDs of the upstream
-/// operator have it only for `observedGeneration`.
+/// Marks an integer that keeps the format `int64`. schemars writes a format for every integer, but
+/// the CRDs of the upstream operator have it only for `observedGeneration`.
 pub(super) const INT64_MARKER: &str = "x-int64";
 
 /// The category of all kinds, for `kubectl get sriov`.
@@ -53,7 +54,8 @@ const MATCHED_NODES_COLUMNS: [PrinterColumn; 6] = [
 const RESOURCE: PrinterColumn = ("Resource", "string", ".spec.resourceName");
 const VLAN: PrinterColumn = ("VLAN", "integer", ".spec.vlan");
 const NETWORK_NAMESPACE: PrinterColumn = ("Network Namespace", "string", ".spec.networkNamespace");
-/// The columns of a spec follow the age, because an empty cell would move the later columns for scripts that split a line into words.
+/// The columns of a spec follow the age, because an empty cell would move the later columns for
+/// scripts that split a line into words.
 const POLICY_SPEC_COLUMNS: [PrinterColumn; 3] = [
     RESOURCE,
     ("VFs", "integer", ".spec.numVfs"),
@@ -253,7 +255,8 @@ fn structural_object(mut object: Map<String, Value>) -> Map<String, Value> {
     object
 }
 
-/// Returns the schema inside an `Option`. schemars writes `anyOf: [inner, null]` for a type that is not a primitive.
+/// Returns the schema inside an `Option`. schemars writes `anyOf: [inner, null]` for a type that is
+/// not a primitive.
 fn optional_inner(object: &Map<String, Value>) -> Option<Map<String, Value>> {
     let any_of = object.get("anyOf")?.as_array()?;
     match any_of.as_slice() {

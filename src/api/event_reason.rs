@@ -1,4 +1,5 @@
-//! The reasons of the Events that the operator publishes. Programs read them, so a reason is never renamed.
+//! The reasons of the Events that the operator publishes. Programs read them, so a reason is never
+//! renamed.
 
 /// Defines [`Reason`] from a table: name, type and `action` of the Event.
 macro_rules! reasons {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::base::text::quote;
 
-/// Defines [`Feature`] from a table: the key in `spec.featureGates`, which is case-sensitive, and if the feature is on by default.
+/// Defines [`Feature`] from a table: the key in `spec.featureGates`, which is case-sensitive, and
+/// if the feature is on by default.
 macro_rules! features {
     ($($(#[doc = $doc:literal])* $name:ident: $key:literal, $default:literal;)*) => {
         /// A feature gate.

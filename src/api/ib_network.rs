@@ -1,4 +1,5 @@
-//! `SriovIBNetwork`: an InfiniBand network for pods, from which the operator creates a NetworkAttachmentDefinition.
+//! `SriovIBNetwork`: an InfiniBand network for pods, from which the operator creates a
+//! NetworkAttachmentDefinition.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
-//! The custom resources of the group `sriovnetwork.openshift.io/v1`, with one file per kind. [`crd`] creates the CRDs from the
-//! types.
+//! The custom resources of the group `sriovnetwork.openshift.io/v1`, with one file per kind.
+//! [`crd`] creates the CRDs from the types.
 //!
-//! The types decode every stored object, even if it is older than the current schema: fields can be missing, unknown fields are
-//! ignored, and enums are strings that only the schema limits.
+//! The types decode every stored object, even if it is older than the current schema: fields can be
+//! missing, unknown fields are ignored, and enums are strings that only the schema limits.
 
 pub mod annotations;
 pub mod condition;
@@ -44,7 +44,8 @@ pub const API_VERSION: &str = "sriovnetwork.openshift.io/v1";
 pub const DEFAULT_CONFIG_NAME: &str = "default";
 /// The finalizer of the `SriovOperatorConfig`.
 pub const OPERATOR_CONFIG_FINALIZER: &str = "operatorconfig.finalizers.sriovnetwork.openshift.io";
-/// Variables of the config daemon that the operator sets, so that `configDaemonEnvVars` must not contain them.
+/// Variables of the config daemon that the operator sets, so that `configDaemonEnvVars` must not
+/// contain them.
 pub const RESERVED_VARIABLES: [&str; 5] = [
     "NODE_NAME",
     "NAMESPACE",

@@ -1,4 +1,5 @@
-//! `SriovNetwork`: an Ethernet network for pods, from which the operator creates a NetworkAttachmentDefinition.
+//! `SriovNetwork`: an Ethernet network for pods, from which the operator creates a
+//! NetworkAttachmentDefinition.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

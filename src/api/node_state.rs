@@ -1,5 +1,5 @@
-//! `SriovNetworkNodeState`: the settings that the config daemon applies to a node, and the state that it reports. Each node has
-//! one object with the name of the node.
+//! `SriovNetworkNodeState`: the settings that the config daemon applies to a node, and the state
+//! that it reports. Each node has one object with the name of the node.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

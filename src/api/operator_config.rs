@@ -1,5 +1,5 @@
-//! `SriovOperatorConfig`: the components that the operator deploys. The operator reads only the object named `default` in its
-//! namespace.
+//! `SriovOperatorConfig`: the components that the operator deploys. The operator reads only the
+//! object named `default` in its namespace.
 
 use std::collections::BTreeMap;
 

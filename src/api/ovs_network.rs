@@ -1,4 +1,5 @@
-//! `OVSNetwork`: a network for pods through Open vSwitch, from which the operator creates a NetworkAttachmentDefinition.
+//! `OVSNetwork`: a network for pods through Open vSwitch, from which the operator creates a
+//! NetworkAttachmentDefinition.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

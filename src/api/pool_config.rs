@@ -41,7 +41,8 @@ pub struct SriovNetworkPoolConfigSpec {
 }
 
 impl SriovNetworkPoolConfigSpec {
-    /// Returns the MachineConfigPool whose nodes get OVS hardware offload. Such a pool has no node selector.
+    /// Returns the MachineConfigPool whose nodes get OVS hardware offload. Such a pool has no node
+    /// selector.
     pub fn offload_pool(&self) -> Option<&str> {
         let name = self.ovs_hardware_offload_config.as_ref()?.name.as_deref()?;
         (!name.is_empty()).then_some(name)

@@ -1,7 +1,7 @@
 //! The macro that declares the root type of a custom resource.
 //!
-//! kube's `derive(CustomResource)` does not fit: it requires a spec, and clusters contain objects without one. It also allows
-//! nulls in every optional field of the CRD.
+//! kube's `derive(CustomResource)` does not fit: it requires a spec, and clusters contain objects
+//! without one. It also allows nulls in every optional field of the CRD.
 
 /// Declares a namespaced custom resource `$kind` with its plural, its spec and its status type.
 ///

@@ -7,11 +7,12 @@ use super::{
     SriovNetwork, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig, crd,
 };
 
-/// The schemas of the upstream operator in a compact form: `{crd name: {columns, names, scope, spec, status, subresources,
-/// version}}`.
+/// The schemas of the upstream operator in a compact form:
+/// `{crd name: {columns, names, scope, spec, status, subresources, version}}`.
 const UPSTREAM: &str = include_str!("../../tests/data/crd-schemas.json");
 
-/// Returns a schema without descriptions and with sorted lists, so that equivalent schemas are equal.
+/// Returns a schema without descriptions and with sorted lists, so that equivalent schemas are
+/// equal.
 fn normalized(schema: &Value) -> Value {
     match schema {
         Value::Object(object) => Value::Object(
@@ -46,7 +47,8 @@ fn normalized(schema: &Value) -> Value {
     }
 }
 
-/// The fields that the recorded schemas of the upstream operator do not contain: resource, part and names.
+/// The fields that the recorded schemas of the upstream operator do not contain: resource, part and
+/// names.
 const ADDITIONS: &[(&str, &str, &[&str])] = &[
     (
         "sriovnetworknodepolicies",

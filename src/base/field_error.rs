@@ -53,7 +53,8 @@ impl FieldErrorKind {
     }
 }
 
-/// One error. Displays as `spec.numVfs: Invalid value: 65: node bm-0, interface ens1f0 has 64 VFs`, on one line.
+/// One error. Displays as `spec.numVfs: Invalid value: 65: node bm-0, interface ens1f0 has 64 VFs`,
+/// on one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldError {
     field: String,
@@ -163,7 +164,8 @@ impl fmt::Display for FieldError {
 
 impl std::error::Error for FieldError {}
 
-/// Returns the first errors on one line, and the number of the rest. `unlisted` counts further errors that were not kept.
+/// Returns the first errors on one line, and the number of the rest. `unlisted` counts further
+/// errors that were not kept.
 pub fn join_errors(errors: &[FieldError], unlisted: usize) -> String {
     let mut list = ShortList::new(MAX_IN_MESSAGE).with_noun("error");
     list.extend(errors);
@@ -176,7 +178,8 @@ pub(crate) fn decode_spec<'a, T: Deserialize<'a>>(spec: &'a Value) -> Result<T, 
     decode_field("spec", spec)
 }
 
-/// Decodes the value of a field, or a whole object if `field` is empty. The error names the field and its value.
+/// Decodes the value of a field, or a whole object if `field` is empty. The error names the field
+/// and its value.
 pub(crate) fn decode_field<'a, T: Deserialize<'a>>(
     field: &str,
     value: &'a Value,

@@ -1,4 +1,5 @@
-//! Patches that add or remove one finalizer. They fail if the object or its finalizers have changed since the read. Pure.
+//! Patches that add or remove one finalizer. They fail if the object or its finalizers have changed
+//! since the read. Pure.
 
 use json_patch::Patch;
 use kube::api::ObjectMeta;

@@ -1,4 +1,5 @@
-//! Texts, times, names and other small values. Each job has one place, such as quoting a text or describing a mistake in an object.
+//! Texts, times, names and other small values. Each job has one place, such as quoting a text or
+//! describing a mistake in an object.
 
 pub mod field_error;
 pub mod finalizers;

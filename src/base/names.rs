@@ -21,7 +21,8 @@ pub fn check_dns_label(text: &str) -> Result<(), NameError> {
     }
 }
 
-/// Checks a DNS-1123 subdomain, such as the name of most objects. Kubernetes accepts parts with more than 63 bytes.
+/// Checks a DNS-1123 subdomain, such as the name of most objects. Kubernetes accepts parts with
+/// more than 63 bytes.
 pub fn check_dns_subdomain(text: &str) -> Result<(), NameError> {
     if text.len() <= MAX_SUBDOMAIN && text.split('.').all(is_dns_part) {
         Ok(())
@@ -83,7 +84,8 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
     }
 }
 
-/// Checks the resource that a network names. Unlike the resource of a policy, it can be empty and contain dots.
+/// Checks the resource that a network names. Unlike the resource of a policy, it can be empty and
+/// contain dots.
 pub fn check_network_resource_name(name: &str) -> Result<(), NameError> {
     check_label_value(name).map_err(|_| {
         "a resource name has at most 63 letters, digits, '-', '_' and '.', and begins and ends with a letter or digit"
@@ -98,7 +100,8 @@ fn is_dns_part(text: &str) -> bool {
         && bytes.iter().all(|byte| alphanumeric(byte) || *byte == b'-')
 }
 
-/// Returns true if a text begins and ends with a letter or digit, and otherwise contains only letters, digits and `others`.
+/// Returns true if a text begins and ends with a letter or digit, and otherwise contains only
+/// letters, digits and `others`.
 fn is_word(text: &str, others: &[u8]) -> bool {
     let bytes = text.as_bytes();
     bytes.first().is_some_and(u8::is_ascii_alphanumeric)

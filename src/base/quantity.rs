@@ -24,7 +24,8 @@ enum QuantityNotation {
 }
 
 impl ParsedQuantity {
-    /// Returns `None` for an invalid, a negative or a huge amount. Rounds up to a billionth, as Kubernetes does.
+    /// Returns `None` for an invalid, a negative or a huge amount. Rounds up to a billionth, as
+    /// Kubernetes does.
     pub fn parse(text: &str) -> Option<Self> {
         let end = text.find(|character: char| !character.is_ascii_digit() && character != '.');
         let (number, unit) = text.split_at(end.unwrap_or(text.len()));
@@ -55,7 +56,8 @@ impl ParsedQuantity {
         Self::parse(json_scan::string(json).as_deref().unwrap_or(json))
     }
 
-    /// Returns the amount in the smallest unit, so that amounts with different units can be compared.
+    /// Returns the amount in the smallest unit, so that amounts with different units can be
+    /// compared.
     pub fn billionths(self) -> u128 {
         self.billionths
     }
@@ -68,8 +70,9 @@ impl ParsedQuantity {
         u64::try_from(self.billionths / ONE).ok()
     }
 
-    /// Returns the text that the API server stores. It has the largest unit that needs no fraction, such as `500m` for `0.5`.
-    /// Returns `None` for an exponent such as `1e3`, which stays as it is.
+    /// Returns the text that the API server stores. It has the largest unit that needs no fraction,
+    /// such as `500m` for `0.5`. Returns `None` for an exponent such as `1e3`, which stays as it
+    /// is.
     pub fn stored_text(self) -> Option<String> {
         let (mut amount, base, units) = match (self.notation, self.count()) {
             (QuantityNotation::Exponent, _) => return None,

@@ -1,4 +1,5 @@
-//! Text for messages: quoted, shortened, on one line. Messages contain text of users only after one of these functions.
+//! Text for messages: quoted, shortened, on one line. Messages contain text of users only after one
+//! of these functions.
 
 use std::{
     any::Any,
@@ -7,7 +8,8 @@ use std::{
     fmt::{self, Write as _},
 };
 
-/// The longest line that repeats text of others, in bytes. The API server also drops warnings with more than 256 characters.
+/// The longest line that repeats text of others, in bytes. The API server also drops warnings with
+/// more than 256 characters.
 pub const MAX_LINE: usize = 256;
 
 /// The most characters of a quoted text.
@@ -15,7 +17,8 @@ const MAX_QUOTED: usize = 120;
 
 const ELLIPSIS: &str = "...";
 
-/// Returns a text, or `None` if it is missing or empty. Both mean "not set" in the fields of a custom resource.
+/// Returns a text, or `None` if it is missing or empty. Both mean "not set" in the fields of a
+/// custom resource.
 pub fn non_empty(text: Option<&String>) -> Option<&str> {
     text.map(String::as_str).filter(|text| !text.is_empty())
 }
@@ -30,7 +33,8 @@ pub fn shorten(text: &str, max: usize) -> Cow<'_, str> {
     format!("{start}{ELLIPSIS}").into()
 }
 
-/// Returns a user's text in double quotes, shortened, with quotes and unprintable characters escaped.
+/// Returns a user's text in double quotes, shortened, with quotes and unprintable characters
+/// escaped.
 pub fn quote(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len().min(MAX_QUOTED) + 8);
     quoted.push('"');
@@ -52,7 +56,8 @@ pub fn quote(text: &str) -> String {
     quoted
 }
 
-/// Quotes the value of a setting. Shows only the length of a long value, because it may be a private key in the wrong setting.
+/// Quotes the value of a setting. Shows only the length of a long value, because it may be a
+/// private key in the wrong setting.
 pub fn quote_unless_long(text: &str) -> String {
     const MAX_SHOWN: usize = 60;
     match text.chars().count() {
@@ -75,8 +80,8 @@ pub fn quote_value(value: &impl serde::Serialize) -> String {
     }
 }
 
-/// Escapes each character that ends a line, controls a terminal or changes the direction of the text. The escapes are those of
-/// JSON, such as `\n` and `\u001b`.
+/// Escapes each character that ends a line, controls a terminal or changes the direction of the
+/// text. The escapes are those of JSON, such as `\n` and `\u001b`.
 pub fn escape_control(text: &str) -> Cow<'_, str> {
     if !text.contains(is_control) {
         return text.into();
@@ -96,12 +101,14 @@ pub fn escape_control(text: &str) -> Cow<'_, str> {
     escaped.into()
 }
 
-/// Returns true if a character is a control character, a line separator or a control of the text direction.
+/// Returns true if a character is a control character, a line separator or a control of the text
+/// direction.
 fn is_control(character: char) -> bool {
     character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Returns true for white space and the usual characters without a width, which users copy by mistake.
+/// Returns true for white space and the usual characters without a width, which users copy by
+/// mistake.
 fn is_invisible(character: char) -> bool {
     character.is_whitespace()
         || matches!(
@@ -118,8 +125,8 @@ pub fn one_line(text: &str) -> String {
         .join(" ")
 }
 
-/// Returns an error and its causes as `a: b: c` on one line. Omits a cause that the text before it already contains,
-/// because some errors print their source.
+/// Returns an error and its causes as `a: b: c` on one line. Omits a cause that the text before it
+/// already contains, because some errors print their source.
 pub fn error_chain(error: &(dyn Error + 'static)) -> String {
     let mut chain = one_line(&error.to_string());
     let mut next = error.source();
@@ -238,8 +245,8 @@ impl<T: fmt::Display> FromIterator<T> for ShortList {
     }
 }
 
-/// Returns at most 10 warnings and the number of the others, each on one line of at most 256 characters, because the API server
-/// silently drops other warnings.
+/// Returns at most 10 warnings and the number of the others, each on one line of at most 256
+/// characters, because the API server silently drops other warnings.
 pub fn limit_warnings(warnings: Vec<String>) -> Vec<String> {
     const MAX_WARNINGS: usize = 10;
     let more = warnings.len().saturating_sub(MAX_WARNINGS);

@@ -1,6 +1,7 @@
 //! Reads the clock, and computes with points in time without overflows.
 //!
-//! [`now`] and `tokio::time::Instant` are the only clocks, so that a test can run all code in tokio's virtual time.
+//! [`now`] and `tokio::time::Instant` are the only clocks, so that a test can run all code in
+//! tokio's virtual time.
 
 use std::time::Duration;
 
@@ -39,7 +40,8 @@ fn real_origin() -> (tokio::time::Instant, Timestamp) {
     (std::time::Instant::now().into(), Timestamp::now())
 }
 
-/// Returns the time from `from` to `to`. It is zero if `to` is earlier, for example because the clock of another process is ahead.
+/// Returns the time from `from` to `to`. It is zero if `to` is earlier, for example because the
+/// clock of another process is ahead.
 pub fn span(from: Timestamp, to: Timestamp) -> Duration {
     Duration::try_from(to.duration_since(from)).unwrap_or_default()
 }

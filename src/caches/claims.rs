@@ -1,4 +1,5 @@
-//! Reads the claims of a pod and their classes on demand. They have no cache, because few pods have claims.
+//! Reads the claims of a pod and their classes on demand. They have no cache, because few pods have
+//! claims.
 
 use std::{collections::btree_map::Entry, time::Duration};
 
@@ -20,11 +21,13 @@ use crate::{
 
 /// The most classes that are read for one pod.
 const MAX_CLASSES: usize = 16;
-/// The time for which a review waits for its turn and its reads. A worker of the controller that creates the pod waits too.
+/// The time for which a review waits for its turn and its reads. A worker of the controller that
+/// creates the pod waits too.
 const READ_TIME: Duration = Duration::from_secs(2);
 /// The number of reviews that read at the same time. Each sends one request at a time.
 const MAX_READING: usize = 4;
-/// The number of reviews that can wait. A `ReplicaSet` creates up to 500 pods at once, and the limit of all reviews is higher.
+/// The number of reviews that can wait. A `ReplicaSet` creates up to 500 pods at once, and the
+/// limit of all reviews is higher.
 const MAX_WAITING: usize = 500;
 
 /// Reads claims for reviews. Anybody who reaches the webhook can cause these requests.
@@ -60,7 +63,8 @@ impl ClaimReader {
     }
 }
 
-/// Adds the claims of one pod and their classes to `objects`, unless they are there already. Ends at the first error.
+/// Adds the claims of one pod and their classes to `objects`, unless they are there already. Ends
+/// at the first error.
 pub(crate) async fn read_claims(
     client: &Client,
     namespace: &str,

@@ -6,8 +6,8 @@ use parking_lot::RwLock;
 
 /// An index that a review can read without blocking a watch. Clones share the index.
 ///
-/// A review can take a second. If it held a lock, each waiting watch would block a thread of the runtime, and with it the probes and the
-/// Lease.
+/// A review can take a second. If it held a lock, each waiting watch would block a thread of the
+/// runtime, and with it the probes and the Lease.
 #[derive(Debug, Default)]
 pub(super) struct SharedIndex<T>(Arc<RwLock<Arc<T>>>);
 

@@ -1,9 +1,12 @@
-//! The objects that admission and the controllers read: one cache for each kind, shared by everybody in the process.
+//! The objects that admission and the controllers read: one cache for each kind, shared by
+//! everybody in the process.
 //!
-//! [`Caches`] has a function for each cache that they share. An object is cut down to the fields that somebody uses while it
-//! is decoded. Admission asks [`ClusterStores`] and [`PodStores`], which keep indexes over the caches.
+//! [`Caches`] has a function for each cache that they share. An object is cut down to the fields
+//! that somebody uses while it is decoded. Admission asks [`ClusterStores`] and [`PodStores`],
+//! which keep indexes over the caches.
 //!
-//! To watch another kind: define the part of it that is used in `rules`, and add a function to [`Caches`].
+//! To watch another kind: define the part of it that is used in `rules`, and add a function to
+//! [`Caches`].
 
 mod claims;
 mod cluster;

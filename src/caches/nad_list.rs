@@ -1,7 +1,9 @@
-//! Lists the `NetworkAttachmentDefinition`s (NADs) for pods that name one that the watch has not shown yet.
+//! Lists the `NetworkAttachmentDefinition`s (NADs) for pods that name one that the watch has not
+//! shown yet.
 //!
-//! One list serves all reviews that wait. A cheaper request cannot prove that the watch is complete: a list returns the version
-//! of the whole cluster, and a watch without events confirms a version only once a minute.
+//! One list serves all reviews that wait. A cheaper request cannot prove that the watch is
+//! complete: a list returns the version of the whole cluster, and a watch without events confirms a
+//! version only once a minute.
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,7 +18,8 @@ use crate::{
 
 /// The time limit of a list. A review that arrives during a list waits for two lists.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
-/// The number of reviews that can wait for a list. The limit of concurrent reviews is higher, so that others can continue.
+/// The number of reviews that can wait for a list. The limit of concurrent reviews is higher, so
+/// that others can continue.
 const MAX_WAITING: usize = 100;
 
 /// The NADs could not be listed.

@@ -16,7 +16,8 @@ impl Cache<Infrastructure> {
 }
 
 impl Caches {
-    /// Returns the facts about the platform. On OpenShift, these are the defaults until the API server has shown the objects.
+    /// Returns the facts about the platform. On OpenShift, these are the defaults until the API
+    /// server has shown the objects.
     pub fn platform(&self, cluster_type: ClusterType) -> Platform {
         if cluster_type != ClusterType::OpenShift {
             return Platform::default();

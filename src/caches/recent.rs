@@ -9,11 +9,12 @@ use crate::rules::model::ParsedPolicy;
 
 /// The time within which the watch shows a stored policy.
 const KEEP_FOR: Duration = Duration::from_secs(2);
-/// The largest number of remembered policies. Beyond that, the oldest ones are forgotten. Each review of a policy compares it with
-/// these, and everybody who reaches the webhook can add some.
+/// The largest number of remembered policies. Beyond that, the oldest ones are forgotten. Each
+/// review of a policy compares it with these, and everybody who reaches the webhook can add some.
 const MAX_POLICIES: usize = 16;
 
-/// The admitted policies of a replica with the time of their review: one for each name, with the oldest one first.
+/// The admitted policies of a replica with the time of their review: one for each name, with the
+/// oldest one first.
 #[derive(Debug, Default)]
 pub(crate) struct RecentPolicies(Mutex<Vec<(Arc<ParsedPolicy>, Instant)>>);
 

@@ -38,7 +38,8 @@ impl Cache<SriovOperatorConfig> {
         self.read(|configs| configs.values().next().cloned())
     }
 
-    /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing that `cleanup` removes.
+    /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing
+    /// that `cleanup` removes.
     pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.current()
             .filter(|config| config.metadata.deletion_timestamp.is_none())
@@ -47,8 +48,8 @@ impl Cache<SriovOperatorConfig> {
 
 /// The caches of a process. Clones are the same caches.
 ///
-/// The first call of a function starts the watch, which lasts as long as the process. So a replica starts the watches that only the
-/// leader needs when it first becomes the leader.
+/// The first call of a function starts the watch, which lasts as long as the process. So a replica
+/// starts the watches that only the leader needs when it first becomes the leader.
 #[derive(Clone)]
 pub struct Caches {
     reflectors: Reflectors,
@@ -212,7 +213,8 @@ impl Caches {
         self.reflectors.cache(collection)
     }
 
-    /// Like [`Self::get`], with a decoder. Use this to limit the memory for objects that untrusted users or nodes write.
+    /// Like [`Self::get`], with a decoder. Use this to limit the memory for objects that untrusted
+    /// users or nodes write.
     pub fn get_with<T: Send + Sync + 'static>(
         &self,
         collection: Collection,
@@ -227,7 +229,8 @@ impl Caches {
         self.reflectors.status()
     }
 
-    /// Names what the operator cannot do because it cannot read objects, each with the answers of the API server.
+    /// Names what the operator cannot do because it cannot read objects, each with the answers of
+    /// the API server.
     pub fn blocked_duties(&self) -> Vec<String> {
         let mut blocked: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for cache in self.status() {

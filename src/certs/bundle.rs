@@ -1,7 +1,9 @@
-//! A bundle of CA certificates. Reads a bundle, removes duplicates, and writes it in one normal form.
+//! A bundle of CA certificates. Reads a bundle, removes duplicates, and writes it in one normal
+//! form.
 //!
-//! The API server accepts any bytes as a `caBundle`. But every webhook call fails if, for example, no newline separates two
-//! blocks. The operator therefore publishes only text that this module has written.
+//! The API server accepts any bytes as a `caBundle`. But every webhook call fails if, for example,
+//! no newline separates two blocks. The operator therefore publishes only text that this module has
+//! written.
 
 use jiff::Timestamp;
 use memchr::memmem;
@@ -22,7 +24,8 @@ pub enum BundleError {
     /// The text contains no PEM block.
     #[error("the text contains no certificate")]
     Empty,
-    /// A block is not valid PEM. The message does not contain its text, because it may be a misplaced key.
+    /// A block is not valid PEM. The message does not contain its text, because it may be a
+    /// misplaced key.
     #[error("block {position} is not well-formed PEM")]
     Malformed {
         /// The first block is 1.
@@ -71,7 +74,8 @@ impl Bundle {
         Ok(bundle)
     }
 
-    /// Reads the `caBundle` of a live webhook configuration, or a `ca.crt`, as the API server does. It ignores other blocks.
+    /// Reads the `caBundle` of a live webhook configuration, or a `ca.crt`, as the API server does.
+    /// It ignores other blocks.
     pub fn from_live(pem: &[u8]) -> Self {
         if memmem::find(pem, JOINED).is_some() {
             return Self::default();

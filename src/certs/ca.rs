@@ -1,7 +1,8 @@
 //! The operator's own certificate authority (CA): creates one, and issues certificates with it.
 //!
-//! Keys are ECDSA P-256. The certificates have subject and authority key identifiers, so that a verifier that knows
-//! several CAs of this name finds the right one. [`super::rotation`] decides when a CA issues.
+//! Keys are ECDSA P-256. The certificates have subject and authority key identifiers, so that a
+//! verifier that knows several CAs of this name finds the right one. [`super::rotation`] decides
+//! when a CA issues.
 
 use std::time::Duration;
 
@@ -56,7 +57,8 @@ impl CertificateWithKey {
         with_key(&params.self_signed(&key)?, &key)
     }
 
-    /// Issues a certificate for `service` that is valid for `lifetime` from `now`, or until this CA expires.
+    /// Issues a certificate for `service` that is valid for `lifetime` from `now`, or until this CA
+    /// expires.
     pub fn issue(
         &self,
         service: &ServiceName,

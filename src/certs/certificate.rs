@@ -1,6 +1,7 @@
 //! One X.509 certificate: its DER and the few facts that decisions here need.
 //!
-//! Parsing reads the facts once. [`super::serving_certificate`] decides if a certificate is accepted.
+//! Parsing reads the facts once. [`super::serving_certificate`] decides if a certificate is
+//! accepted.
 
 use std::fmt;
 
@@ -86,13 +87,14 @@ impl Certificate {
         self.is_ca
     }
 
-    /// Returns whether the API server accepts certificates that this one signed. It needs the CA bit (version 1 certificates have
-    /// none), and a key usage that allows signing.
+    /// Returns whether the API server accepts certificates that this one signed. It needs the CA
+    /// bit (version 1 certificates have none), and a key usage that allows signing.
     pub fn can_sign(&self) -> bool {
         self.can_sign
     }
 
-    /// Returns whether the extended key usage allows TLS servers. A certificate without this extension allows them.
+    /// Returns whether the extended key usage allows TLS servers. A certificate without this
+    /// extension allows them.
     pub fn can_serve_tls(&self) -> bool {
         self.can_serve_tls
     }
@@ -102,7 +104,8 @@ impl Certificate {
         parse_x509_certificate(&self.der).is_ok_and(|(_, x509)| x509.version() != X509Version::V3)
     }
 
-    /// Returns whether `signer` is the issuer and its key verifies the signature. Does not check the dates.
+    /// Returns whether `signer` is the issuer and its key verifies the signature. Does not check
+    /// the dates.
     pub fn is_signed_by(&self, signer: &Self) -> bool {
         let (Ok((_, child)), Ok((_, parent))) = (
             parse_x509_certificate(&self.der),

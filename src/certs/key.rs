@@ -1,5 +1,5 @@
-//! Private keys. Every private key of the process is in one of these types, so that no log line, error or debug output
-//! contains it.
+//! Private keys. Every private key of the process is in one of these types, so that no log line,
+//! error or debug output contains it.
 
 use std::{fmt, sync::Arc};
 
@@ -19,7 +19,8 @@ use super::{
     serving_certificate::{CA_CRT, CertificateChain, TLS_CRT, TLS_KEY, UnusableCertificate},
 };
 
-/// The PEM text of a private key. `Debug` prints `[redacted]`, and there is no `Display` and no `Serialize`.
+/// The PEM text of a private key. `Debug` prints `[redacted]`, and there is no `Display` and no
+/// `Serialize`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PrivateKey(Vec<u8>);
 
@@ -41,7 +42,8 @@ impl fmt::Debug for PrivateKey {
     }
 }
 
-/// A certificate with its private key, and the intermediate certificates that a server sends with it.
+/// A certificate with its private key, and the intermediate certificates that a server sends with
+/// it.
 #[derive(Clone)]
 pub struct CertificateWithKey {
     chain: CertificateChain,

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 
 use crate::base::time::{before, span};
 
-/// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow therefore accepts the
-/// certificate. This time does not count towards the lifetime.
+/// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow
+/// therefore accepts the certificate. This time does not count towards the lifetime.
 pub const BACKDATE: Duration = Duration::from_secs(300);
 
 /// The longest pause between two reconciles of the certificates.
@@ -36,8 +36,8 @@ impl Validity {
         before(self.not_after, self.lifetime() / 6)
     }
 
-    /// The time from issuing to expiry. Certificates of other issuers may be shorter than [`BACKDATE`]. For them, the whole
-    /// period counts.
+    /// The time from issuing to expiry. Certificates of other issuers may be shorter than
+    /// [`BACKDATE`]. For them, the whole period counts.
     fn lifetime(&self) -> Duration {
         let whole = span(self.not_before, self.not_after);
         match whole.checked_sub(BACKDATE) {

@@ -1,15 +1,16 @@
 //! Certificates: the operator's CA, serving certificates, bundles and rotation.
 //!
-//! Every serving certificate comes from a Secret. The certificate modes (see [`crate::settings`]) differ in who writes it.
+//! Every serving certificate comes from a Secret. The certificate modes (see [`crate::settings`])
+//! differ in who writes it.
 //!
 //! ```text
 //! leader   Secrets, live caBundles -> rotation::plan -> secrets -> Secrets, the bundle to publish
 //! replica  Secrets, live caBundles -> serving::ServingStore -> TLS handshake
 //! ```
 //!
-//! [`serving_certificate`] is the only place that decides if the API server accepts a certificate. [`secrets`], [`published`],
-//! [`serving`], [`webhook_call`] and `webhook_test` use the network or the caches.
-//! The other modules are pure, and their callers pass the time.
+//! [`serving_certificate`] is the only place that decides if the API server accepts a certificate.
+//! [`secrets`], [`published`], [`serving`], [`webhook_call`] and `webhook_test` use the network or
+//! the caches. The other modules are pure, and their callers pass the time.
 
 pub mod bundle;
 pub mod ca;

@@ -1,6 +1,7 @@
 //! The live webhook configurations and their CA bundles.
 //!
-//! The leader checks if a new CA is published, and every replica checks if the API server accepts its certificates.
+//! The leader checks if a new CA is published, and every replica checks if the API server accepts
+//! its certificates.
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
@@ -143,8 +144,8 @@ impl PublishedWebhooks {
         }
     }
 
-    /// Returns the certificates that the bundles of all these configurations contain. Returns nothing if none of the
-    /// configurations exists, or if one has no bundle.
+    /// Returns the certificates that the bundles of all these configurations contain. Returns
+    /// nothing if none of the configurations exists, or if one has no bundle.
     pub fn common_bundle(&self, configurations: &[WebhookConfiguration]) -> Option<Bundle> {
         let mut bundles = configurations
             .iter()
@@ -154,7 +155,8 @@ impl PublishedWebhooks {
         bundles.try_fold(first, |common, bundle| Some(common.intersection(&bundle?)))
     }
 
-    /// Calls `on_change` when the API server has shown a configuration, and after each change, until dropped.
+    /// Calls `on_change` when the API server has shown a configuration, and after each change,
+    /// until dropped.
     pub async fn follow(&self, on_change: impl Fn()) {
         let follow = |(configuration, cache): (&WebhookConfiguration, _)| {
             let cache: &Cache<LiveObject> = cache;

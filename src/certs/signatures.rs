@@ -1,6 +1,8 @@
-//! The methods of a rustls verifier that check the signatures of a handshake. They are the same for all verifiers.
+//! The methods of a rustls verifier that check the signatures of a handshake. They are the same for
+//! all verifiers.
 
-/// Implements these methods. The verifier needs a field `algorithms` of the type `WebPkiSupportedAlgorithms`.
+/// Implements these methods. The verifier needs a field `algorithms` of the type
+/// `WebPkiSupportedAlgorithms`.
 macro_rules! verify_signatures {
     () => {
         fn verify_tls12_signature(

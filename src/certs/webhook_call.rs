@@ -1,7 +1,8 @@
 //! Calls a webhook through its Service, as the API server does.
 //!
-//! The operator registers a webhook only after such a call, so that no request fails during an installation: a new Service
-//! works only when the pods are ready and every node knows the endpoints.
+//! The operator registers a webhook only after such a call, so that no request fails during an
+//! installation: a new Service works only when the pods are ready and every node knows the
+//! endpoints.
 
 use std::{
     error::Error as StdError,
@@ -50,8 +51,9 @@ pub enum WebhookCallError {
     Failed(String),
 }
 
-/// Sends a review of a deletion, which every webhook allows, to `path` of the webhook. `address` is the cluster IP of the
-/// Service. The certificate must be valid for `service`, and `bundle` must verify it if there is one.
+/// Sends a review of a deletion, which every webhook allows, to `path` of the webhook. `address` is
+/// the cluster IP of the Service. The certificate must be valid for `service`, and `bundle` must
+/// verify it if there is one.
 pub async fn call_webhook(
     address: SocketAddr,
     service: &ServiceName,
@@ -74,7 +76,8 @@ pub async fn call_webhook(
             Some(error) if error.kind() == ErrorKind::ConnectionRefused => {
                 return Err(WebhookCallError::Refused);
             }
-            // With --client-ca-file, only the API server has a certificate that the webhook accepts.
+            // With --client-ca-file, only the API server has a certificate that the webhook
+            // accepts.
             Some(error) if is_client_rejected(error) => return Ok(()),
             _ => cause = next.source(),
         }

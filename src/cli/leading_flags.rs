@@ -6,8 +6,8 @@ use clap::{Arg, Args, Command};
 
 use super::snapshot::client::ClusterArgs;
 
-/// Moves the flags that choose a cluster behind the name of the command. A command that needs no cluster ignores them, so that an alias
-/// with `--context` works for all commands.
+/// Moves the flags that choose a cluster behind the name of the command. A command that needs no
+/// cluster ignores them, so that an alias with `--context` works for all commands.
 pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> Vec<OsString> {
     let known = ClusterArgs::augment_args(Command::new("flags"));
     let mut rest = arguments.iter().peekable();

@@ -1,7 +1,9 @@
-//! The command line. `commands` has one file or folder for each command, `snapshot` reads their input, and `output` prints their results.
+//! The command line. `commands` has one file or folder for each command, `snapshot` reads their
+//! input, and `output` prints their results.
 //!
-//! The program looks at the name by which it is called. As `sriov-operator`, it has all commands. As `kubectl-sriov`, it is a plugin of
-//! kubectl with the commands for administrators, and as `kubectl_complete-sriov`, it completes them.
+//! The program looks at the name by which it is called. As `sriov-operator`, it has all commands.
+//! As `kubectl-sriov`, it is a plugin of kubectl with the commands for administrators, and as
+//! `kubectl_complete-sriov`, it completes them.
 
 mod commands;
 mod leading_flags;
@@ -136,7 +138,8 @@ impl AdminCommand {
     }
 }
 
-/// Reads the flags and the environment variables. Ends the process after help, or after an error with examples if the usage is wrong.
+/// Reads the flags and the environment variables. Ends the process after help, or after an error
+/// with examples if the usage is wrong.
 fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
     let command = command::<P>();
     let arguments = leading_flags::move_behind_command(&command, arguments);
@@ -175,7 +178,8 @@ fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
     std::process::exit(error.exit_code())
 }
 
-/// Returns the definition of a program. The examples of its commands begin with the name by which the user calls it.
+/// Returns the definition of a program. The examples of its commands begin with the name by which
+/// the user calls it.
 fn command<P: Parser>() -> clap::Command {
     let command = P::command();
     let program = command

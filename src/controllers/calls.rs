@@ -1,4 +1,5 @@
-//! The requests that all controllers send about custom resources: write the status, and change a finalizer.
+//! The requests that all controllers send about custom resources: write the status, and change a
+//! finalizer.
 
 use std::fmt;
 
@@ -28,7 +29,8 @@ pub(super) const POLICY: Kind =
 pub(super) const POOL: Kind =
     Kind::in_namespace(GROUP, "SriovNetworkPoolConfig", "sriovnetworkpoolconfigs");
 
-/// A custom resource with its uid, so that no request creates an object or changes another one with the same name.
+/// A custom resource with its uid, so that no request creates an object or changes another one with
+/// the same name.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ResourceRef<'a> {
     kind: Kind,
@@ -62,7 +64,8 @@ impl<'a> ResourceRef<'a> {
         )
     }
 
-    /// Returns the reference for Events. `kubectl describe` shows only Events with the uid of the object.
+    /// Returns the reference for Events. `kubectl describe` shows only Events with the uid of the
+    /// object.
     pub(crate) fn for_events(self) -> ObjectReference {
         ObjectReference {
             api_version: Some(self.kind.api_version()),
@@ -76,7 +79,8 @@ impl<'a> ResourceRef<'a> {
 
     /// Applies the status. Returns the JSON text of the object, or `None` if it is deleted.
     ///
-    /// Each controller needs its own `manager`, because an apply removes the other conditions of the same field manager.
+    /// Each controller needs its own `manager`, because an apply removes the other conditions of
+    /// the same field manager.
     pub(crate) async fn write_status(
         self,
         client: &Client,
@@ -91,8 +95,8 @@ impl<'a> ResourceRef<'a> {
         unless_outdated(call("write the status of", self, written).await)
     }
 
-    /// Applies the status only to this version of the object. Returns only the metadata, because node states are large. Returns
-    /// `None` if the object has changed.
+    /// Applies the status only to this version of the object. Returns only the metadata, because
+    /// node states are large. Returns `None` if the object has changed.
     pub(crate) async fn write_status_of_version(
         self,
         client: &Client,
@@ -127,7 +131,8 @@ impl<'a> ResourceRef<'a> {
         })
     }
 
-    /// Adds or removes a finalizer. Returns the JSON text of the object, unless it needs no change or is deleted.
+    /// Adds or removes a finalizer. Returns the JSON text of the object, unless it needs no change
+    /// or is deleted.
     pub(crate) async fn change_finalizer(
         self,
         client: &Client,
@@ -152,7 +157,8 @@ impl fmt::Display for ResourceRef<'_> {
     }
 }
 
-/// Returns `None` if the object has changed. The watch shows the change, and triggers the next reconcile.
+/// Returns `None` if the object has changed. The watch shows the change, and triggers the next
+/// reconcile.
 fn unless_outdated<T>(written: Result<T, CallError>) -> Result<Option<T>, CallError> {
     match written {
         Err(error) if error.is_outdated() => Ok(None),

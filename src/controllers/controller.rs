@@ -56,7 +56,8 @@ impl ControllerContext {
         &self.delays.failures
     }
 
-    /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until the leadership ends.
+    /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until
+    /// the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {
         self.delays
             .table
@@ -85,14 +86,15 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The longest pause between two attempts for a key that fails.
     const LONGEST_RETRY: Duration = Duration::from_secs(30);
 
-    /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has to check [`ControllerInputs::lists`].
+    /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has
+    /// to check [`ControllerInputs::lists`].
     const WAITS_FOR_LISTS: bool = true;
 
     /// Creates the controller at the beginning of a leadership. `inputs` connects it to the caches.
     fn start(context: &Self::Context, inputs: &mut ControllerInputs<Self::Key>) -> Self;
 
-    /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as long as this replica is the
-    /// leader.
+    /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as
+    /// long as this replica is the leader.
     fn follow(&self) -> impl Future<Output = ()> + Send {
         future::ready(())
     }
@@ -102,7 +104,8 @@ pub trait Controller: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the same time.
+    /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the
+    /// same time.
     ///
     /// An error that lasts reaches the condition `Degraded` of the config. Return
     /// [`ReconcileOutcome::Retry`] instead only if another condition shows the error.

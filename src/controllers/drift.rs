@@ -1,7 +1,8 @@
 //! Detects that others have changed an object, and limits how often the operator repairs it.
 //!
-//! An object has drifted if it differs from the desired state that this leader wrote or found. Controllers use this for objects whose
-//! content they compare themselves. [`crate::k8s::apply::Applier`] does the same for objects that come from templates.
+//! An object has drifted if it differs from the desired state that this leader wrote or found.
+//! Controllers use this for objects whose content they compare themselves.
+//! [`crate::k8s::apply::Applier`] does the same for objects that come from templates.
 
 use std::{collections::HashMap, hash::Hash, sync::Arc};
 
@@ -49,8 +50,9 @@ impl<K: Clone + Eq + Hash, W: PartialEq> Drift<K, W> {
         self.last_wanted.lock().insert(what.clone(), wanted);
     }
 
-    /// Returns the reason to write an object that differs from its desired state. `damage` says which parts differ. Each damage has its
-    /// own pause, so that a contested part delays no other repair.
+    /// Returns the reason to write an object that differs from its desired state. `damage` says
+    /// which parts differ. Each damage has its own pause, so that a contested part delays no other
+    /// repair.
     ///
     /// # Errors
     /// Others keep causing this damage, and the next repair has to wait.

@@ -99,8 +99,8 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> ControllerInputs<K> {
         cache
     }
 
-    /// Reads a cache, and calls `on_change` for each object that exists and for every change. `on_change` adds the affected keys to
-    /// the queue.
+    /// Reads a cache, and calls `on_change` for each object that exists and for every change.
+    /// `on_change` adds the affected keys to the queue.
     pub fn watch<T: Send + Sync + 'static>(
         &mut self,
         cache: Cache<T>,

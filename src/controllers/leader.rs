@@ -27,14 +27,16 @@ use crate::{
     rules::{model::NodeSummary, rollout::stored::NodeStateSummary},
 };
 
-/// The time in which each key is reconciled once, even without a change. The upstream operator uses the same time.
+/// The time in which each key is reconciled once, even without a change. The upstream operator uses
+/// the same time.
 pub(crate) const PERIOD: Duration = Duration::from_secs(300);
 /// The most parts into which the keys of one period are divided.
 const MAX_SLICES: u32 = 60;
 /// The pause of the periodic reconcile while other work waits.
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Makes a new leader wait until it knows the drains and canaries that the previous leader has begun.
+/// Makes a new leader wait until it knows the drains and canaries that the previous leader has
+/// begun.
 pub(super) struct NewLeader {
     since: Instant,
     /// The time in which the last writes of the previous leader end.
@@ -57,18 +59,21 @@ impl NewLeader {
         }
     }
 
-    /// Returns the rest of `time`, counted from the start of the leadership, or `None` if it has passed.
+    /// Returns the rest of `time`, counted from the start of the leadership, or `None` if it has
+    /// passed.
     pub(super) fn time_left(&self, time: Duration) -> Option<Duration> {
         Some(time.saturating_sub(self.since.elapsed())).filter(|left| !left.is_zero())
     }
 
-    /// Returns the rest of the wait for the previous leader, prolonged by `margin`, or `None` if it has passed.
+    /// Returns the rest of the wait for the previous leader, prolonged by `margin`, or `None` if it
+    /// has passed.
     pub(super) fn settles_in(&self, margin: Duration) -> Option<Duration> {
         self.time_left(self.settle_time.saturating_add(margin))
     }
 
-    /// Returns when to reconcile again, or `None` if the caller has seen all writes of the previous leader. Lists the objects once,
-    /// because a watch that hangs is noticed only after more than a minute.
+    /// Returns when to reconcile again, or `None` if the caller has seen all writes of the previous
+    /// leader. Lists the objects once, because a watch that hangs is noticed only after more than a
+    /// minute.
     pub(super) async fn catch_up(&self) -> Result<Option<ReconcileOutcome>, Error> {
         if let Some(left) = self.settles_in(Duration::ZERO) {
             return Ok(Some(ReconcileOutcome::RequeueAfter(left)));
@@ -76,7 +81,8 @@ impl NewLeader {
         if self.listed.initialized() {
             return Ok(None);
         }
-        // The Nodes come first, because a drain ends if its node state is newer than the request on its Node.
+        // The Nodes come first, because a drain ends if its node state is newer than the request on
+        // its Node.
         let list = async || {
             self.nodes.health().refresh().await?;
             self.states.health().refresh().await?;

@@ -4,19 +4,23 @@
 //! caches -> changes -> keys -> Queue -> reconcile(key): look at the caches -> pure plan -> calls -> record the answers
 //! ```
 //!
-//! [`Controller::start`] names the caches that a controller reads, and the keys that a change concerns. [`Controller::reconcile`]
-//! handles one key. [`run`] does the rest:
+//! [`Controller::start`] names the caches that a controller reads, and the keys that a change
+//! concerns. [`Controller::reconcile`] handles one key. [`run`] does the rest:
 //!
 //! - It runs the controller while this replica is the leader, after the caches are filled.
-//! - It reconciles different keys side by side, but never one key twice at a time. After a failure, it backs off.
+//! - It reconciles different keys side by side, but never one key twice at a time. After a failure,
+//!   it backs off.
 //! - If a key keeps failing, the condition `Degraded` of the config shows the error.
-//! - All reconciles of a controller run in one task, so they interleave only at `.await`. Subscribers of caches run in other tasks.
-//! - It reconciles each of [`Controller::keys`] every five minutes, which limits the damage of a change that woke nobody.
+//! - All reconciles of a controller run in one task, so they interleave only at `.await`.
+//!   Subscribers of caches run in other tasks.
+//! - It reconciles each of [`Controller::keys`] every five minutes, which limits the damage of a
+//!   change that woke nobody.
 //!
-//! A reconcile can end at any point, so the cluster contains everything that the next one needs. A reconcile without a change sends
-//! no request.
+//! A reconcile can end at any point, so the cluster contains everything that the next one needs. A
+//! reconcile without a change sends no request.
 //!
-//! To add a controller: add a folder here, implement [`Controller`], and add it to `tasks_with_period`.
+//! To add a controller: add a folder here, implement [`Controller`], and add it to
+//! `tasks_with_period`.
 
 mod calls;
 mod condition_metrics;
@@ -93,7 +97,8 @@ pub fn tasks(
     tasks
 }
 
-/// Returns the [`tasks`] except that of the config. Without a period, only changes trigger reconciles.
+/// Returns the [`tasks`] except that of the config. Without a period, only changes trigger
+/// reconciles.
 pub(crate) fn tasks_with_period(
     context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,

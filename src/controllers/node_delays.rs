@@ -1,5 +1,5 @@
-//! Shares the [`RolloutTracker`] and the [`SharedNodeTable`] between the controllers. This file owns the lock of the tracker, its clock and
-//! the notification about its changes.
+//! Shares the [`RolloutTracker`] and the [`SharedNodeTable`] between the controllers. This file
+//! owns the lock of the tracker, its clock and the notification about its changes.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -47,8 +47,8 @@ impl NodeDelays {
         self.read(|tracker| tracker.node(node))
     }
 
-    /// Returns the facts about a node, and whether the node is pending. One lock covers both, so that a node never counts as ready
-    /// between its reconcile and its hold.
+    /// Returns the facts about a node, and whether the node is pending. One lock covers both, so
+    /// that a node never counts as ready between its reconcile and its hold.
     pub(super) fn get_with_pending(&self, node: &str) -> (NodeRolloutFacts, bool) {
         self.read(|tracker| (tracker.node(node), tracker.is_pending(node)))
     }
@@ -59,7 +59,8 @@ impl NodeDelays {
             .has_outdated_request(Instant::now().into_std())
     }
 
-    /// Waits until a hold or a blocked drain changes, and returns the nodes. Only one task may call this at a time.
+    /// Waits until a hold or a blocked drain changes, and returns the nodes. Only one task may call
+    /// this at a time.
     pub(super) async fn changed(&self) -> BTreeSet<Box<str>> {
         loop {
             let changed = std::mem::take(&mut self.shared.lock().changed);

@@ -1,5 +1,5 @@
-//! The history of each node in the leader, and the current verdict of the judge. All controllers read this one table, and each change
-//! wakes them.
+//! The history of each node in the leader, and the current verdict of the judge. All controllers
+//! read this one table, and each change wakes them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,7 +33,8 @@ pub(super) struct StateWithVerdict {
     pub(super) verdict: Arc<NodeVerdict>,
 }
 
-/// A new verdict about a node, or a change of its NICs or its spec. A side is `None` without a Node or a node state.
+/// A new verdict about a node, or a change of its NICs or its spec. A side is `None` without a Node
+/// or a node state.
 pub(super) struct VerdictChange<'a> {
     pub(super) name: &'a str,
     pub(super) before: Option<&'a StateWithVerdict>,
@@ -95,16 +96,19 @@ impl SharedNodeTable {
 #[derive(Default)]
 struct Rows {
     by_name: BTreeMap<Box<str>, Row>,
-    /// The nodes whose phase is a failure, so that nobody has to search thousands of nodes for them.
+    /// The nodes whose phase is a failure, so that nobody has to search thousands of nodes for
+    /// them.
     failed: BTreeSet<Box<str>>,
     /// The settings of the config, if it exists.
     daemon: Option<DaemonSettings>,
 }
 
 struct Row {
-    /// The last version that the table has seen. The cache can have a later one, but the history needs all versions in order.
+    /// The last version that the table has seen. The cache can have a later one, but the history
+    /// needs all versions in order.
     state: Arc<Cached<NodeStateSummary>>,
-    /// `None` while there is no Node, and before the first list of the config. The box saves memory, because the map is half empty.
+    /// `None` while there is no Node, and before the first list of the config. The box saves
+    /// memory, because the map is half empty.
     judged: Option<(Box<NodeHistory>, Arc<NodeVerdict>)>,
     /// The node may have rebooted before this replica became the leader.
     needs_events: bool,
@@ -214,12 +218,14 @@ impl NodeTable {
             .collect()
     }
 
-    /// Judges a node again, because time has passed. The caller calls this again after [`NodeTimes::next_check_after`].
+    /// Judges a node again, because time has passed. The caller calls this again after
+    /// [`NodeTimes::next_check_after`].
     pub(super) fn refresh(&self, name: &str) -> NodeTimes {
         self.update(name, |_| ())
     }
 
-    /// Returns true once for a node that can have rebooted for its spec before this replica first saw it.
+    /// Returns true once for a node that can have rebooted for its spec before this replica first
+    /// saw it.
     pub(super) fn take_needs_events(&self, name: &str) -> bool {
         let mut rows = self.rows.lock();
         let row = rows.by_name.get_mut(name);
@@ -301,7 +307,8 @@ impl NodeTable {
         let now = time::now();
         let mut history = match known {
             Some((history, _)) => history,
-            // Without a stored time, the phase begins now. The times of the objects can be old for many harmless reasons.
+            // Without a stored time, the phase begins now. The times of the objects can be old for
+            // many harmless reasons.
             None => NodeHistory::recover(&node, state, Some(time::whole_second(now))).into(),
         };
         let settings = JudgeSettings {

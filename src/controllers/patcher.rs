@@ -43,7 +43,8 @@ impl<T: Send + Sync + 'static> Patcher<T> {
         }
     }
 
-    /// Patches only the version that the caller has read, so that one of two writers wins and the other one reconciles again.
+    /// Patches only the version that the caller has read, so that one of two writers wins and the
+    /// other one reconciles again.
     pub(super) async fn patch(
         &self,
         name: &str,

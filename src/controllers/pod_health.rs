@@ -22,10 +22,11 @@ use crate::{
     rules::render::{Component, DEVICE_PLUGIN},
 };
 
-/// The time for which a pod may be not ready before this changes the condition `Ready` from True to False. A rolling update and a new
-/// node need some time.
+/// The time for which a pod may be not ready before this changes the condition `Ready` from True to
+/// False. A rolling update and a new node need some time.
 const GRACE: Duration = Duration::from_secs(60);
-/// A container that crashes again within this time is in a crash loop. The kubelet uses the same time.
+/// A container that crashes again within this time is in a crash loop. The kubelet uses the same
+/// time.
 const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The longest reason and message of a pod, in bytes.
 pub(super) const MAX_CAUSE_BYTES: usize = 300;
@@ -107,7 +108,8 @@ pub(super) struct PodCause {
 }
 
 impl PodHealth {
-    /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node, or if its node does not report.
+    /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node,
+    /// or if its node does not report.
     pub(super) fn new(pod: &Pod) -> Option<Self> {
         let app = pod.metadata.labels.as_ref()?.get("app")?;
         let component = Component::ALL
@@ -178,7 +180,8 @@ impl PodHealth {
     }
 }
 
-/// Returns whether the container has restarted several times, and its last run was short and ended with an error.
+/// Returns whether the container has restarted several times, and its last run was short and ended
+/// with an error.
 fn is_crashing(container: &ContainerStatus) -> bool {
     let last = container
         .last_state
@@ -208,7 +211,8 @@ fn has_failed(container: &ContainerStatus) -> bool {
 }
 
 fn is_error(end: &ContainerStateTerminated) -> bool {
-    // A reboot of the node ends each container with an error, for which the container runtime knows no reason.
+    // A reboot of the node ends each container with an error, for which the container runtime knows
+    // no reason.
     let is_reboot = matches!(
         end.reason.as_deref(),
         Some("Unknown" | "ContainerStatusUnknown")
@@ -228,7 +232,8 @@ pub(super) struct FailingPods {
 }
 
 impl FailingPods {
-    /// Keeps the message for as long as the cause lasts, because the kubelet's message contains a back-off time that keeps changing.
+    /// Keeps the message for as long as the cause lasts, because the kubelet's message contains a
+    /// back-off time that keeps changing.
     pub(super) fn keep_message(&mut self, before: Option<&PodCause>) {
         let before = before.filter(|before| before.reason == self.cause.reason);
         if let Some(before) = before.filter(|before| !before.message.is_empty()) {
@@ -259,7 +264,8 @@ impl FailingPods {
     }
 }
 
-/// Returns the components whose pods fail, and the time at which the result changes even if no pod changes.
+/// Returns the components whose pods fail, and the time at which the result changes even if no pod
+/// changes.
 pub(super) fn find_failing<'a>(
     pods: &(impl Iterator<Item = (&'a str, &'a PodHealth)> + Clone),
     was_ready: bool,

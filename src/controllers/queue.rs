@@ -1,5 +1,5 @@
-//! The keys that wait for a reconcile. Each key is in the queue once, and is reconciled by one worker at a time. After a failure,
-//! the key waits for a pause that grows with each failure.
+//! The keys that wait for a reconcile. Each key is in the queue once, and is reconciled by one
+//! worker at a time. After a failure, the key waits for a pause that grows with each failure.
 //!
 //! The `Controller` of kube is not sufficient, because it does not reconcile deleted objects.
 
@@ -26,7 +26,8 @@ pub enum ReconcileOutcome {
     Done,
     /// Reconcile again after this time, even if no cache changes.
     RequeueAfter(Duration),
-    /// Something failed that may work later. Reconcile again after a pause that grows with each failure in a row.
+    /// Something failed that may work later. Reconcile again after a pause that grows with each
+    /// failure in a row.
     Retry,
 }
 
@@ -52,7 +53,8 @@ struct SharedQueue<K> {
 }
 
 struct QueueState<K> {
-    /// The due time of each waiting key, in order of time and by key. Unlike hash maps, trees shrink after a burst.
+    /// The due time of each waiting key, in order of time and by key. Unlike hash maps, trees
+    /// shrink after a burst.
     order: BTreeSet<(Instant, K)>,
     due: BTreeMap<K, Instant>,
     /// The keys whose reconcile runs, and when they are due again if they were added meanwhile.

@@ -5,8 +5,8 @@
 //! let deletion = call("delete", "Node a", delete(&nodes, "a", &with_uid(uid))).await?;
 //! ```
 //!
-//! Decide by the predicates of [`CallError`], such as [`CallError::is_conflict`], and never by its message. A controller
-//! that can have hundreds of calls at once sends them through [`CallSlots`].
+//! Decide by the predicates of [`CallError`], such as [`CallError::is_conflict`], and never by its
+//! message. A controller that can have hundreds of calls at once sends them through [`CallSlots`].
 
 use std::{
     fmt::{Debug, Display},
@@ -65,14 +65,16 @@ pub async fn limit_time<T>(
     answer.unwrap_or_else(|_| Err(CallError::timed_out(verb, object, limit)))
 }
 
-/// Limits how many calls run at the same time. Each call needs a connection, here and at the API server.
+/// Limits how many calls run at the same time. Each call needs a connection, here and at the API
+/// server.
 ///
 /// Clones share the limit.
 #[derive(Clone, Debug)]
 pub struct CallSlots(Arc<Semaphore>);
 
 impl Default for CallSlots {
-    /// Returns 16 slots. They are enough to keep an API server busy, because a write takes milliseconds.
+    /// Returns 16 slots. They are enough to keep an API server busy, because a write takes
+    /// milliseconds.
     fn default() -> Self {
         Self::new(16)
     }
@@ -95,7 +97,8 @@ impl CallSlots {
         call(verb, object, request).await
     }
 
-    /// Waits for a slot, for several calls in a row such as the pages of a list. Dropping the result frees the slot.
+    /// Waits for a slot, for several calls in a row such as the pages of a list. Dropping the
+    /// result frees the slot.
     pub async fn acquire(&self) -> Option<SemaphorePermit<'_>> {
         // Fails only if the semaphore is closed, which nobody does.
         self.0.acquire().await.ok()
@@ -174,7 +177,8 @@ impl CallError {
 
     /// The API server does not know the kind, for example because its CRD is not installed.
     pub fn is_unknown_kind(&self) -> bool {
-        // A missing object is a `Status` with the reason `NotFound`. A missing kind is a 404 in plain text.
+        // A missing object is a `Status` with the reason `NotFound`. A missing kind is a 404 in
+        // plain text.
         self.has_status(|status| status.code == 404 && status.reason != "NotFound")
     }
 
@@ -203,7 +207,8 @@ impl CallError {
         self.has_status(|status| status.code == 410)
     }
 
-    /// The cluster has changed since the caller read it. The watches show the change, and the next reconcile succeeds.
+    /// The cluster has changed since the caller read it. The watches show the change, and the next
+    /// reconcile succeeds.
     pub fn is_outdated(&self) -> bool {
         self.is_not_found() || self.is_conflict() || self.has_status(is_namespace_terminating)
     }
@@ -240,7 +245,8 @@ pub fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
     }
 }
 
-/// Returns the parameters that delete only the object with this uid, and not another one with the same name.
+/// Returns the parameters that delete only the object with this uid, and not another one with the
+/// same name.
 pub fn with_uid(uid: &str) -> DeleteParams {
     DeleteParams::default().preconditions(Preconditions {
         uid: Some(uid.to_owned()),
@@ -251,13 +257,15 @@ pub fn with_uid(uid: &str) -> DeleteParams {
 /// The state of an object after the request to delete it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deletion {
-    /// The object does not exist. Record this in its cache, because the watch can show the deletion much later.
+    /// The object does not exist. Record this in its cache, because the watch can show the deletion
+    /// much later.
     Finished,
     /// A finalizer keeps the object.
     Delayed,
 }
 
-/// Returns the request that deletes an object of a kind without a grace period. A missing object is no error.
+/// Returns the request that deletes an object of a kind without a grace period. A missing object is
+/// no error.
 pub async fn delete<K>(
     api: &Api<K>,
     name: &str,
@@ -277,9 +285,11 @@ where
     })
 }
 
-/// Returns the request that patches an object. The answer is the JSON text of the object, for `Cache::record_written_text`.
+/// Returns the request that patches an object. The answer is the JSON text of the object, for
+/// `Cache::record_written_text`.
 ///
-/// Use this for objects that nodes or untrusted users write, because a decoded object can need a hundred times the memory of its text.
+/// Use this for objects that nodes or untrusted users write, because a decoded object can need a
+/// hundred times the memory of its text.
 pub async fn patch_as_text<K: Resource + Clone>(
     api: &Api<K>,
     name: &str,
@@ -304,7 +314,8 @@ fn is_namespace_terminating(status: &Status) -> bool {
         .any(|cause| cause.reason == "NamespaceTerminating")
 }
 
-/// Returns the message of a status, and appends the causes that it lacks. The causes of a denied eviction name the disruption budget.
+/// Returns the message of a status, and appends the causes that it lacks. The causes of a denied
+/// eviction name the disruption budget.
 fn message_of(status: &Status) -> String {
     let mut message = status.message.clone();
     for cause in status.details.iter().flat_map(|details| &details.causes) {

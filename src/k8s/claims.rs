@@ -37,7 +37,8 @@ pub(crate) fn slices(driver: &str) -> Collection {
     Collection::new(format!("{API}/resourceslices")).with_field("spec.driver", driver)
 }
 
-/// Reads an object of these collections. Returns `None` if it does not exist, and fails if the API does not exist.
+/// Reads an object of these collections. Returns `None` if it does not exist, and fails if the API
+/// does not exist.
 pub(crate) async fn get<T: DeserializeOwned>(
     client: &Client,
     all: &Collection,

@@ -31,7 +31,8 @@ impl Login {
     }
 }
 
-/// Creates a client whose requests and responses are decodable, whatever text a user has put into an object.
+/// Creates a client whose requests and responses are decodable, whatever text a user has put into
+/// an object.
 #[allow(clippy::needless_pass_by_value, reason = "the signature is released")]
 pub fn create_client(config: Config) -> Result<Client, kube::Error> {
     create_client_with_login(&config, None).map_err(|error| kube::Error::Service(error.into()))
@@ -68,7 +69,8 @@ pub(super) fn create_client_with_login(config: &Config, login: Option<Login>) ->
     Ok(Client::new(service, &config.default_namespace))
 }
 
-/// Replaces the error about the command of an `auth-provider`, which quotes the arguments and the output.
+/// Replaces the error about the command of an `auth-provider`, which quotes the arguments and the
+/// output.
 fn without_command(error: BoxError) -> BoxError {
     match error.downcast_ref() {
         Some(AuthError::AuthExecRun { .. }) => {

@@ -18,15 +18,17 @@ use super::{
     object::{ListPage, RawObject, parse_event},
 };
 
-/// The default number of objects in a page of a list. For nodes, this is about a megabyte. The pages are small, because several
-/// caches are filled at the same time.
+/// The default number of objects in a page of a list. For nodes, this is about a megabyte. The
+/// pages are small, because several caches are filled at the same time.
 const PAGE_SIZE: u32 = 100;
-/// The page size for objects that untrusted users can create, because each can have more than a megabyte.
+/// The page size for objects that untrusted users can create, because each can have more than a
+/// megabyte.
 const SMALL_PAGE: u32 = 20;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// After a page that takes less time, a reduced page size doubles again.
 const FAST_PAGE: Duration = Duration::from_secs(2);
-/// The time for which the API server keeps one watch open. This limits how long a dead connection goes unnoticed.
+/// The time for which the API server keeps one watch open. This limits how long a dead connection
+/// goes unnoticed.
 const WATCH_SECONDS: u32 = 60;
 const WATCH_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// A watch that is silent for longer is dead.
@@ -35,7 +37,8 @@ pub(super) const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 
 /// Objects of one kind at the API server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Collection {
-    /// The name in logs and metrics: the plural of the kind, with the object's name if there is only one.
+    /// The name in logs and metrics: the plural of the kind, with the object's name if there is
+    /// only one.
     name: String,
     path: String,
     field: Option<String>,
@@ -63,7 +66,8 @@ impl Collection {
         }
     }
 
-    /// All objects of a kind that has a type. `namespace` is none for a cluster-scoped kind, or for all namespaces.
+    /// All objects of a kind that has a type. `namespace` is none for a cluster-scoped kind, or for
+    /// all namespaces.
     pub fn of<K: Resource<DynamicType = ()>>(namespace: Option<&str>) -> Self {
         Self::new(K::url_path(&(), namespace))
     }
@@ -115,22 +119,25 @@ impl Collection {
         self
     }
 
-    /// Treats an unknown kind as an error instead of an empty collection. Use this if the operator deletes or changes something
-    /// because of missing objects. A proxy in front of the API server can also answer with 404.
+    /// Treats an unknown kind as an error instead of an empty collection. Use this if the operator
+    /// deletes or changes something because of missing objects. A proxy in front of the API server
+    /// can also answer with 404.
     #[must_use]
     pub fn required(mut self) -> Self {
         self.is_required = true;
         self
     }
 
-    /// Lists few objects at a time. Use this if users can create large objects, because a page is held in memory.
+    /// Lists few objects at a time. Use this if users can create large objects, because a page is
+    /// held in memory.
     #[must_use]
     pub fn in_small_pages(mut self) -> Self {
         self.page_size = SMALL_PAGE;
         self
     }
 
-    /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a cache.
+    /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a
+    /// cache.
     #[must_use]
     pub fn only_first(mut self, count: usize, page_size: u32) -> Self {
         self.enough = count;
@@ -143,7 +150,8 @@ impl Collection {
         &self.name
     }
 
-    /// Returns the right that a request with this verb needs, such as `list pods in namespace default`.
+    /// Returns the right that a request with this verb needs, such as
+    /// `list pods in namespace default`.
     pub(crate) fn right(&self, verb: &str) -> String {
         match self.path.rsplit('/').collect::<Vec<_>>()[..] {
             [plural, namespace, "namespaces", ..] => {
@@ -197,7 +205,8 @@ impl Collection {
             let started = Instant::now();
             let page = self.page(client, size, continue_token.clone());
             let page = match call_within(PAGE_TIMEOUT, "list", &self.name, page).await {
-                // A user can create objects that the API server needs seconds to send. The same page would never arrive.
+                // A user can create objects that the API server needs seconds to send. The same
+                // page would never arrive.
                 Err(error)
                     if self.page_size == SMALL_PAGE
                         && size > 1
@@ -242,7 +251,8 @@ impl Collection {
         };
         let list = list.map_err(kube::Error::BuildRequest)?;
         let page = match client.request_text(list.clone()).await {
-            // Before Kubernetes 1.33, a user can create an object that is too deep for a list. A table encodes each object separately.
+            // Before Kubernetes 1.33, a user can create an object that is too deep for a list. A
+            // table encodes each object separately.
             Err(kube::Error::Api(status)) if status.code == 500 && !self.has_metadata_only => {
                 ListPage::from_table(&client.request_text(as_table(&list)?).await?)
             }
@@ -259,7 +269,8 @@ impl Collection {
     ) -> Result<impl Stream<Item = kube::Result<WatchEvent<RawObject>>> + use<>, CallError> {
         let body = async { client.request_stream(self.watch_request(version)?).await };
         let body = call_within(WATCH_OPEN_TIMEOUT, "watch", &self.name, body).await?;
-        // A lost connection only ends the watch. The next request shows if the API server is available.
+        // A lost connection only ends the watch. The next request shows if the API server is
+        // available.
         let lines = body.lines().scan((), |(), line| ready(line.ok()));
         Ok(lines.map(|line| parse_event(&line).map_err(kube::Error::SerdeError)))
     }

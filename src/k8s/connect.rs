@@ -19,16 +19,17 @@ use crate::base::text::quote;
 
 /// The time limit to open a connection, or to answer the first request.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time for which a connection may be silent while the client waits for an answer or an event. On a watch, the API server sends
-/// something every minute.
+/// The time for which a connection may be silent while the client waits for an answer or an event.
+/// On a watch, the API server sends something every minute.
 const READ_TIMEOUT: Duration = Duration::from_secs(90);
-/// The oldest Kubernetes with match conditions. Without them, a webhook server that is down could block deletions.
+/// The oldest Kubernetes with match conditions. Without them, a webhook server that is down could
+/// block deletions.
 const OLDEST: (u32, u32) = (1, 30);
 
 /// The clients of a process.
 ///
-/// A client has its own connections, its own queue of requests and its own token, so that the requests of one client cannot
-/// delay those of another.
+/// A client has its own connections, its own queue of requests and its own token, so that the
+/// requests of one client cannot delay those of another.
 pub(crate) struct Clients {
     /// For the Lease, the watches and the controllers.
     pub(crate) operator: Client,
@@ -46,12 +47,14 @@ impl Clients {
     }
 }
 
-/// Returns a client for these kubeconfig files, merged as kubectl does. Without files, the client uses the ServiceAccount of the pod.
+/// Returns a client for these kubeconfig files, merged as kubectl does. Without files, the client
+/// uses the ServiceAccount of the pod.
 pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
     Ok(connect_with(kubeconfig, &Overrides::default()).await?.0)
 }
 
-/// Returns a client like [`connect`], with the flags of kubectl. Also returns the server and the context, for messages.
+/// Returns a client like [`connect`], with the flags of kubectl. Also returns the server and the
+/// context, for messages.
 pub(crate) async fn connect_with(
     kubeconfig: &[PathBuf],
     flags: &Overrides,
@@ -70,8 +73,8 @@ pub(crate) async fn connect_with(
     Ok((target.into_client()?, name))
 }
 
-/// Returns a client that does not retry requests. The API server denies an eviction with 429, as it does under overload, and the other
-/// clients would retry it within milliseconds.
+/// Returns a client that does not retry requests. The API server denies an eviction with 429, as it
+/// does under overload, and the other clients would retry it within milliseconds.
 pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Client> {
     let mut target = Target::find(kubeconfig, &Overrides::default()).await?;
     target.config.default_retry = false;
@@ -211,7 +214,8 @@ fn limit_silence(mut config: Config) -> Config {
     config
 }
 
-/// Returns the minor version of the API server, or an error if it is too old. If it does not answer, the process continues.
+/// Returns the minor version of the API server, or an error if it is too old. If it does not
+/// answer, the process continues.
 pub(crate) async fn check_version(client: &Client) -> Result<Option<u32>> {
     let request = client.apiserver_version();
     let version = match call_within(CONNECT_TIMEOUT, "read", "the version", request).await {

@@ -1,4 +1,5 @@
-//! Publishes Events about objects. A task sends them, so that a slow API server delays no reconcile.
+//! Publishes Events about objects. A task sends them, so that a slow API server delays no
+//! reconcile.
 //!
 //! ```text
 //! events.publish(&object, Reason::DriftRepaired, "Service a was deleted and is repaired");   // it has just happened
@@ -47,9 +48,11 @@ const MAX_INSTANCE: usize = 128;
 /// The longest name of an object in the name of an Event, which also contains the time.
 const MAX_NAME_PREFIX: usize = 230;
 const CONTROLLER: &str = "sriov-operator";
-/// The time after which a note that still holds is published again. The API server deletes an Event after an hour.
+/// The time after which a note that still holds is published again. The API server deletes an Event
+/// after an hour.
 const REPEAT_AFTER: Duration = Duration::from_secs(50 * 60);
-/// The number of different notes about one object that are published for one reason. Thousands of nodes can have the same problem.
+/// The number of different notes about one object that are published for one reason. Thousands of
+/// nodes can have the same problem.
 const MAX_NOTES: usize = 50;
 /// The number of objects that are remembered. If there are more, notes are published again.
 const MAX_OBJECTS: usize = 10_000;
@@ -72,8 +75,8 @@ type PublishedNotes = HashMap<String, Instant>;
 struct EventQueueFull;
 
 impl Events {
-    /// Creates the publisher, and the task that sends the Events. The task ends with the last publisher. `instance` is the
-    /// name of this replica.
+    /// Creates the publisher, and the task that sends the Events. The task ends with the last
+    /// publisher. `instance` is the name of this replica.
     pub fn new(client: Client, instance: &str) -> (Self, impl Future<Output = ()> + Send + use<>) {
         let (queue, mut waiting) = mpsc::channel::<Event>(QUEUE);
         let dropped = Arc::new(AtomicU64::new(0));
@@ -144,8 +147,8 @@ impl Events {
         self.publish_new(object, reason, &[note], false);
     }
 
-    /// Publishes those notes that the last call for this object and reason did not have. `notes` are all that apply now, so that
-    /// a note that ends and begins again is published again.
+    /// Publishes those notes that the last call for this object and reason did not have. `notes`
+    /// are all that apply now, so that a note that ends and begins again is published again.
     pub(crate) fn publish_current(
         &self,
         object: &ObjectReference,

@@ -1,7 +1,7 @@
 //! Says if a cache is up to date. Pure except for the channels on which others wait.
 //!
-//! A sign of life is anything that the API server sends for the watch: a page of the list, an event, a bookmark, or the head
-//! of an answer.
+//! A sign of life is anything that the API server sends for the watch: a page of the list, an
+//! event, a bookmark, or the head of an answer.
 
 use std::{
     collections::BTreeSet,
@@ -14,13 +14,15 @@ use tokio::{sync::watch, time::Instant};
 
 use super::call::CallError;
 
-/// The time for which a silent watch counts as fresh: longer than a watch lasts before it is renewed.
+/// The time for which a silent watch counts as fresh: longer than a watch lasts before it is
+/// renewed.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(90);
 
 /// After an interruption, missed events arrive within this time.
 const CATCHES_UP_WITHIN: Duration = Duration::from_secs(1);
 
-/// Lists that fail for this time will probably keep failing. An API server that has just started denies lists for a shorter time.
+/// Lists that fail for this time will probably keep failing. An API server that has just started
+/// denies lists for a shorter time.
 pub(crate) const LASTING_AFTER: Duration = Duration::from_secs(60);
 
 /// The state of one watch.
@@ -44,7 +46,8 @@ struct WatchState {
     connection: Connection,
     /// The reason why the watch is interrupted.
     error: Option<CallError>,
-    /// The time since which all lists have failed, and the last error. A page of a list does not reset it.
+    /// The time since which all lists have failed, and the last error. A page of a list does not
+    /// reset it.
     failed_lists: Option<(Instant, CallError)>,
 }
 
@@ -109,7 +112,8 @@ impl WatchHealth {
         }
     }
 
-    /// Records that a list or a watch has failed. Returns true if the error differs from the last one.
+    /// Records that a list or a watch has failed. Returns true if the error differs from the last
+    /// one.
     pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
         self.record_disconnect(now);
         let mut state = self.state.lock();
@@ -117,7 +121,8 @@ impl WatchHealth {
         before.is_none_or(|before| before.to_string() != error.to_string())
     }
 
-    /// Records that the first list has ended. A kind that the API server does not know is an empty list.
+    /// Records that the first list has ended. A kind that the API server does not know is an empty
+    /// list.
     pub(crate) fn mark_filled(&self) {
         self.filled
             .send_if_modified(|filled| !std::mem::replace(filled, true));
@@ -153,13 +158,15 @@ impl WatchHealth {
         let _ = unknown.wait_for(|unknown| !*unknown).await;
     }
 
-    /// Returns whether the cache is filled, and the API server has sent something within `FRESH_FOR`.
+    /// Returns whether the cache is filled, and the API server has sent something within
+    /// `FRESH_FOR`.
     pub fn is_fresh(&self, now: Instant) -> bool {
         let last_sign = self.state.lock().last_sign;
         self.is_filled() && last_sign.is_some_and(|sign| now.duration_since(sign) < FRESH_FOR)
     }
 
-    /// Returns whether the watch is connected and has caught up, so that the cache shows each change at once.
+    /// Returns whether the watch is connected and has caught up, so that the cache shows each
+    /// change at once.
     pub fn is_live(&self, now: Instant) -> bool {
         let connection = self.state.lock().connection;
         let caught_up = matches!(connection, Connection::Up { caught_up } if now >= caught_up);
@@ -172,12 +179,14 @@ impl WatchHealth {
         Some(now.duration_since(last_sign))
     }
 
-    /// Returns why the API server does not show the objects, for example because of a missing right.
+    /// Returns why the API server does not show the objects, for example because of a missing
+    /// right.
     pub fn error(&self) -> Option<CallError> {
         self.state.lock().error.clone()
     }
 
-    /// Returns an error that will not end by itself: a missing right, or the error of lists that have failed for `LASTING_AFTER`.
+    /// Returns an error that will not end by itself: a missing right, or the error of lists that
+    /// have failed for `LASTING_AFTER`.
     pub fn lasting_error(&self, now: Instant) -> Option<CallError> {
         let state = self.state.lock();
         match (&state.error, &state.failed_lists) {

@@ -15,7 +15,8 @@ use super::{
     health::WatchHealth,
 };
 
-/// The number of lists after a change of the CRD, because the API server needs a moment to serve the kind.
+/// The number of lists after a change of the CRD, because the API server needs a moment to serve
+/// the kind.
 const TRIES: u32 = 20;
 const TRY_PAUSE: Duration = Duration::from_millis(500);
 /// The pause between two lists if the CRD does not change. Another API server may know the kind.
@@ -44,8 +45,8 @@ impl MissingKind {
         }
     }
 
-    /// Waits until it is worth listing the kind again: its CRD exists and is new or changed, or minutes have
-    /// passed.
+    /// Waits until it is worth listing the kind again: its CRD exists and is new or changed, or
+    /// minutes have passed.
     pub(super) async fn wait_until_kind_may_exist(&mut self, health: &WatchHealth) {
         if self.tries > 0 {
             self.tries -= 1;

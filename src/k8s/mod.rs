@@ -1,5 +1,5 @@
-//! Everything that talks to the API server. It uses no rule of the operator, and takes the names with which the
-//! operator marks its objects and Events from [`crate::api`].
+//! Everything that talks to the API server. It uses no rule of the operator, and takes the names
+//! with which the operator marks its objects and Events from [`crate::api`].
 
 pub mod apply;
 pub mod cache;

@@ -128,7 +128,8 @@ pub(crate) struct ListMetadata {
     pub(crate) next: Option<String>,
 }
 
-/// Decodes a resource version. The API server numbers all writes, so that a higher version is a later one.
+/// Decodes a resource version. The API server numbers all writes, so that a higher version is a
+/// later one.
 fn version<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     let text = std::borrow::Cow::<'de, str>::deserialize(from)?;
     text.parse()

@@ -8,7 +8,8 @@ use kube::Config;
 
 use super::transport::identity::read_authorities;
 
-/// The flags of kubectl that replace parts of a kubeconfig. The help hides most of them, as that of kubectl does.
+/// The flags of kubectl that replace parts of a kubeconfig. The help hides most of them, as that of
+/// kubectl does.
 #[derive(Debug, Default, clap::Args)]
 #[command(about = None, long_about = None)]
 pub(crate) struct Overrides {

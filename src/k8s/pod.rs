@@ -13,7 +13,8 @@ const MAX_REASON_BYTES: usize = 200;
 /// The reason of a container that waits for its first start.
 pub(crate) const CREATING: &str = "ContainerCreating";
 
-/// Returns true if the reason of a pod, with or without its message, only says that a container waits for its first start.
+/// Returns true if the reason of a pod, with or without its message, only says that a container
+/// waits for its first start.
 pub(crate) fn is_creating(reason: &str) -> bool {
     reason.starts_with(CREATING)
 }
@@ -30,7 +31,8 @@ pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a
     })
 }
 
-/// Returns whether the pod is on this node, or whether its DaemonSet created it for this node and the scheduler has not placed it.
+/// Returns whether the pod is on this node, or whether its DaemonSet created it for this node and
+/// the scheduler has not placed it.
 pub(crate) fn is_for_node(pod: &Pod, node: &str) -> bool {
     let Some(spec) = &pod.spec else {
         return false;
@@ -112,8 +114,8 @@ pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
     Some(shorten(&parts.join(": "), MAX_REASON_BYTES).into_owned())
 }
 
-/// Returns a time at which a pod had its present sandbox, and thus its interfaces. `status.startTime`
-/// does not show this, because a pod gets a new sandbox after a reboot.
+/// Returns a time at which a pod had its present sandbox, and thus its interfaces.
+/// `status.startTime` does not show this, because a pod gets a new sandbox after a reboot.
 pub(crate) fn sandbox_ready_at(pod: &Pod) -> Option<Timestamp> {
     let status = pod.status.as_ref()?;
     let sandbox = status

@@ -1,5 +1,5 @@
-//! The caches of a process. Two callers that ask for the same `T` of the same collection share one cache and one watch, which last as
-//! long as the process.
+//! The caches of a process. Two callers that ask for the same `T` of the same collection share one
+//! cache and one watch, which last as long as the process.
 //!
 //! ```text
 //! let (reflectors, run) = Reflectors::new(client);            // one for each process; the caller has to poll `run`
@@ -38,7 +38,8 @@ struct StartedCache {
 }
 
 impl Reflectors {
-    /// Returns an empty set of caches, and the task that runs their watches. The task ends only if a watch panics.
+    /// Returns an empty set of caches, and the task that runs their watches. The task ends only if
+    /// a watch panics.
     pub fn new(client: Client) -> (Self, impl Future<Output = ()> + Send + use<>) {
         let (tasks, mut started) = mpsc::unbounded_channel();
         let reflectors = Self(Arc::new(StartedCaches {
@@ -69,7 +70,8 @@ impl Reflectors {
         self.cache_with(collection, from_json)
     }
 
-    /// Like [`Self::cache`], for a `T` that needs its own decoder. Only the `decode` of the first call is used.
+    /// Like [`Self::cache`], for a `T` that needs its own decoder. Only the `decode` of the first
+    /// call is used.
     pub fn cache_with<T: Send + Sync + 'static>(
         &self,
         collection: Collection,

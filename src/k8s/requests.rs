@@ -1,7 +1,8 @@
 //! Makes the requests of a server-side apply readable for the API server.
 //!
-//! The body of an apply is JSON, but the API server parses it as YAML. YAML forbids some characters that JSON allows, and treats others
-//! as line breaks. Such a character in the text of a user would fail the apply or change the text, so each client escapes them.
+//! The body of an apply is JSON, but the API server parses it as YAML. YAML forbids some characters
+//! that JSON allows, and treats others as line breaks. Such a character in the text of a user would
+//! fail the apply or change the text, so each client escapes them.
 
 use std::fmt::Write;
 
@@ -25,7 +26,8 @@ fn escape_body(body: &Body) -> Option<Body> {
     Some(escape_json(json).into_bytes().into())
 }
 
-/// Returns the same JSON without the characters that are special in YAML. They can only be in strings.
+/// Returns the same JSON without the characters that are special in YAML. They can only be in
+/// strings.
 fn escape_json(json: &str) -> String {
     let mut escaped = String::with_capacity(json.len());
     for character in json.chars() {

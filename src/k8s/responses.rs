@@ -1,8 +1,9 @@
 //! Makes the responses of the API server decodable.
 //!
-//! Everybody who may write an object can put invalid UTF-8, very deep JSON or the last second of the year 9999 into its
-//! `managedFields`. One such object would break a list or a watch of all objects, or hide a pod from a drain. So each client replaces
-//! invalid bytes, and ignores the entries of `managedFields` that it cannot decode. It also limits the values in all entries of an
+//! Everybody who may write an object can put invalid UTF-8, very deep JSON or the last second of
+//! the year 9999 into its `managedFields`. One such object would break a list or a watch of all
+//! objects, or hide a pod from a drain. So each client replaces invalid bytes, and ignores the
+//! entries of `managedFields` that it cannot decode. It also limits the values in all entries of an
 //! object, because a megabyte of them needs a hundred megabytes after decoding.
 
 use std::mem;
@@ -18,7 +19,8 @@ use crate::base::json_scan::{MAX_VALUES, Scanner, count_values, elements, has_mo
 
 /// No string contains this text, because its quotes would be escaped.
 const KEY: &str = "\"managedFields\":";
-/// The most levels of an entry. `serde_json` allows 128 levels, including those of the object and its list.
+/// The most levels of an entry. `serde_json` allows 128 levels, including those of the object and
+/// its list.
 const MAX_DEPTH: usize = 64;
 
 /// Cleans a response line by line. A line contains a whole response, or one event of a watch.

@@ -1,8 +1,9 @@
 //! One call to the API server for everybody who asks before it begins.
 //!
-//! Reviews use it for objects that a watch has not shown yet. The number of calls does not depend on the number of
-//! reviews, so that a flood of reviews cannot overload the API server. Each call runs in its own task, because a request that nobody
-//! polls would block its connection and the client.
+//! Reviews use it for objects that a watch has not shown yet. The number of calls does not depend
+//! on the number of reviews, so that a flood of reviews cannot overload the API server. Each call
+//! runs in its own task, because a request that nobody polls would block its connection and the
+//! client.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,13 +1,14 @@
 //! Decides which version of an object is newer. Pure.
 //!
-//! A cache receives changes from two sources. The watch shows every change, in order. The answers to the writes of this process can
-//! arrive before the watch shows the write, or long after. Three rules bring both together:
+//! A cache receives changes from two sources. The watch shows every change, in order. The answers
+//! to the writes of this process can arrive before the watch shows the write, or long after. Three
+//! rules bring both together:
 //!
-//! 1. An answer counts if the watch has not shown its version yet. Otherwise the watch has shown this write already, and
-//!    maybe that the object was changed or deleted since.
+//! 1. An answer counts if the watch has not shown its version yet. Otherwise the watch has shown
+//!    this write already, and maybe that the object was changed or deleted since.
 //! 2. A change that the watch shows counts, unless a newer write was answered before.
-//! 3. A new list replaces the cache, unless a newer write was answered since the list began. Versions may be lower than
-//!    before, because somebody restored a backup of etcd.
+//! 3. A new list replaces the cache, unless a newer write was answered since the list began.
+//!    Versions may be lower than before, because somebody restored a backup of etcd.
 
 use std::collections::HashMap;
 
@@ -20,7 +21,8 @@ pub(crate) struct CacheVersions {
     shown: u64,
     /// The number of lists that were requested.
     lists: u64,
-    /// Own writes that the watch has not shown yet, each with the last list that was requested before its answer.
+    /// Own writes that the watch has not shown yet, each with the last list that was requested
+    /// before its answer.
     written: HashMap<ObjectKey, (u64, OwnWrite)>,
 }
 
@@ -51,18 +53,21 @@ impl CacheVersions {
         (*list == self.lists).then_some(write)
     }
 
-    /// Returns true if the cache has the object from an own write, so that its content can be incomplete.
+    /// Returns true if the cache has the object from an own write, so that its content can be
+    /// incomplete.
     pub(crate) fn has_write(&self, key: &ObjectKey) -> bool {
         self.written.contains_key(key)
     }
 
-    /// Returns whether the cache accepts this version of a listed object. A newer write of this process has priority.
+    /// Returns whether the cache accepts this version of a listed object. A newer write of this
+    /// process has priority.
     pub(crate) fn can_accept_listed(&self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.last_write(key);
         !write.is_some_and(|write| write.is_newer_than(uid, version))
     }
 
-    /// Returns whether an object that is missing from a list is deleted. A newer write may have created the object.
+    /// Returns whether an object that is missing from a list is deleted. A newer write may have
+    /// created the object.
     pub(crate) fn can_remove_unlisted(&self, key: &ObjectKey, list: u64) -> bool {
         self.last_write(key)
             .is_none_or(|write| write.version <= list)
@@ -74,7 +79,8 @@ impl CacheVersions {
         self.written.retain(|_, (list, _)| *list == self.lists);
     }
 
-    /// Records that the watch shows this version of an object. Returns true if the cache accepts the version.
+    /// Records that the watch shows this version of an object. Returns true if the cache accepts
+    /// the version.
     pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
         let counts = self.can_accept_listed(key, uid, version);
@@ -84,7 +90,8 @@ impl CacheVersions {
         counts
     }
 
-    /// Records that the watch shows a deletion at this version. Returns false if a newer write has created the object again.
+    /// Records that the watch shows a deletion at this version. Returns false if a newer write has
+    /// created the object again.
     pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> bool {
         self.shown = version;
         let counts = self.can_remove_unlisted(key, version);
@@ -99,7 +106,8 @@ impl CacheVersions {
         self.shown = version;
     }
 
-    /// Records the answer to a write of this process. Returns true if the cache accepts this version of the object.
+    /// Records the answer to a write of this process. Returns true if the cache accepts this
+    /// version of the object.
     pub(crate) fn record_write(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         let write = self.written.get(key);
         let is_old = write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
@@ -114,7 +122,8 @@ impl CacheVersions {
         counts
     }
 
-    /// Records that this process has deleted the object with this uid, which the cache still has in this version.
+    /// Records that this process has deleted the object with this uid, which the cache still has in
+    /// this version.
     pub(crate) fn delete(&mut self, key: &ObjectKey, uid: &str, version: u64) {
         let write = OwnWrite {
             version,
@@ -157,7 +166,8 @@ mod tests {
         Event,
         /// An answer arrives: the first one or the last one.
         Answer(bool),
-        /// The watch is lost and a list begins. This process writes so many objects before the pages arrive.
+        /// The watch is lost and a list begins. This process writes so many objects before the
+        /// pages arrive.
         List(u8),
         /// Somebody restores an old backup of etcd. The watch is lost.
         Restore,

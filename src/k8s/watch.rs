@@ -1,8 +1,11 @@
-//! Keeps a cache equal to a collection of objects at the API server: lists the objects, watches them, and recovers.
+//! Keeps a cache equal to a collection of objects at the API server: lists the objects, watches
+//! them, and recovers.
 //!
-//! The `watcher` of kube is not sufficient, because it hides bookmarks and reconnections, which show if a cache is up to date.
+//! The `watcher` of kube is not sufficient, because it hides bookmarks and reconnections, which
+//! show if a cache is up to date.
 //!
-//! A kind that the API server does not know counts as an empty collection until its CRD exists, unless the collection is required.
+//! A kind that the API server does not know counts as an empty collection until its CRD exists,
+//! unless the collection is required.
 
 use std::{collections::HashSet, convert::Infallible, sync::Arc, time::Duration};
 
@@ -31,7 +34,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 /// A watch that ends sooner is short. Proxies that close idle connections wait longer.
 const SHORT_WATCH: Duration = Duration::from_secs(15);
 
-/// The pauses between attempts. They are short, so that a cache notices the end of a long outage within seconds.
+/// The pauses between attempts. They are short, so that a cache notices the end of a long outage
+/// within seconds.
 #[derive(Default)]
 struct WatchBackoff {
     attempts: u32,
@@ -70,7 +74,8 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     fn begin_list(&self);
     /// Stores an object of a list.
     fn put_listed(&self, object: RawObject);
-    /// Returns false if [`Self::end_list`] does not need the keys of the list. They take megabytes in a list of all pods.
+    /// Returns false if [`Self::end_list`] does not need the keys of the list. They take megabytes
+    /// in a list of all pods.
     fn needs_listed_keys(&self) -> bool {
         true
     }
@@ -202,8 +207,9 @@ impl Reflector {
             let first_version = version;
             if let Err(error) = self.watch_once(&mut version).await {
                 self.record_error(&error);
-                // An API server that was unavailable can return with a restored backup of etcd. It would accept a watch from a
-                // version that it has not reached yet, and show no changes.
+                // An API server that was unavailable can return with a restored backup of etcd. It
+                // would accept a watch from a version that it has not reached yet, and show no
+                // changes.
                 let is_away = error.status().is_none_or(|status| status.code >= 500);
                 if is_away || error.is_expired() || error.is_unknown_kind() {
                     return;
@@ -212,8 +218,8 @@ impl Reflector {
                 continue;
             }
             self.cache.health().record_disconnect(Instant::now());
-            // The API server ends a watch without an error at an event that it cannot encode, and users can write such objects.
-            // Each watch from this version would end there.
+            // The API server ends a watch without an error at an event that it cannot encode, and
+            // users can write such objects. Each watch from this version would end there.
             let is_short = began.elapsed() < SHORT_WATCH;
             if was_short && is_short && version == first_version {
                 warn!(
@@ -223,7 +229,8 @@ impl Reflector {
                 return;
             }
             was_short = is_short;
-            // The API server ends each watch when its time is over. If a watch ends at once, something is wrong, so back off.
+            // The API server ends each watch when its time is over. If a watch ends at once,
+            // something is wrong, so back off.
             if began.elapsed() >= Duration::from_secs(1) {
                 pauses.reset();
             } else {

@@ -17,7 +17,8 @@ use http::StatusCode;
 /// The time limit of one check. A kubelet waits one second for the whole answer.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// The result of a check. The error is a short sentence without secrets, because every client of the port can read it.
+/// The result of a check. The error is a short sentence without secrets, because every client of
+/// the port can read it.
 pub type CheckResult = Result<(), String>;
 
 type HealthCheck = Box<dyn Fn() -> BoxFuture<'static, CheckResult> + Send + Sync>;
@@ -95,8 +96,9 @@ impl HealthReport {
     }
 }
 
-/// Serves `/healthz` from `live` and `/readyz` from `ready`. The status is 200 if all checks succeed, and 503 otherwise. The
-/// body lists the checks if one of them failed, or if the query contains `verbose`.
+/// Serves `/healthz` from `live` and `/readyz` from `ready`. The status is 200 if all checks
+/// succeed, and 503 otherwise. The body lists the checks if one of them failed, or if the query
+/// contains `verbose`.
 pub fn router(live: Arc<HealthChecks>, ready: Arc<HealthChecks>) -> Router {
     Router::new()
         .route(

@@ -3,7 +3,8 @@
 //! Label values come from closed sets in the code, so the number of time series is limited. The
 //! exceptions are the names of resources, which only an administrator can define, and the names of
 //! a limited number of objects with a problem.
-//! If controller-runtime has a metric for the same thing, the name is the same, so that existing dashboards work.
+//! If controller-runtime has a metric for the same thing, the name is the same, so that existing
+//! dashboards work.
 
 use std::{
     borrow::Cow,
@@ -28,7 +29,8 @@ use prometheus_client::{
 /// A point in time, in seconds since 1970.
 type Timestamp = Gauge<f64, AtomicU64>;
 
-/// Creates one field of [`Metrics`] per line: its type and labels, the name and the description of the metric.
+/// Creates one field of [`Metrics`] per line: its type and labels, the name and the description of
+/// the metric.
 macro_rules! metrics {
     ($($visibility:vis $field:ident: $type:ident [$($label:ident),*], $name:literal, $help:literal;)*) => {
         /// All metrics of a process.
@@ -49,8 +51,8 @@ macro_rules! metrics {
                 }
             }
 
-            /// Returns metrics with one time series each, whose label values are the names of the labels. The documentation
-            /// is generated from them.
+            /// Returns metrics with one time series each, whose label values are the names of the
+            /// labels. The documentation is generated from them.
             pub fn sample() -> Self {
                 let metrics = Self::new();
                 $(metrics.$field.with::<&str>([$(stringify!($label)),*]);)*
@@ -168,8 +170,8 @@ impl<M: MetricKind, const N: usize> LabeledMetric<M, N> {
         Self { labels, series }
     }
 
-    /// Returns the time series with these label values, in the order of the table. Keep it if it is used for each request,
-    /// because the search takes longer than the update.
+    /// Returns the time series with these label values, in the order of the table. Keep it if it is
+    /// used for each request, because the search takes longer than the update.
     pub fn with<V: Into<Cow<'static, str>>>(&self, values: [V; N]) -> M {
         self.series.get_or_create_owned(&self.label_set(values))
     }
@@ -251,7 +253,8 @@ impl Metrics {
         deadline.set(seconds(renewal));
     }
 
-    /// Removes the metrics of the CA, because this process does not lead any more, or because there is no CA.
+    /// Removes the metrics of the CA, because this process does not lead any more, or because there
+    /// is no CA.
     pub fn forget_ca(&self) {
         self.rotation_phase.clear();
         self.certificate_expiry.remove(["ca"]);

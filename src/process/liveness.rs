@@ -1,9 +1,11 @@
-//! Detects that only this process cannot reach the API server, so that `/healthz` fails and the kubelet restarts it.
+//! Detects that only this process cannot reach the API server, so that `/healthz` fails and the
+//! kubelet restarts it.
 //!
-//! The API server sends something to a working watch every minute. If the watch of the `SriovOperatorConfig` has been silent for
-//! minutes, a new client sends the same request over a new connection. An answer proves that the API server is up and that
-//! the client of this process is broken. Without an answer, a restart does not help, and the process continues to
-//! answer reviews from its caches.
+//! The API server sends something to a working watch every minute. If the watch of the
+//! `SriovOperatorConfig` has been silent for minutes, a new client sends the same request over a
+//! new connection. An answer proves that the API server is up and that the client of this process
+//! is broken. Without an answer, a restart does not help, and the process continues to answer
+//! reviews from its caches.
 
 use std::{path::PathBuf, time::Duration};
 
@@ -28,8 +30,8 @@ const PERIOD: Duration = Duration::from_secs(30);
 /// The time limit of the request.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// Follows the watch of the `SriovOperatorConfig` in `namespace`. Sends to `finding` whether the process can reach the API
-/// server as well as a new client can.
+/// Follows the watch of the `SriovOperatorConfig` in `namespace`. Sends to `finding` whether the
+/// process can reach the API server as well as a new client can.
 pub(crate) async fn follow(
     config: Cache<SriovOperatorConfig>,
     kubeconfig: Vec<PathBuf>,

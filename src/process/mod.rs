@@ -1,4 +1,5 @@
-//! The running process of the commands `run` and `webhook`: its start, its listeners, its probes, its logs and its shutdown.
+//! The running process of the commands `run` and `webhook`: its start, its listeners, its probes,
+//! its logs and its shutdown.
 
 mod liveness;
 mod readiness;

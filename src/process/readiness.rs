@@ -1,7 +1,9 @@
-//! The checks of `/readyz`. They succeed if this replica can answer the next call of the API server.
+//! The checks of `/readyz`. They succeed if this replica can answer the next call of the API
+//! server.
 //!
-//! The freshness of the stores is a metric and no check. If the API server throttles the watches of all replicas, they would
-//! all become unready together, and pods would start without their virtual functions.
+//! The freshness of the stores is a metric and no check. If the API server throttles the watches of
+//! all replicas, they would all become unready together, and pods would start without their virtual
+//! functions.
 
 use std::{
     future::ready,
@@ -26,7 +28,8 @@ use crate::{
     observe::health::{CheckResult, HealthChecks},
 };
 
-/// The time for which the check of the webhook listener waits. If nothing listens, the kernel refuses the connection at once.
+/// The time for which the check of the webhook listener waits. If nothing listens, the kernel
+/// refuses the connection at once.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A Service that this process serves, and the webhook configurations that call it.
@@ -119,8 +122,8 @@ impl Readiness {
     }
 }
 
-/// Checks that the webhook server listens. A slow connection or a lack of resources is no failure, because an unready replica would
-/// leave even more calls to the other busy replicas.
+/// Checks that the webhook server listens. A slow connection or a lack of resources is no failure,
+/// because an unready replica would leave even more calls to the other busy replicas.
 async fn check_listener(address: SocketAddr) -> CheckResult {
     let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),

@@ -1,4 +1,5 @@
-//! The admission part of a process: the webhook listener, the probes, the metrics, and the watches that they need.
+//! The admission part of a process: the webhook listener, the probes, the metrics, and the watches
+//! that they need.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -44,14 +45,16 @@ pub(crate) struct AdmissionServer {
     pub(crate) serving_certificates: Arc<ServingStore>,
     pub(crate) published: PublishedWebhooks,
     pub(crate) metrics: Arc<Metrics>,
-    /// The TLS configuration of the webhook listener. It is replaced if the TLS profile of the cluster changes.
+    /// The TLS configuration of the webhook listener. It is replaced if the TLS profile of the
+    /// cluster changes.
     pub(crate) tls: SharedTlsConfig,
     /// The checks of `/readyz`.
     pub(crate) readiness: Arc<HealthChecks>,
 }
 
 impl AdmissionServer {
-    /// Starts the listeners for the webhooks whose stores the process has, and the watches that they need.
+    /// Starts the listeners for the webhooks whose stores the process has, and the watches that
+    /// they need.
     pub(crate) fn start(process: &mut Process, admission: &AdmissionSettings) -> Result<Self> {
         let services = services(admission, &process.settings.namespace, &process.stores);
         let endpoints = services.iter().map(|service| service.endpoint.clone());
@@ -262,7 +265,8 @@ async fn follow_bundles(
     published.follow(update).await;
 }
 
-/// Returns the failure policy of the live webhook configuration of the injector, and `Ignore` if there is none.
+/// Returns the failure policy of the live webhook configuration of the injector, and `Ignore` if
+/// there is none.
 fn injector_failure_policy(published: &PublishedWebhooks) -> FailurePolicy {
     match published.get(WebhookConfiguration::Injector) {
         Some(registered) if !registered.ignores_failures => FailurePolicy::Fail,

@@ -1,4 +1,5 @@
-//! The common parts of the commands `run` and `webhook`: logs, clients, caches, and the tasks that run until a signal.
+//! The common parts of the commands `run` and `webhook`: logs, clients, caches, and the tasks that
+//! run until a signal.
 
 use std::{sync::Arc, time::Duration};
 
@@ -138,7 +139,8 @@ pub(crate) fn runtime() -> Result<Runtime> {
         .context("failed to start the runtime")
 }
 
-/// Raises the soft limit of open files to the hard limit, because each connection needs a file descriptor.
+/// Raises the soft limit of open files to the hard limit, because each connection needs a file
+/// descriptor.
 fn raise_descriptor_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
@@ -150,7 +152,8 @@ fn raise_descriptor_limit() {
     }
 }
 
-/// Returns the settings of the injector that apply if the ConfigMap `nri-control-switches` does not set them.
+/// Returns the settings of the injector that apply if the ConfigMap `nri-control-switches` does not
+/// set them.
 pub(crate) fn default_control_switches(injector: &InjectorSettings) -> ControlSwitches {
     ControlSwitches {
         hugepages: injector.inject_hugepage_down_api,

@@ -1,6 +1,7 @@
 //! Logs: their format, and their level, which follows `spec.logLevel` of the config.
 //!
-//! The log never contains bodies of requests and responses, because they can contain keys. No field can end a line or control a terminal.
+//! The log never contains bodies of requests and responses, because they can contain keys. No field
+//! can end a line or control a terminal.
 
 use std::io;
 
@@ -21,7 +22,8 @@ const OWN_TARGET: &str = env!("CARGO_CRATE_NAME");
 /// The module of the Kubernetes client whose warnings contain complete responses, such as Secrets.
 const QUOTES_BODIES: &str = "kube_client::client";
 
-/// The TLS library. Its warnings repeat the input of untrusted clients without a limit. The server logs failed handshakes itself.
+/// The TLS library. Its warnings repeat the input of untrusted clients without a limit. The server
+/// logs failed handshakes itself.
 const QUOTES_CLIENTS: &str = "rustls";
 
 /// The log level of the operator's own code. Dependencies always log at `warn`.
@@ -37,7 +39,8 @@ pub enum Verbosity {
 }
 
 impl Verbosity {
-    /// Returns the verbosity for `spec.logLevel`. The schema allows only 0 to 2, but an old object can have another value.
+    /// Returns the verbosity for `spec.logLevel`. The schema allows only 0 to 2, but an old object
+    /// can have another value.
     #[must_use]
     pub fn from_log_level(level: i64) -> Self {
         match level {
@@ -144,8 +147,8 @@ pub(crate) mod testing {
         }
     }
 
-    /// Returns a second subscriber. With only one, a log line is disabled for the whole process if a thread without a subscriber
-    /// logs it first. Keep the result until the end of the test.
+    /// Returns a second subscriber. With only one, a log line is disabled for the whole process if
+    /// a thread without a subscriber logs it first. Keep the result until the end of the test.
     pub(crate) fn second_subscriber() -> Dispatch {
         Dispatch::new(NoSubscriber::new())
     }

@@ -4,10 +4,11 @@ use std::{fmt::Display, fs, io::ErrorKind, path::Path};
 
 use crate::rules::render::{Component, RenderError, Renderer};
 
-/// Returns a renderer with the templates `<component>/NNN-name.yaml` of the directory, or with the built-in templates without one.
+/// Returns a renderer with the templates `<component>/NNN-name.yaml` of the directory, or with the
+/// built-in templates without one.
 ///
-/// A missing folder falls back to the built-in one. A directory or a folder without a template is an error, because it shows a wrong
-/// path or an empty volume.
+/// A missing folder falls back to the built-in one. A directory or a folder without a template is
+/// an error, because it shows a wrong path or an empty volume.
 pub(crate) fn load_renderer(directory: Option<&Path>) -> Result<Renderer, RenderError> {
     let Some(directory) = directory else {
         return Renderer::embedded();

@@ -1,7 +1,8 @@
-//! The decisions of the operator as pure functions: no tokio, no client, no file, and no clock that is not an argument.
+//! The decisions of the operator as pure functions: no tokio, no client, no file, and no clock that
+//! is not an argument.
 //!
-//! The server, the commands, the controllers and the tests call the same functions, so they give the same answers. A module uses only
-//! the modules above it in this table.
+//! The server, the commands, the controllers and the tests call the same functions, so they give
+//! the same answers. A module uses only the modules above it in this table.
 //!
 //! | module | subject |
 //! | --- | --- |

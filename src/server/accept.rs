@@ -1,6 +1,7 @@
 //! The accept loop of a listener: connection limit, TLS handshake and graceful shutdown.
 //!
-//! The loop of hyper is not sufficient, because it has one time limit for a slow request and an idle connection.
+//! The loop of hyper is not sufficient, because it has one time limit for a slow request and an
+//! idle connection.
 
 use std::{io, net::IpAddr, pin::pin, sync::Arc, time::Duration};
 
@@ -62,11 +63,13 @@ pub struct ServerOptions {
 impl Default for ServerOptions {
     /// The options of the webhook listener.
     ///
-    /// The API server does not repeat a request that is lost because the server closes the connection at the same time. The idle
-    /// timeout is therefore longer than 90 s, after which the API server closes idle connections. The limit allows all idle
-    /// connections of the API servers, even if they have the same address.
+    /// The API server does not repeat a request that is lost because the server closes the
+    /// connection at the same time. The idle timeout is therefore longer than 90 s, after which the
+    /// API server closes idle connections. The limit allows all idle connections of the API
+    /// servers, even if they have the same address.
     ///
-    /// A request takes at most 30 s, which is the longest timeout of a webhook. During a shutdown it is the default of 10 s.
+    /// A request takes at most 30 s, which is the longest timeout of a webhook. During a shutdown
+    /// it is the default of 10 s.
     fn default() -> Self {
         Self {
             // One address can use three quarters of the connections.
@@ -84,7 +87,8 @@ impl Default for ServerOptions {
 }
 
 impl ServerOptions {
-    /// The options of the listeners for probes and metrics, with few connections and short timeouts.
+    /// The options of the listeners for probes and metrics, with few connections and short
+    /// timeouts.
     pub fn for_probes() -> Self {
         let short = Duration::from_secs(5);
         Self {
@@ -102,16 +106,16 @@ impl ServerOptions {
 /// The signals for the two steps of a shutdown.
 #[derive(Clone, Debug)]
 pub struct ServerShutdown {
-    /// First step: every response closes its connection, so that clients connect to another replica. The server still accepts
-    /// connections.
+    /// First step: every response closes its connection, so that clients connect to another
+    /// replica. The server still accepts connections.
     pub leaving: CancellationToken,
     /// Second step: the listener closes.
     pub stop: CancellationToken,
 }
 
 impl ServerShutdown {
-    /// Creates the signals for probes and metrics. Every response closes its connection, because these clients send only one
-    /// request.
+    /// Creates the signals for probes and metrics. Every response closes its connection, because
+    /// these clients send only one request.
     pub fn for_probes(stop: CancellationToken) -> Self {
         let leaving = CancellationToken::new();
         leaving.cancel();
@@ -164,7 +168,8 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(2);
 const EVICTED_CLOSE_WITHIN: Duration = Duration::from_millis(100);
 /// The most bytes that the server reads and discards while it waits.
 const MAX_DISCARDED: u64 = 64 * 1024;
-/// The pause after a failed accept. Without a free file descriptor or memory, an immediate retry would fail again.
+/// The pause after a failed accept. Without a free file descriptor or memory, an immediate retry
+/// would fail again.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// The longest error of a handshake in the log, in bytes.
 const MAX_LOGGED_ERROR: usize = 512;
@@ -173,8 +178,9 @@ const WARNING_PERIOD: Duration = Duration::from_secs(10);
 
 /// Serves `router` on `listener` until `shutdown`, with TLS if `tls` is set.
 ///
-/// After `shutdown`, the server answers the requests in progress and closes idle connections. This takes at most
-/// `shutdown_timeout` and one second. Returns an error only if the listener is unusable from the start.
+/// After `shutdown`, the server answers the requests in progress and closes idle connections. This
+/// takes at most `shutdown_timeout` and one second. Returns an error only if the listener is
+/// unusable from the start.
 pub async fn serve(
     listener: TcpListener,
     tls: Option<SharedTlsConfig>,
@@ -254,7 +260,8 @@ fn is_link_local(address: IpAddr) -> bool {
     matches!(address, IpAddr::V6(address) if address.is_unicast_link_local())
 }
 
-/// Returns true if the client closed the connection before the server accepted it, so that the listener still works.
+/// Returns true if the client closed the connection before the server accepted it, so that the
+/// listener still works.
 fn is_client_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -279,7 +286,8 @@ struct Server {
 impl Server {
     /// Starts the task of a new connection.
     fn start(&self, stream: TcpStream, client: IpAddr, tasks: &TaskTracker) {
-        // The NetworkPolicies of an IPv4 cluster do not cover the link-local IPv6 address, which the pods of the node can reach.
+        // The NetworkPolicies of an IPv4 cluster do not cover the link-local IPv6 address, which
+        // the pods of the node can reach.
         let is_forbidden = stream.local_addr().is_ok_and(|own| is_link_local(own.ip()));
         if is_forbidden || self.limit.is_flooding(client) {
             return self.metrics.record_end(CloseReason::Refused);
@@ -296,7 +304,8 @@ impl Server {
     }
 
     async fn run(&self, mut stream: TcpStream, permit: &ConnectionPermit) -> CloseReason {
-        // The server writes a response as a whole, so that Nagle's algorithm would only delay it. An error does not matter.
+        // The server writes a response as a whole, so that Nagle's algorithm would only delay it.
+        // An error does not matter.
         let _ = stream.set_nodelay(true);
         let reason = self.serve_stream(&mut stream, permit).await;
         let _ = stream.shutdown().await;
@@ -306,8 +315,9 @@ impl Server {
         reason
     }
 
-    /// Waits until the client closes the connection, because dropping the stream discards the rest of the last response. The
-    /// connection keeps its permit in this time, so that this data counts toward the limits.
+    /// Waits until the client closes the connection, because dropping the stream discards the rest
+    /// of the last response. The connection keeps its permit in this time, so that this data counts
+    /// toward the limits.
     async fn wait_for_close(&self, stream: TcpStream, permit: &ConnectionPermit) {
         let mut rest = stream.take(MAX_DISCARDED);
         let mut nowhere = sink();
@@ -332,8 +342,8 @@ impl Server {
         }
     }
 
-    /// Performs the TLS handshake. After an eviction, a client that has started the handshake gets more time than a silent
-    /// client.
+    /// Performs the TLS handshake. After an eviction, a client that has started the handshake gets
+    /// more time than a silent client.
     async fn handshake<'a>(
         &self,
         stream: &'a mut TcpStream,
@@ -350,7 +360,8 @@ impl Server {
             .await
     }
 
-    /// Runs a part of the handshake until `deadline`, or for `after_eviction` if the connection is evicted.
+    /// Runs a part of the handshake until `deadline`, or for `after_eviction` if the connection is
+    /// evicted.
     async fn handshake_step<T>(
         &self,
         step: impl Future<Output = io::Result<T>>,

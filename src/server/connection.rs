@@ -1,8 +1,8 @@
 //! One HTTP/1.1 connection, with a time limit for each phase.
 //!
-//! hyper has one timer for a slow request header and for an idle connection, but this server needs two different limits. A slow
-//! header is an attack, and an idle connection belongs to an API server. The phase therefore follows from the bytes on the
-//! stream.
+//! hyper has one timer for a slow request header and for an idle connection, but this server needs
+//! two different limits. A slow header is an attack, and an idle connection belongs to an API
+//! server. The phase therefore follows from the bytes on the stream.
 //!
 //! ```text
 //! Idle -first byte-> Head -head complete-> Handling -answer ready-> Answering -flushed-> Idle
@@ -35,12 +35,12 @@ use tower::ServiceExt;
 
 use super::connection_limit::ConnectionPermit;
 
-/// The time for the request of an evicted connection. A working client sends its request immediately, so that the server can
-/// respond even if another client opens too many connections.
+/// The time for the request of an evicted connection. A working client sends its request
+/// immediately, so that the server can respond even if another client opens too many connections.
 pub(super) const EVICTED_REQUEST_WITHIN: Duration = Duration::from_millis(100);
 
-/// The most received data that a connection keeps in memory, and thereby the longest header. With hyper's default of 400 KiB,
-/// thousands of unfinished headers would take gigabytes.
+/// The most received data that a connection keeps in memory, and thereby the longest header. With
+/// hyper's default of 400 KiB, thousands of unfinished headers would take gigabytes.
 const MAX_BUFFER: usize = 16 * 1024;
 
 /// The stages of a shutdown, in their order.
@@ -59,7 +59,8 @@ pub(super) struct ShutdownStages {
 pub(super) struct PhaseTimeouts {
     /// Between requests.
     pub(super) idle: Duration,
-    /// From the first byte of a request to the end of its header. Also from a response until its last byte is sent.
+    /// From the first byte of a request to the end of its header. Also from a response until its
+    /// last byte is sent.
     pub(super) head: Duration,
     /// From the header of a request to the response.
     pub(super) request: Duration,
@@ -83,7 +84,8 @@ pub(super) enum CloseReason {
     SlowRequest,
     SlowAnswer,
     Evicted,
-    /// The server closed the connection at once, because of a flood or because of its link-local address.
+    /// The server closed the connection at once, because of a flood or because of its link-local
+    /// address.
     Refused,
     Shutdown,
 }
@@ -135,8 +137,9 @@ where
             if is_success {
                 permit.record_use();
             }
-            // An error can leave a part of the body unread, and hyper then closes the connection. Without the header, an API server would
-            // send the next review on this connection, and lose it.
+            // An error can leave a part of the body unread, and hyper then closes the connection.
+            // Without the header, an API server would send the next review on this connection, and
+            // lose it.
             let is_unusable = has_body && !is_success;
             if is_unusable || stages.closing.is_cancelled() || permit.is_evicted() {
                 let headers = response.headers_mut();
@@ -184,7 +187,8 @@ where
                 (None, Some(until), ConnectionPhase::Idle) => until,
                 _ => tracker.deadline(timeouts, is_listener_closed),
             };
-            // Reset the timer only for an earlier time. If it fires too early, it is set again below. So most requests need no reset.
+            // Reset the timer only for an earlier time. If it fires too early, it is set again
+            // below. So most requests need no reset.
             if due < timer.deadline() {
                 timer.as_mut().reset(due);
             }

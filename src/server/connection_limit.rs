@@ -1,12 +1,14 @@
 //! Limits the connections of a listener, so that no client can block the others.
 //!
-//! A connection is *new* until the server has answered a request, and *served* after that. Both kinds have their own limit, so
-//! that thousands of new connections never replace the connections of an API server. At the limit, the server closes the least
-//! recently used connection of the client address with the most connections. This also works if all clients share one address,
-//! for example behind a NAT, because working clients use their connections.
+//! A connection is *new* until the server has answered a request, and *served* after that. Both
+//! kinds have their own limit, so that thousands of new connections never replace the connections
+//! of an API server. At the limit, the server closes the least recently used connection of the
+//! client address with the most connections. This also works if all clients share one address, for
+//! example behind a NAT, because working clients use their connections.
 //!
-//! An evicted connection stays open for a moment, so that it can finish a request. If too many are open, the server refuses the new
-//! connections of the addresses that they belong to. Behind a NAT, this can also refuse a new connection of an API server.
+//! An evicted connection stays open for a moment, so that it can finish a request. If too many are
+//! open, the server refuses the new connections of the addresses that they belong to. Behind a NAT,
+//! this can also refuse a new connection of an API server.
 
 use std::{
     cmp::Reverse,
@@ -25,7 +27,8 @@ use tracing::info;
 
 use super::time_share::TimeShare;
 
-/// The number of client addresses in the log. Administrators need the addresses of the API servers for a NetworkPolicy.
+/// The number of client addresses in the log. Administrators need the addresses of the API servers
+/// for a NetworkPolicy.
 const MAX_LOGGED_ADDRESSES: usize = 100;
 
 /// The number of evicted connections that can be open before the server refuses connections.
@@ -73,7 +76,8 @@ pub(super) struct ConnectionPermit {
 }
 
 impl ConnectionLimit {
-    /// Creates the limit for new and served connections. One client address can have three quarters of the connections.
+    /// Creates the limit for new and served connections. One client address can have three quarters
+    /// of the connections.
     pub(super) fn new(listener: &'static str, new: usize, served: usize) -> Self {
         Self(Arc::new(LimitState {
             listener,
@@ -125,7 +129,8 @@ impl ConnectionLimit {
         }
     }
 
-    /// Evicts one connection. Call this if the process has no file descriptor or memory for another one.
+    /// Evicts one connection. Call this if the process has no file descriptor or memory for another
+    /// one.
     pub(super) fn evict_one(&self) {
         let mut connections = self.0.connections.lock();
         if connections.new.count > 0 {
@@ -190,7 +195,8 @@ impl ConnectionPool {
         }
     }
 
-    /// Evicts a connection of the address with the most connections, or of the one with the least recently used connection.
+    /// Evicts a connection of the address with the most connections, or of the one with the least
+    /// recently used connection.
     fn evict_from_largest(&mut self) {
         let largest = self.by_address.iter().max_by_key(|(_, connections)| {
             (
@@ -205,7 +211,8 @@ impl ConnectionPool {
 }
 
 impl ConnectionPermit {
-    /// Marks the connection as served. Call this after a response, or if the client has a valid certificate.
+    /// Marks the connection as served. Call this after a response, or if the client has a valid
+    /// certificate.
     pub(super) fn record_use(&self) {
         // One update per second is sufficient for the order, and avoids the lock.
         let second = self.shared.started.elapsed().as_secs() + 1;

@@ -1,4 +1,5 @@
-//! Opens listening sockets. An empty host means all addresses of both families, even if the machine has only one family.
+//! Opens listening sockets. An empty host means all addresses of both families, even if the machine
+//! has only one family.
 
 use std::{
     io,
@@ -13,14 +14,15 @@ use tokio::net::TcpListener;
 const BACKLOG: i32 = 4096;
 /// With this period, the kernel notices after about a minute that a client has disappeared.
 const KEEPALIVE: Duration = Duration::from_secs(30);
-/// The memory of the kernel for the unread and for the unsent data of a connection. Without these limits, each client that does not
-/// read its answers takes megabytes. Linux doubles the value.
+/// The memory of the kernel for the unread and for the unsent data of a connection. Without these
+/// limits, each client that does not read its answers takes megabytes. Linux doubles the value.
 const SOCKET_BUFFER: usize = 64 * 1024;
 
-/// Listens on `port` of `host`. Without a host, it listens on `[::]`, which includes IPv4, or on `0.0.0.0` if there is no
-/// IPv6. Port 0 selects a free port.
+/// Listens on `port` of `host`. Without a host, it listens on `[::]`, which includes IPv4, or on
+/// `0.0.0.0` if there is no IPv6. Port 0 selects a free port.
 ///
-/// Dropping an accepted socket resets its connection, and discards the data that the client has not received.
+/// Dropping an accepted socket resets its connection, and discards the data that the client has not
+/// received.
 pub fn bind(host: Option<IpAddr>, port: u16) -> io::Result<TcpListener> {
     match host {
         Some(host) => listen(SocketAddr::new(host, port)),
@@ -56,7 +58,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     // Accepted sockets inherit these options.
     socket.set_send_buffer_size(SOCKET_BUFFER)?;
     socket.set_recv_buffer_size(SOCKET_BUFFER)?;
-    // A closed socket would otherwise keep its unsent data for minutes, outside of all limits for connections.
+    // A closed socket would otherwise keep its unsent data for minutes, outside of all limits for
+    // connections.
     socket.set_linger(Some(Duration::ZERO))?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)
@@ -106,7 +109,8 @@ mod tests {
         assert!(sent < 8 * SOCKET_BUFFER, "{sent}");
     }
 
-    /// Without a limit, the kernel enlarges the buffer of a fast connection. The client can fill it later.
+    /// Without a limit, the kernel enlarges the buffer of a fast connection. The client can fill it
+    /// later.
     #[tokio::test]
     async fn a_large_request_does_not_enlarge_the_receive_buffer() {
         let listener = bind(Some(Ipv4Addr::LOCALHOST.into()), 0).unwrap();

@@ -1,6 +1,7 @@
 //! The listeners: TLS, connection limits and graceful shutdown.
 //!
-//! [`serve`] serves any [`axum::Router`]. The certificates come from a [`rustls::server::ResolvesServerCert`].
+//! [`serve`] serves any [`axum::Router`]. The certificates come from a
+//! [`rustls::server::ResolvesServerCert`].
 //!
 //! ```text
 //! listener -> connection limit -> time share -> TLS handshake -> connection (time limits) -> router

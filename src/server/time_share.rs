@@ -1,8 +1,9 @@
 //! Divides the processor time between the client addresses.
 //!
-//! The runtime gives each connection a turn. A client with a thousand busy connections would delay the probes, the Lease and the API
-//! servers by a thousand turns. Therefore, all connections of an address wait for the other tasks after a few milliseconds.
-//! This covers each kind of work: handshakes, HTTP and decisions.
+//! The runtime gives each connection a turn. A client with a thousand busy connections would delay
+//! the probes, the Lease and the API servers by a thousand turns. Therefore, all connections of an
+//! address wait for the other tasks after a few milliseconds. This covers each kind of work:
+//! handshakes, HTTP and decisions.
 
 use std::{
     pin::{Pin, pin},
@@ -26,7 +27,8 @@ pub(super) struct TimeShare {
 }
 
 impl TimeShare {
-    /// Runs the `work` of a connection. While it waits for a slice, it cannot notice its time limits, so `give_up` can end it.
+    /// Runs the `work` of a connection. While it waits for a slice, it cannot notice its time
+    /// limits, so `give_up` can end it.
     #[expect(
         clippy::disallowed_methods,
         reason = "virtual time does not count CPU time"

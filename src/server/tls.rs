@@ -1,4 +1,5 @@
-//! The TLS configuration of a listener: rustls types from settings, with HTTP/1.1 as the only protocol.
+//! The TLS configuration of a listener: rustls types from settings, with HTTP/1.1 as the only
+//! protocol.
 //!
 //! [`TlsSettings`] contains only versions, cipher suites and groups that rustls supports.
 
@@ -27,7 +28,8 @@ pub enum TlsConfigError {
     ClientCa(#[from] ClientCaError),
 }
 
-/// Returns the TLS configuration of a listener that asks `resolver` for the certificate of each handshake.
+/// Returns the TLS configuration of a listener that asks `resolver` for the certificate of each
+/// handshake.
 ///
 /// With `client_ca`, clients need a certificate.
 pub fn configure(

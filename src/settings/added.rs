@@ -26,7 +26,8 @@ pub(crate) struct AddedSettings {
     #[arg(help_heading = "Rollouts")]
     pub(crate) missing_label_delay: Duration,
     /// NICs that the operator adds once to the ConfigMap supported-nic-ids, separated by commas,
-    /// such as "X520=8086 154d 10ed". The OLM bundle sets this list, and has the permissions for it.
+    /// such as "X520=8086 154d 10ed". The OLM bundle sets this list, and has the permissions for
+    /// it.
     #[arg(long, env, value_name = "NICS", default_value = "", value_parser = list(named_nic))]
     #[arg(help_heading = "OLM")]
     pub(crate) bundled_nics: List<(String, String)>,

@@ -18,7 +18,8 @@ pub const MULTUS_NAMESPACE: &str = "kube-system";
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Webhook server")]
 pub struct AdmissionSettings {
-    /// Address of the webhook server. Without a host, the server listens on all IPv4 and IPv6 addresses.
+    /// Address of the webhook server. Without a host, the server listens on all IPv4 and IPv6
+    /// addresses.
     #[arg(long = "webhook-bind-address", env = "WEBHOOK_BIND_ADDRESS")]
     #[arg(value_name = "ADDRESS", default_value = ":6443", value_parser = webhook_address)]
     pub bind_address: BindAddress,
@@ -30,12 +31,13 @@ pub struct AdmissionSettings {
     pub secret_names: SecretNames,
     #[command(flatten)]
     pub tls: TlsOptions,
-    /// File with the PEM certificates of a CA. The webhook server accepts only clients with a certificate of this CA. The API
-    /// server sends a client certificate only if its AdmissionConfiguration names one.
+    /// File with the PEM certificates of a CA. The webhook server accepts only clients with a
+    /// certificate of this CA. The API server sends a client certificate only if its
+    /// AdmissionConfiguration names one.
     #[arg(long, env, value_name = "PATH", help_heading = "TLS")]
     client_ca_file: Option<PathBuf>,
-    /// Names of the accepted clients, separated by commas. The certificate of a client must contain one of them. Without names,
-    /// every certificate of the CA is accepted.
+    /// Names of the accepted clients, separated by commas. The certificate of a client must contain
+    /// one of them. Without names, every certificate of the CA is accepted.
     #[arg(long, env, value_name = "NAMES", default_value = "", value_parser = list(any), help_heading = "TLS")]
     client_allowed_names: List<String>,
     #[command(flatten)]
@@ -108,7 +110,8 @@ impl SecretNames {
         }
     }
 
-    /// Checks that the operator can write one certificate into each Secret. `exporter` is the Secret of the metrics exporter.
+    /// Checks that the operator can write one certificate into each Secret. `exporter` is the
+    /// Secret of the metrics exporter.
     pub(super) fn check(&self, exporter: &str) -> Result<(), SettingsError> {
         let secrets = [
             ("--operator-secret", &*self.operator),
@@ -137,7 +140,8 @@ impl DevMode {
     /// The only value that the config daemon accepts as true.
     const ENABLED: &str = "TRUE";
 
-    /// Keeps the letter case of "false", so that a new version of the operator does not restart the pods of the config daemon.
+    /// Keeps the letter case of "false", so that a new version of the operator does not restart the
+    /// pods of the config daemon.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let is_enabled = !text.is_empty() && boolean(text)?;
         Ok(Self(
@@ -154,27 +158,31 @@ impl DevMode {
     }
 }
 
-/// The settings with which the injector changes pods. The `ConfigMap` `nri-control-switches` overrides the two booleans.
+/// The settings with which the injector changes pods. The `ConfigMap` `nri-control-switches`
+/// overrides the two booleans.
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Injector")]
 pub struct InjectorSettings {
-    /// Annotations of a NetworkAttachmentDefinition that contain the name of its resource, separated by commas.
+    /// Annotations of a NetworkAttachmentDefinition that contain the name of its resource,
+    /// separated by commas.
     #[arg(
         long = "network-resource-name-keys",
         env = "NETWORK_RESOURCE_NAME_KEYS"
     )]
     #[arg(value_name = "KEYS", default_value = "k8s.v1.cni.cncf.io/resourceName", value_parser = annotation_keys)]
     pub resource_name_keys: List<String>,
-    /// Add the resources of the networks to the resources that the pod already requests. Otherwise, the injector only adds what
-    /// is missing. The ConfigMap nri-control-switches overrides this setting.
+    /// Add the resources of the networks to the resources that the pod already requests. Otherwise,
+    /// the injector only adds what is missing. The ConfigMap nri-control-switches overrides this
+    /// setting.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub honor_resources: bool,
-    /// Add the hugepage requests and limits of a pod to its podnetinfo volume. The ConfigMap nri-control-switches overrides this
-    /// setting, and the operator creates the ConfigMap with the value true.
+    /// Add the hugepage requests and limits of a pod to its podnetinfo volume. The ConfigMap
+    /// nri-control-switches overrides this setting, and the operator creates the ConfigMap with the
+    /// value true.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub inject_hugepage_down_api: bool,
-    /// Namespace of Multus, in which the injector looks for default networks without a namespace. On OpenShift, kube-system means
-    /// openshift-multus.
+    /// Namespace of Multus, in which the injector looks for default networks without a namespace.
+    /// On OpenShift, kube-system means openshift-multus.
     #[arg(long, env, value_name = "NAMESPACE", default_value = MULTUS_NAMESPACE, value_parser = dns_label)]
     pub multus_namespace: String,
 }

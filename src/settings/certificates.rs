@@ -52,17 +52,17 @@ pub struct ProvidedBundles {
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub struct CertificateSettings {
-    /// Use the serving certificates of cert-manager. Each Certificate must have the name of its Secret. OpenShift ignores this
-    /// setting and uses its service CA.
+    /// Use the serving certificates of cert-manager. Each Certificate must have the name of its
+    /// Secret. OpenShift ignores this setting and uses its service CA.
     #[arg(long, env = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED")]
     #[arg(value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     cert_manager: bool,
-    /// CA certificates for the serving certificate of the operator webhook, if you provide it. The value is PEM, or PEM in
-    /// base64. Requires --injector-ca.
+    /// CA certificates for the serving certificate of the operator webhook, if you provide it. The
+    /// value is PEM, or PEM in base64. Requires --injector-ca.
     #[arg(long, env = OPERATOR_CA_CRT, value_name = "PEM", value_parser = ca_bundle)]
     operator_ca: Option<String>,
-    /// CA certificates for the serving certificate of the injector, if you provide it. The value is PEM, or PEM in base64.
-    /// Requires --operator-ca.
+    /// CA certificates for the serving certificate of the injector, if you provide it. The value is
+    /// PEM, or PEM in base64. Requires --operator-ca.
     #[arg(long, env = INJECTOR_CA_CRT, value_name = "PEM", value_parser = ca_bundle)]
     injector_ca: Option<String>,
 }
@@ -93,8 +93,8 @@ impl CertificateSettings {
     }
 }
 
-/// Parses PEM certificates, which may be in base64, or twice in base64 if they come from the `ca.crt` of a Secret that already
-/// contains the text for `caBundle`.
+/// Parses PEM certificates, which may be in base64, or twice in base64 if they come from the
+/// `ca.crt` of a Secret that already contains the text for `caBundle`.
 fn ca_bundle(text: &str) -> Result<String, &'static str> {
     const EXPECTED: &str = "must be PEM certificates, as they are or in base64";
     let mut pem = text.to_owned();
@@ -129,8 +129,8 @@ pub struct Lifetimes {
     #[arg(long = "ca-lifetime", env = "CA_LIFETIME", value_name = "DURATION")]
     #[arg(default_value = "3650d", value_parser = positive_duration)]
     pub ca: Duration,
-    /// Lifetime of a serving certificate that the operator creates, at most that of the CA. The operator renews the certificate in
-    /// the last third.
+    /// Lifetime of a serving certificate that the operator creates, at most that of the CA. The
+    /// operator renews the certificate in the last third.
     #[arg(
         long = "certificate-lifetime",
         env = "CERTIFICATE_LIFETIME",
@@ -138,8 +138,8 @@ pub struct Lifetimes {
     )]
     #[arg(default_value = "365d", value_parser = positive_duration)]
     pub certificate: Duration,
-    /// Time for which every caBundle contains a new CA before the CA signs a serving certificate. Must be shorter than a third of
-    /// the lifetime of the certificate.
+    /// Time for which every caBundle contains a new CA before the CA signs a serving certificate.
+    /// Must be shorter than a third of the lifetime of the certificate.
     #[arg(
         long = "rotation-settle-time",
         env = "ROTATION_SETTLE_TIME",

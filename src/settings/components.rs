@@ -59,53 +59,60 @@ pub struct ComponentSettings {
     /// Pull secrets of all pods that the operator deploys, separated by commas.
     #[arg(long, env, value_name = "NAMES", default_value = "", value_parser = list(dns_subdomain))]
     pub image_pull_secrets: List<String>,
-    /// Tolerations, resources and priority classes of the DaemonSets that the operator deploys, as YAML or JSON.
+    /// Tolerations, resources and priority classes of the DaemonSets that the operator deploys, as
+    /// YAML or JSON.
     #[arg(long, env, value_name = "MAPPING", default_value = "", value_parser = daemon_sets)]
     pub daemon_sets: DaemonSetSettings,
     /// Directory on the nodes for CNI plugins.
     #[arg(long = "sriov-cni-bin-path", env = "SRIOV_CNI_BIN_PATH")]
     #[arg(value_name = "PATH", default_value = "/var/lib/cni/bin", value_parser = absolute_path)]
     pub cni_bin_path: String,
-    /// Create NetworkAttachmentDefinitions for networks outside the namespace of the operator. Without the
-    /// admission policies of the chart, every user who may create a network then gets root on the nodes.
+    /// Create NetworkAttachmentDefinitions for networks outside the namespace of the operator.
+    /// Without the admission policies of the chart, every user who may create a network then gets
+    /// root on the nodes.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "true", value_parser = boolean)]
     #[serde(skip)]
     pub networks_in_all_namespaces: bool,
     /// Let another controller drain the nodes.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub use_external_drainer: bool,
-    /// Time in minutes after which the operator deletes the SriovNetworkNodeState of a deleted node.
+    /// Time in minutes after which the operator deletes the SriovNetworkNodeState of a deleted
+    /// node.
     #[arg(long = "stale-node-state-cleanup-delay-minutes")]
     #[arg(env = "STALE_NODE_STATE_CLEANUP_DELAY_MINUTES")]
     #[arg(value_name = "MINUTES", default_value = "30", value_parser = minutes)]
     #[serde(skip)]
     pub stale_node_state_cleanup_delay: Duration,
-    /// Time after which the operator reports a node that makes no progress, for example because its reboot does not end.
+    /// Time after which the operator reports a node that makes no progress, for example because its
+    /// reboot does not end.
     #[arg(long, env, value_name = "DURATION", default_value = "30m", value_parser = positive_duration)]
     #[serde(skip)]
     pub node_progress_timeout: Duration,
-    /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs the rights of the chart value dra.enabled.
+    /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs
+    /// the rights of the chart value dra.enabled.
     #[arg(long = "sriov-dra-driver-image", env = "SRIOV_DRA_DRIVER_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
     #[serde(skip)]
     pub(crate) dra_driver_image: String,
 
-    /// Port of the API server in the NetworkPolicy of the operator webhook, if a DaemonSet serves the webhook.
+    /// Port of the API server in the NetworkPolicy of the operator webhook, if a DaemonSet serves
+    /// the webhook.
     #[arg(long = "operator-webhook-network-policy-port")]
     #[arg(env = "OPERATOR_WEBHOOK_NETWORK_POLICY_PORT")]
     #[arg(value_name = "PORT", default_value = "6443", value_parser = policy_port)]
     pub operator_api_server_port: PolicyPort,
-    /// Port of the API server in the NetworkPolicy of the injector, if a DaemonSet serves the injector.
+    /// Port of the API server in the NetworkPolicy of the injector, if a DaemonSet serves the
+    /// injector.
     #[arg(long = "injector-webhook-network-policy-port")]
     #[arg(env = "INJECTOR_WEBHOOK_NETWORK_POLICY_PORT")]
     #[arg(value_name = "PORT", default_value = "6443", value_parser = policy_port)]
     pub injector_api_server_port: PolicyPort,
-    /// Clients that can connect to the DaemonSets of the webhooks: a JSON list, as in ingress.from of a NetworkPolicy. An empty list
-    /// means every client.
+    /// Clients that can connect to the DaemonSets of the webhooks: a JSON list, as in ingress.from
+    /// of a NetworkPolicy. An empty list means every client.
     #[arg(long, env, value_name = "JSON", default_value = "[]", value_parser = network_policy_peers)]
     pub webhook_clients: List<NetworkPolicyPeer>,
-    /// Clients that can read the metrics of these DaemonSets, in the same form. An empty list means no client. By default, every
-    /// client can read them.
+    /// Clients that can read the metrics of these DaemonSets, in the same form. An empty list means
+    /// no client. By default, every client can read them.
     #[arg(long, env, value_name = "JSON", value_parser = network_policy_peers)]
     pub metrics_clients: Option<List<NetworkPolicyPeer>>,
     #[command(flatten)]
@@ -184,8 +191,8 @@ pub struct Images {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
 #[command(next_help_heading = "Injector")]
 pub struct InjectorWebhook {
-    /// Failure policy of the injector. The default is Fail with the feature gate resourceInjectorMatchCondition, and Ignore without
-    /// it.
+    /// Failure policy of the injector. The default is Fail with the feature gate
+    /// resourceInjectorMatchCondition, and Ignore without it.
     #[arg(long = "injector-failure-policy", env = "INJECTOR_FAILURE_POLICY")]
     #[arg(value_name = "POLICY", value_enum)]
     pub failure_policy: Option<FailurePolicy>,
@@ -193,8 +200,8 @@ pub struct InjectorWebhook {
     #[arg(long = "injector-timeout", env = "INJECTOR_TIMEOUT")]
     #[arg(value_name = "DURATION", default_value = "10s", value_parser = webhook_timeout)]
     pub timeout_seconds: u32,
-    /// Namespaces in which the injector changes no pods, separated by commas. It never changes pods in kube-system and in the
-    /// namespace of the operator.
+    /// Namespaces in which the injector changes no pods, separated by commas. It never changes pods
+    /// in kube-system and in the namespace of the operator.
     #[arg(
         long = "injector-exempt-namespaces",
         env = "INJECTOR_EXEMPT_NAMESPACES"

@@ -16,8 +16,8 @@ use crate::base::text::quote_unless_long;
 pub struct SettingsError(pub(super) String);
 
 impl SettingsError {
-    /// Translates an error of clap if it is about one of the settings in `command`, so that the message also names the variable
-    /// and contains no private key.
+    /// Translates an error of clap if it is about one of the settings in `command`, so that the
+    /// message also names the variable and contains no private key.
     pub(super) fn from_clap(error: &clap::Error, command: &Command) -> Option<Self> {
         let name = |argument: &String| {
             let flag = argument.split([' ', '=', '[']).next()?.strip_prefix("--")?;
@@ -58,7 +58,8 @@ impl SettingsError {
         Some(Self(message))
     }
 
-    /// Returns the error for a duration that is not shorter than another setting, or than a part of it such as "a third of ".
+    /// Returns the error for a duration that is not shorter than another setting, or than a part of
+    /// it such as "a third of ".
     pub(super) fn too_long(
         name: &str,
         duration: Duration,

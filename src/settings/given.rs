@@ -1,5 +1,5 @@
-//! Settings from several places: the flags and variables of a command, and the Deployment of an operator. All of them become flags,
-//! and the last flag of a setting counts.
+//! Settings from several places: the flags and variables of a command, and the Deployment of an
+//! operator. All of them become flags, and the last flag of a setting counts.
 
 use std::ffi::{OsStr, OsString};
 
@@ -10,8 +10,8 @@ use clap::{
 
 use super::{Settings, SettingsError, added::AddedSettings, invalid_setting, without_empty_flags};
 
-/// The settings that a user gives to a command, as flags. The command accepts all flags and variables of `sriov-operator run`, and
-/// requires none.
+/// The settings that a user gives to a command, as flags. The command accepts all flags and
+/// variables of `sriov-operator run`, and requires none.
 #[derive(Clone, Debug, Default)]
 pub struct GivenSettings(pub Vec<OsString>);
 
@@ -52,7 +52,8 @@ impl FromArgMatches for GivenSettings {
 }
 
 impl Settings {
-    /// Reads the settings from these flags only, and not from the process. The last flag of a setting counts.
+    /// Reads the settings from these flags only, and not from the process. The last flag of a
+    /// setting counts.
     pub fn from_flags(flags: impl IntoIterator<Item = OsString>) -> Result<Self, SettingsError> {
         Self::with_added(flags).map(|(settings, _)| settings)
     }
@@ -114,7 +115,8 @@ where
         .collect()
 }
 
-/// Returns the settings among the arguments of a container. Ignores unknown flags, because another version can have them.
+/// Returns the settings among the arguments of a container. Ignores unknown flags, because another
+/// version can have them.
 pub fn flags_among(arguments: &[String]) -> Vec<OsString> {
     let command = Settings::command();
     let flags = arguments.iter().enumerate().filter_map(|(index, text)| {

@@ -1,4 +1,5 @@
-//! The settings of the operator that a dedicated webhook server needs for its rules. The operator passes them as variables.
+//! The settings of the operator that a dedicated webhook server needs for its rules. The operator
+//! passes them as variables.
 
 use clap::ArgAction;
 
@@ -7,7 +8,8 @@ use super::{
     values::{boolean, dns_subdomain},
 };
 
-/// Each setting is optional, because a copy of older templates does not pass it. The server then skips the rules that need it.
+/// Each setting is optional, because a copy of older templates does not pass it. The server then
+/// skips the rules that need it.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct InstallationSettings {
     /// Platform of the cluster.

@@ -1,10 +1,11 @@
 //! The settings of the process: flags and environment variables, read once at start.
 //!
-//! Each setting is one field of a clap struct. The field defines the flag, the variable, the default, the check and the help
-//! text, and `docs/reference/settings.md` is generated from it. To add a setting, add a field to `AddedSettings`.
+//! Each setting is one field of a clap struct. The field defines the flag, the variable, the
+//! default, the check and the help text, and `docs/reference/settings.md` is generated from it. To
+//! add a setting, add a field to `AddedSettings`.
 //!
-//! A flag wins over its variable. An empty flag or variable counts as not given. [`Settings::checked`] compares settings that
-//! depend on each other.
+//! A flag wins over its variable. An empty flag or variable counts as not given.
+//! [`Settings::checked`] compares settings that depend on each other.
 
 mod added;
 mod admission;
@@ -60,14 +61,15 @@ pub struct Settings {
     pub process: ProcessSettings,
     #[command(flatten)]
     pub admission: AdmissionSettings,
-    /// Write to the cluster only while this replica holds the Lease sriov-operator. Required with more than one replica.
+    /// Write to the cluster only while this replica holds the Lease sriov-operator. Required with
+    /// more than one replica.
     #[arg(long, env, value_name = "BOOLEAN", help_heading = "Leader election")]
     #[arg(action = ArgAction::Set, default_value = "true", value_parser = values::boolean)]
     pub leader_elect: bool,
     #[command(flatten)]
     pub leader_election: LeaderElection,
-    /// Time for which a new leader starts no drain and releases no held node, so that the last writes of the previous leader can end.
-    /// Only tests without a previous leader may shorten it.
+    /// Time for which a new leader starts no drain and releases no held node, so that the last
+    /// writes of the previous leader can end. Only tests without a previous leader may shorten it.
     #[arg(long, env, hide = true, value_name = "DURATION", default_value = "3s", value_parser = values::duration)]
     #[arg(help_heading = "Leader election")]
     pub leader_settle_time: std::time::Duration,
@@ -135,8 +137,8 @@ impl WebhookSettings {
     }
 }
 
-/// Completes the definition of a setting: `--leader-elect` means `--leader-elect=true`, and the help text contains neither
-/// values from the environment nor empty defaults.
+/// Completes the definition of a setting: `--leader-elect` means `--leader-elect=true`, and the
+/// help text contains neither values from the environment nor empty defaults.
 pub(crate) fn as_setting(setting: Arg) -> Arg {
     let setting = setting.hide_env_values(true);
     match setting.get_default_values() {
@@ -149,7 +151,8 @@ pub(crate) fn as_setting(setting: Arg) -> Arg {
     }
 }
 
-/// Makes clap ignore the variable of a setting if it is empty, because manifests set optional variables to an empty text.
+/// Makes clap ignore the variable of a setting if it is empty, because manifests set optional
+/// variables to an empty text.
 pub(crate) fn ignore_empty_variable(setting: Arg) -> Arg {
     let is_empty = |name: &OsStr| env::var_os(name).is_some_and(|value| value.is_empty());
     if setting.get_env().is_some_and(is_empty) {
@@ -159,7 +162,8 @@ pub(crate) fn ignore_empty_variable(setting: Arg) -> Arg {
     }
 }
 
-/// Removes settings with an empty value, such as `--log-format=`, because manifests pass optional settings in this form.
+/// Removes settings with an empty value, such as `--log-format=`, because manifests pass optional
+/// settings in this form.
 pub fn without_empty_flags(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let command = Settings::command();
     let is_setting = |argument: &str| {

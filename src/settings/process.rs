@@ -9,20 +9,22 @@ use super::{
     values::{BindAddress, List, dns_label, duration, optional_address, positive_duration},
 };
 
-/// An address that may be turned off. The alias keeps clap from reading the `Option` as "not required".
+/// An address that may be turned off. The alias keeps clap from reading the `Option` as "not
+/// required".
 type OptionalAddress = Option<BindAddress>;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Process")]
 pub struct ProcessSettings {
-    /// Namespace of the operator. It contains the SriovOperatorConfig named default and the components that the operator deploys.
+    /// Namespace of the operator. It contains the SriovOperatorConfig named default and the
+    /// components that the operator deploys.
     #[arg(long, env, value_parser = dns_label)]
     pub namespace: String,
     /// Name of this pod. It identifies the replica in the Lease and in Events.
     #[arg(long, env, value_name = "NAME")]
     pub pod_name: Option<String>,
-    /// Kubeconfig files for access to the cluster, separated by colons and merged as kubectl does. Without them, the operator
-    /// uses the ServiceAccount of its pod.
+    /// Kubeconfig files for access to the cluster, separated by colons and merged as kubectl does.
+    /// Without them, the operator uses the ServiceAccount of its pod.
     #[arg(long, env, value_name = "PATHS", default_value = "", value_parser = paths)]
     pub kubeconfig: List<PathBuf>,
     /// Address of the health probes /healthz and /readyz, or 0 to turn them off.
@@ -31,7 +33,8 @@ pub struct ProcessSettings {
     /// Address of the metrics endpoint /metrics, or 0 to turn it off.
     #[arg(long, env, value_name = "ADDRESS", default_value = ":8080", value_parser = optional_address)]
     pub metrics_bind_address: OptionalAddress,
-    /// Time for which the webhook server still answers after SIGTERM, so that the endpoints of the Services can change first.
+    /// Time for which the webhook server still answers after SIGTERM, so that the endpoints of the
+    /// Services can change first.
     #[arg(long, env, value_name = "DURATION", default_value = "5s", value_parser = duration)]
     pub shutdown_delay: Duration,
     /// Format of the log lines. Their level follows spec.logLevel of the SriovOperatorConfig.
@@ -63,14 +66,16 @@ pub struct LeaderElection {
     )]
     #[arg(value_name = "DURATION", default_value = "15s", value_parser = positive_duration)]
     pub lease_duration: Duration,
-    /// Time for which the leader tries to renew the Lease before it gives up. Must be shorter than the lease duration.
+    /// Time for which the leader tries to renew the Lease before it gives up. Must be shorter than
+    /// the lease duration.
     #[arg(
         long = "leader-elect-renew-deadline",
         env = "LEADER_ELECT_RENEW_DEADLINE"
     )]
     #[arg(value_name = "DURATION", default_value = "10s", value_parser = positive_duration)]
     pub renew_deadline: Duration,
-    /// Time between two tries to get or renew the Lease. Must be shorter than the renew deadline divided by 1.2.
+    /// Time between two tries to get or renew the Lease. Must be shorter than the renew deadline
+    /// divided by 1.2.
     #[arg(long = "leader-elect-retry-period", env = "LEADER_ELECT_RETRY_PERIOD")]
     #[arg(value_name = "DURATION", default_value = "2s", value_parser = positive_duration)]
     pub retry_period: Duration,

@@ -1,4 +1,5 @@
-//! The values of settings. `tests/offline/settings.rs` tests how the program reads flags and variables.
+//! The values of settings. `tests/offline/settings.rs` tests how the program reads flags and
+//! variables.
 
 use clap::Parser as _;
 

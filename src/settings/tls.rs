@@ -1,8 +1,11 @@
-//! TLS versions, cipher suites and key exchange groups: their names, and which of them rustls and Go programs support.
+//! TLS versions, cipher suites and key exchange groups: their names, and which of them rustls and
+//! Go programs support.
 //!
-//! An unknown name in a setting is an error. The server drops known names that rustls does not support, and reports a warning,
-//! because a strict setting must not leave the cluster without admission. A FIPS build supports only the approved names. It
-//! rejects the others in its own settings, but drops them from the TLS profile of OpenShift, because each built-in profile has some.
+//! An unknown name in a setting is an error. The server drops known names that rustls does not
+//! support, and reports a warning, because a strict setting must not leave the cluster without
+//! admission. A FIPS build supports only the approved names. It rejects the others in its own
+//! settings, but drops them from the TLS profile of OpenShift, because each built-in profile has
+//! some.
 
 use std::fmt;
 
@@ -114,7 +117,8 @@ impl CipherSuite {
             })
     }
 
-    /// Returns whether Go programs support the suite and count it as secure. Unlike rustls, Go still offers CBC with SHA-1.
+    /// Returns whether Go programs support the suite and count it as secure. Unlike rustls, Go
+    /// still offers CBC with SHA-1.
     fn is_secure_in_go(self) -> bool {
         let has_cbc = self.0.contains("_WITH_AES_") && self.0.ends_with("_CBC_SHA");
         self.to_rustls().is_some() || self.0.starts_with("TLS_ECDHE_") && has_cbc
@@ -177,22 +181,25 @@ impl Curve {
     }
 }
 
-/// The requested TLS settings, from the settings of the process or from the TLS profile of OpenShift.
+/// The requested TLS settings, from the settings of the process or from the TLS profile of
+/// OpenShift.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "TLS")]
 pub struct TlsOptions {
-    /// Cipher suites of the webhook server, by their IANA or OpenSSL names, separated by commas. The operator ignores suites that
-    /// are insecure or that rustls does not support, and reports them. If no suite remains, the defaults of rustls apply.
+    /// Cipher suites of the webhook server, by their IANA or OpenSSL names, separated by commas.
+    /// The operator ignores suites that are insecure or that rustls does not support, and reports
+    /// them. If no suite remains, the defaults of rustls apply.
     #[arg(long = "tls-cipher-suites", env = "TLS_CIPHER_SUITES")]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(CipherSuite::from_setting))]
     pub cipher_suites: List<CipherSuite>,
-    /// Minimum TLS version of the webhook server. Versions below VersionTLS12 count as VersionTLS12, and the operator reports this.
+    /// Minimum TLS version of the webhook server. Versions below VersionTLS12 count as
+    /// VersionTLS12, and the operator reports this.
     #[arg(long = "tls-min-version", env = "TLS_MIN_VERSION")]
     #[arg(value_name = "VERSION", value_enum)]
     pub min_version: Option<TlsVersion>,
-    /// Key exchange groups of the webhook server, in order of preference, separated by commas: X25519, secp256r1, secp384r1,
-    /// X25519MLKEM768 or SecP256r1MLKEM768. The operator ignores secp521r1 and SecP384r1MLKEM1024, which rustls does not support,
-    /// and reports them.
+    /// Key exchange groups of the webhook server, in order of preference, separated by commas:
+    /// X25519, secp256r1, secp384r1, X25519MLKEM768 or SecP256r1MLKEM768. The operator ignores
+    /// secp521r1 and SecP384r1MLKEM1024, which rustls does not support, and reports them.
     #[arg(long = "tls-curve-preferences", env = "TLS_CURVE_PREFERENCES")]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_setting))]
     pub curves: List<Curve>,
@@ -203,9 +210,11 @@ pub struct TlsOptions {
 pub struct TlsSettings {
     /// The server offers TLS 1.2 and not only TLS 1.3.
     pub tls12: bool,
-    /// The cipher suites in order of preference. If the list is empty, the defaults of rustls apply.
+    /// The cipher suites in order of preference. If the list is empty, the defaults of rustls
+    /// apply.
     pub cipher_suites: Vec<SupportedCipherSuite>,
-    /// The key exchange groups in order of preference. If the list is empty, the defaults of rustls apply.
+    /// The key exchange groups in order of preference. If the list is empty, the defaults of rustls
+    /// apply.
     pub groups: Vec<&'static dyn SupportedKxGroup>,
 }
 
@@ -241,8 +250,8 @@ impl fmt::Display for TlsWarning {
 impl TlsOptions {
     /// Returns what the webhook server offers, and what it ignores.
     ///
-    /// As in Go programs, a list without suites of TLS 1.3 does not turn off TLS 1.3, but a list with only suites of TLS 1.3 turns
-    /// off TLS 1.2.
+    /// As in Go programs, a list without suites of TLS 1.3 does not turn off TLS 1.3, but a list
+    /// with only suites of TLS 1.3 turns off TLS 1.2.
     pub fn served(&self) -> (TlsSettings, Vec<TlsWarning>) {
         let mut unsupported = Vec::new();
         let mut suites = Vec::new();
@@ -279,7 +288,8 @@ impl TlsOptions {
         (settings, self.warnings(unsupported))
     }
 
-    /// Returns the arguments that pass the options on to `sriov-operator webhook`, except those that it would reject.
+    /// Returns the arguments that pass the options on to `sriov-operator webhook`, except those
+    /// that it would reject.
     pub fn webhook_arguments(&self) -> Vec<String> {
         let suites: Vec<&str> = self
             .cipher_suites
@@ -300,7 +310,8 @@ impl TlsOptions {
         arguments
     }
 
-    /// Returns the arguments for kube-rbac-proxy, and what they leave out. The proxy is a Go program without a flag for groups.
+    /// Returns the arguments for kube-rbac-proxy, and what they leave out. The proxy is a Go
+    /// program without a flag for groups.
     pub fn proxy_arguments(&self) -> (Vec<String>, Vec<TlsWarning>) {
         let suites = self.cipher_suites.iter().copied();
         let (secure, unsupported): (Vec<CipherSuite>, Vec<CipherSuite>) =

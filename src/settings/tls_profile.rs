@@ -40,10 +40,12 @@ const OLD: &[&str] = &[
     "DES-CBC3-SHA",
 ];
 
-/// Returns the TLS options that the cluster requires from strict components. They replace those of the settings completely.
+/// Returns the TLS options that the cluster requires from strict components. They replace those of
+/// the settings completely.
 ///
-/// Returns `None` if `spec.tlsAdherence` is empty or `LegacyAdheringComponentsOnly`, or if there is no profile of a known type.
-/// Ignores unknown names with a warning, because values from the cluster must never end the process.
+/// Returns `None` if `spec.tlsAdherence` is empty or `LegacyAdheringComponentsOnly`, or if there is
+/// no profile of a known type. Ignores unknown names with a warning, because values from the
+/// cluster must never end the process.
 pub fn cluster_profile(api_server: &Value) -> Option<(TlsOptions, Vec<TlsWarning>)> {
     let spec = api_server.get("spec")?;
     let adherence = spec.get("tlsAdherence").and_then(Value::as_str);

@@ -17,7 +17,8 @@ use crate::base::{
     text::quote_unless_long,
 };
 
-/// The value of a setting with several items. The alias keeps clap from reading one flag for each item.
+/// The value of a setting with several items. The alias keeps clap from reading one flag for each
+/// item.
 pub(super) type List<T> = Vec<T>;
 
 /// The address of a listener, such as `:6443`, `127.0.0.1:6443` or `[::1]:6443`.
@@ -56,7 +57,8 @@ pub(super) fn boolean(text: &str) -> Result<bool, &'static str> {
     }
 }
 
-/// Parses a duration such as `90s`, `1h30m` or `3650d`. The limit is 200 years, because later dates do not fit into certificates.
+/// Parses a duration such as `90s`, `1h30m` or `3650d`. The limit is 200 years, because later dates
+/// do not fit into certificates.
 pub fn duration(text: &str) -> Result<Duration, &'static str> {
     const LONGEST: Duration = Duration::from_secs(200 * 366 * 86_400);
     // humantime panics if the sum overflows, which needs a longer text.
@@ -181,7 +183,8 @@ pub(super) fn absolute_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Parses an image reference. Denies white space, because the API server accepts it but the pod never starts.
+/// Parses an image reference. Denies white space, because the API server accepts it but the pod
+/// never starts.
 pub(super) fn image(text: &str) -> Result<String, &'static str> {
     if text.contains(char::is_whitespace) {
         Err("must be an image reference without blanks")
@@ -202,7 +205,8 @@ pub(super) fn named_nic(text: &str) -> Result<(String, String), &'static str> {
     }
 }
 
-/// Parses items that are separated by commas. Ignores blanks around items, empty items and repeated items.
+/// Parses items that are separated by commas. Ignores blanks around items, empty items and repeated
+/// items.
 pub(super) fn list<T, E: fmt::Display>(
     item: fn(&str) -> Result<T, E>,
 ) -> impl Fn(&str) -> Result<Vec<T>, String> + Clone {

@@ -1,4 +1,5 @@
-//! Remembers when each node has changed, so that the checks know when the cluster is calm or settled.
+//! Remembers when each node has changed, so that the checks know when the cluster is calm or
+//! settled.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -125,7 +126,8 @@ impl NodeActivity {
         }
     }
 
-    /// Returns true if a drain keeps the node from running pods, or lets its config daemon change it.
+    /// Returns true if a drain keeps the node from running pods, or lets its config daemon change
+    /// it.
     pub(super) fn is_unavailable(&self) -> bool {
         self.has_our_cordon || self.state.is_in_drain() && self.node.label(DAEMON_LABEL) == "true"
     }

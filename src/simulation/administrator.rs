@@ -1,4 +1,5 @@
-//! The actions of the administrator. Each changes the intent, and an action that changes nothing does not count.
+//! The actions of the administrator. Each changes the intent, and an action that changes nothing
+//! does not count.
 
 use std::{rc::Rc, time::Duration};
 

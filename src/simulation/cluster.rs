@@ -155,7 +155,8 @@ fn server(index: usize, has_mellanox: bool, random: Random) -> Server {
     )
 }
 
-/// Installs the operator and starts all actors. `check` gets each write, with the activity before it.
+/// Installs the operator and starts all actors. `check` gets each write, with the activity before
+/// it.
 pub(super) fn start(
     world: &Rc<World>,
     mut check: impl FnMut(&World, &Activity, &ObjectChange) + 'static,
@@ -172,7 +173,8 @@ pub(super) fn start(
             wake_servers(&observed, &change);
         }
     });
-    // The simulation has neither these objects nor logs, and the commands accept that they may not read them.
+    // The simulation has neither these objects nor logs, and the commands accept that they may not
+    // read them.
     for part in ["validatingadmissionpolic", "/log?"] {
         world.api.fail(part, Some(StatusCode::FORBIDDEN));
     }
@@ -191,7 +193,8 @@ pub(super) fn start(
     let api = world.api.clone();
     spawn_local(async move {
         loop {
-            // The operator ends a watch after 70 seconds of silence, which includes a delay of the watch.
+            // The operator ends a watch after 70 seconds of silence, which includes a delay of the
+            // watch.
             sleep(Duration::from_secs(48)).await;
             api.send_bookmarks();
         }

@@ -1,4 +1,5 @@
-//! The config daemon of a server. It takes the steps of the upstream program, including those that lead nowhere.
+//! The config daemon of a server. It takes the steps of the upstream program, including those that
+//! lead nowhere.
 
 use std::{future::pending, rc::Rc, sync::Arc, time::Duration};
 
@@ -72,7 +73,8 @@ impl ConfigDaemon {
                 match requeue {
                     Requeue::Never => pending().await,
                     Requeue::Backoff => sleep(backoff).await,
-                    // A poll without a change of the host has no effect, so the simulation skips it.
+                    // A poll without a change of the host has no effect, so the simulation skips
+                    // it.
                     Requeue::Poll => {
                         server
                             .wait_until(|| server.truth().host_changes != host_changes)
@@ -126,7 +128,8 @@ impl ConfigDaemon {
         }
     }
 
-    /// Reports changes of PFs. The config daemon neither corrects the VFs of its report nor ends a request here.
+    /// Reports changes of PFs. The config daemon neither corrects the VFs of its report nor ends a
+    /// request here.
     fn stay_idle(&self, state: &Value) {
         let without_vfs = |nics: &Value| {
             let mut nics = nics.items().to_vec();
@@ -153,7 +156,8 @@ impl ConfigDaemon {
         }
     }
 
-    /// Requests a drain if the change needs one. Returns `None` if the config daemon may change the NICs.
+    /// Requests a drain if the change needs one. Returns `None` if the config daemon may change the
+    /// NICs.
     fn wait_for_drain(
         &self,
         state: &Value,
@@ -163,7 +167,8 @@ impl ConfigDaemon {
         let request = state.annotation(DESIRED_STATE);
         let progress = state.annotation(CURRENT_STATE);
         if state.is_in_drain() {
-            // A drain for a reboot evicts more pods, so the latest version ends the other drain first.
+            // A drain for a reboot evicts more pods, so the latest version ends the other drain
+            // first.
             if needs_reboot && request != REBOOT_REQUIRED && !self.world.platform.has_old_daemons()
             {
                 self.request(IDLE);

@@ -1,4 +1,5 @@
-//! The disturbances of servers, of the cluster and of the operator. Each returns false if it is not possible now.
+//! The disturbances of servers, of the cluster and of the operator. Each returns false if it is not
+//! possible now.
 
 use std::{rc::Rc, time::Duration};
 

@@ -1,4 +1,5 @@
-//! What the administrator wants, as plain data. The checks compute from it what each server should get.
+//! What the administrator wants, as plain data. The checks compute from it what each server should
+//! get.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +20,8 @@ pub(super) const NO_ZONE: &str = "";
 pub(super) struct Intent {
     /// The policies by number. A higher number overrides a lower one.
     pub(super) policies: BTreeMap<usize, Policy>,
-    /// The pools by name. A pool selects the zone with its name, and the pool `all` selects every node.
+    /// The pools by name. A pool selects the zone with its name, and the pool `all` selects every
+    /// node.
     pub(super) pools: BTreeMap<&'static str, Pool>,
     /// The annotations of the config.
     pub(super) holds: Holds,

@@ -60,7 +60,8 @@ impl Journal {
             .or_default() += 1;
     }
 
-    /// Records a violation. The seed continues, so that one fault of the operator hides no other one.
+    /// Records a violation. The seed continues, so that one fault of the operator hides no other
+    /// one.
     pub(super) fn fail(&self, check: u8, rule: &'static str, facts: impl Display) {
         if !self.result.borrow().failures.contains_key(&(check, rule)) {
             self.step("FAILED", format_args!("check {check}: {rule}: {facts}"));

@@ -1,5 +1,5 @@
-//! Everything that keeps the Node and the pods of one server current: the kubelet, the node controller, the DaemonSet controller and
-//! the scheduler.
+//! Everything that keeps the Node and the pods of one server current: the kubelet, the node
+//! controller, the DaemonSet controller and the scheduler.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,7 +39,8 @@ pub(super) struct Kubelet {
     plugin: Option<RunningPlugin>,
     /// The pods whose init container has run since the last boot.
     initialized: BTreeSet<String>,
-    /// The due time of each step that this pass waits for. A step that a pass does not ask for loses its time.
+    /// The due time of each step that this pass waits for. A step that a pass does not ask for
+    /// loses its time.
     timers: BTreeMap<String, Instant>,
     earlier_timers: BTreeMap<String, Instant>,
 }
@@ -74,7 +75,8 @@ impl Kubelet {
         let node = self.world.node(&self.server);
         let pods = self.world.pods_on(&self.server.name);
         if node.is_null() {
-            // Kubernetes keeps the pods of a deleted Node for longer than a kubelet needs to register.
+            // Kubernetes keeps the pods of a deleted Node for longer than a kubelet needs to
+            // register.
             if !self.server.truth().is_down() {
                 return;
             }
@@ -184,7 +186,8 @@ impl Kubelet {
         }
     }
 
-    /// Stops the config daemon and the device plugin, unless their pods are among these and still run.
+    /// Stops the config daemon and the device plugin, unless their pods are among these and still
+    /// run.
     fn sync_programs(&mut self, pods: &[Arc<Value>]) {
         let runs = |name: &str| {
             pods.iter()

@@ -1,4 +1,5 @@
-//! The machine config operator of OpenShift, with one MachineConfigPool for all nodes and `maxUnavailable: 1`.
+//! The machine config operator of OpenShift, with one MachineConfigPool for all nodes and
+//! `maxUnavailable: 1`.
 
 use std::{rc::Rc, sync::Arc, time::Duration};
 
@@ -69,7 +70,8 @@ pub(super) fn node_annotations(world: &World) -> Value {
     }
 }
 
-/// Updates one node after the other. A node that is cordoned or not ready stops the update, and keeps it from ending.
+/// Updates one node after the other. A node that is cordoned or not ready stops the update, and
+/// keeps it from ending.
 pub(super) async fn run(world: Rc<World>) {
     let mut changes = world.api.observe();
     while let Some(change) = changes.next().await {

@@ -1,7 +1,9 @@
-//! Runs the real controllers for policies, drains, DRA and status against [`crate::k8s::fake_api`], in virtual time.
+//! Runs the real controllers for policies, drains, DRA and status against [`crate::k8s::fake_api`],
+//! in virtual time.
 //!
-//! A seed chooses a cluster and its disturbances, and gives the same writes each time. The simulated servers know the truth about
-//! themselves, and use no rule of the operator. The [`checks`] see only the servers, the objects and the JSON of the commands.
+//! A seed chooses a cluster and its disturbances, and gives the same writes each time. The
+//! simulated servers know the truth about themselves, and use no rule of the operator. The
+//! [`checks`] see only the servers, the objects and the JSON of the commands.
 //!
 //! | files | subject |
 //! | --- | --- |
@@ -71,7 +73,8 @@ const HARM_SEEDS: [u64; 11] = [
     40443, // A Node registers again while a pod has a VF of a renamed resource.
     40551, // All objects are restored while a pool holds the removal of the last VFs of a node.
 ];
-/// Seeds with a situation that only one of thousands has. They lose it if the actors draw other random numbers.
+/// Seeds with a situation that only one of thousands has. They lose it if the actors draw other
+/// random numbers.
 const RARE_SEEDS: [u64; 11] = [
     // All objects are restored while a config daemon creates its first VFs.
     40121,

@@ -143,7 +143,8 @@ impl Nic {
         report
     }
 
-    /// Returns true if the config daemon finds a difference between the NIC and its entry in the spec.
+    /// Returns true if the config daemon finds a difference between the NIC and its entry in the
+    /// spec.
     pub(super) fn differs(&self, spec: &Value) -> bool {
         let vf_differs = |(id, vf): (usize, &Vf)| {
             group_of(spec, id).is_some_and(|group| {

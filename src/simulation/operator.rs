@@ -52,7 +52,8 @@ pub(super) struct Platform {
     /// The seed has accidents, and nodes that join and leave.
     pub(super) has_accidents: bool,
     pub(super) has_dra: bool,
-    /// The controllers reconcile each key periodically. Most seeds lack this, so that they find forgotten wake-ups.
+    /// The controllers reconcile each key periodically. Most seeds lack this, so that they find
+    /// forgotten wake-ups.
     pub(super) has_period: bool,
 }
 
@@ -183,7 +184,8 @@ impl Operator {
         let mut controllers =
             controllers::tasks_with_period(&context, leadership, &CancellationToken::new(), period);
         controllers.retain(|(name, _)| !OTHER_CONTROLLERS.contains(name));
-        // A watch channel wakes its receivers in a random order. One task polls the controllers in a fixed order.
+        // A watch channel wakes its receivers in a random order. One task polls the controllers in
+        // a fixed order.
         tasks.spawn(select_all(controllers.into_iter().map(|(_, task)| task)).map(drop));
         tasks
     }

@@ -10,7 +10,8 @@ impl Random {
         Self(Cell::new(seed))
     }
 
-    /// Returns an independent generator, so that the numbers of one actor do not depend on the steps of the others.
+    /// Returns an independent generator, so that the numbers of one actor do not depend on the
+    /// steps of the others.
     pub(super) fn fork(&self) -> Self {
         Self::new(self.next())
     }

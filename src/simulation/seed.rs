@@ -1,4 +1,5 @@
-//! The course of one seed: the first rollout, the disturbances, the settled cluster, the repair, and the settled cluster again.
+//! The course of one seed: the first rollout, the disturbances, the settled cluster, the repair,
+//! and the settled cluster again.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -137,8 +138,8 @@ pub(super) fn disturbance_names() -> impl Iterator<Item = String> {
         })
 }
 
-/// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and prefers those of one subject, so
-/// that rare combinations occur.
+/// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and
+/// prefers those of one subject, so that rare combinations occur.
 fn choose_weights(world: &World) -> Vec<(u64, (&'static str, Disturbance))> {
     let subject = if world.platform.is_openshift && world.random.percent(60) {
         MACHINE_POOL_SUBJECT
@@ -198,7 +199,8 @@ async fn disturb(world: &Rc<World>, activity: &RefCell<Activity>) {
     }
 }
 
-/// Waits for a random time, or until a node enters another phase. Short phases would otherwise get few disturbances.
+/// Waits for a random time, or until a node enters another phase. Short phases would otherwise get
+/// few disturbances.
 async fn pause(world: &World) {
     let random = &world.random;
     if random.percent(35) {

@@ -1,4 +1,5 @@
-//! A simulated server, and the truth about it. Its kubelet and its config daemon change the truth, and the checks read it.
+//! A simulated server, and the truth about it. Its kubelet and its config daemon change the truth,
+//! and the checks read it.
 
 use std::{
     cell::{Ref, RefCell},
@@ -19,7 +20,8 @@ use super::{
 
 /// The time for which the operator may still show a trouble that has ended.
 const AFTERMATH: Duration = Duration::from_secs(120);
-/// The same after a loop of lost settings. Only 30 calm minutes show its end, and a reboot can begin them again.
+/// The same after a loop of lost settings. Only 30 calm minutes show its end, and a reboot can
+/// begin them again.
 const LOOP_AFTERMATH: Duration = Duration::from_secs(3600);
 
 pub(super) struct Server {
@@ -65,7 +67,8 @@ pub(super) enum ServerFault {
     Fails,
     /// A change of a NIC does not end.
     Hangs,
-    /// The boot loader ignores new kernel arguments and the firmware keeps its settings, so that the node reboots in a loop.
+    /// The boot loader ignores new kernel arguments and the firmware keeps its settings, so that
+    /// the node reboots in a loop.
     IgnoresBootSettings,
     /// A NIC loses a setting some minutes after each success.
     LosesSetting,
@@ -98,7 +101,8 @@ pub(super) struct ServerTruth {
     pub(super) membership: Membership,
     /// The keys of the labels that the Node lacks by accident.
     pub(super) lost_labels: &'static [&'static str],
-    /// The zone whose label an administrator has removed, while the operator may wait for its return.
+    /// The zone whose label an administrator has removed, while the operator may wait for its
+    /// return.
     pub(super) former_zone: Option<&'static str>,
     /// The server was at rest when an accident began, and has had no reason to change since.
     pub(super) has_only_accident: bool,
@@ -151,7 +155,8 @@ pub(super) struct SpecWork {
     pub(super) requests: u32,
     /// The number of attempts that a fault has defeated.
     pub(super) setbacks: u32,
-    /// The config daemon no longer needs the drain that it has requested, and does nothing until its node state changes.
+    /// The config daemon no longer needs the drain that it has requested, and does nothing until
+    /// its node state changes.
     pub(super) is_asleep: bool,
     /// The last time that the server lost a setting in a loop.
     pub(super) looped_at: Option<Instant>,

@@ -1,7 +1,7 @@
 //! Scripted tests of the timers of the operator, with their default durations and exact limits.
 //!
-//! `tests/cluster` checks the flags and the annotations of these timers against the real API server. A test that fails here prints each
-//! write with its virtual time.
+//! `tests/cluster` checks the flags and the annotations of these timers against the real API
+//! server. A test that fails here prints each write with its virtual time.
 
 use std::{rc::Rc, sync::Arc, time::Duration};
 
@@ -33,7 +33,8 @@ const CLEANUP_DELAY: Duration = minutes(30);
 /// A pool has no default, so [`give_up_drains`] sets this value.
 const DRAIN_TIMEOUT: Duration = minutes(10);
 
-/// Annotations and conditions store whole seconds, and a controller collects changes for one second.
+/// Annotations and conditions store whole seconds, and a controller collects changes for one
+/// second.
 const TOLERANCE: Duration = Duration::from_secs(3);
 /// A time that is longer than each timer.
 const LONG: Duration = minutes(40);
@@ -46,7 +47,8 @@ const fn minutes(count: u64) -> Duration {
     Duration::from_secs(count * 60)
 }
 
-/// Starts a cluster whose nodes have four VFs on their first NIC, and a pod with a VF. `prepare` adds pools and budgets.
+/// Starts a cluster whose nodes have four VFs on their first NIC, and a pod with a VF. `prepare`
+/// adds pools and budgets.
 async fn ready_cluster(nodes: u64, prepare: impl FnOnce(&mut Intent)) -> Rc<World> {
     let mut intent = Intent::default();
     let mut servers = Vec::new();
@@ -148,7 +150,8 @@ fn request_eight_vfs(world: &World) {
     world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
 }
 
-/// Writes a report for a config daemon that idles or hangs. `change` makes the first NIC differ from the truth.
+/// Writes a report for a config daemon that idles or hangs. `change` makes the first NIC differ
+/// from the truth.
 fn report(world: &World, server: &Server, sync_status: &str, change: impl FnOnce(&mut Nic)) {
     let mut nics: Vec<Nic> = server.truth().found_nics().cloned().collect();
     change(&mut nics[0]);
@@ -210,7 +213,8 @@ async fn wait_for_event(world: &World, server: &Server, (type_, reason): (&str, 
     wait_for(world, reason, exists).await;
 }
 
-/// Starts a pool that drains one node at a time, and gives up after [`DRAIN_TIMEOUT`]. Budgets protect the pods of the first nodes.
+/// Starts a pool that drains one node at a time, and gives up after [`DRAIN_TIMEOUT`]. Budgets
+/// protect the pods of the first nodes.
 async fn give_up_drains(nodes: u64, protected: usize) -> Rc<World> {
     let world = ready_cluster(nodes, |intent| {
         add_pool(intent, 1);
@@ -300,7 +304,8 @@ fn a_config_daemon_that_keeps_a_needless_drain_is_restarted_once_after_5_minutes
         wait_for(&world, "the drain", || is_drained(&world, server)).await;
         assert_stays(&world, "a config daemon with work", || keeps(&old)).await;
 
-        // The operator compares the node every 5 minutes, and a new report must begin this time again.
+        // The operator compares the node every 5 minutes, and a new report must begin this time
+        // again.
         sleep(minutes(2)).await;
         report_eight_vfs();
         let limit = (Instant::now(), SETTLE_TIME);
@@ -465,7 +470,8 @@ fn the_others_follow_a_canary_after_10_minutes_although_the_leader_stops() {
     });
 }
 
-/// Starts a rollout on two nodes without a pool. The first one is the canary, and has just lost the label of the config daemon.
+/// Starts a rollout on two nodes without a pool. The first one is the canary, and has just lost the
+/// label of the config daemon.
 async fn lose_canary() -> Rc<World> {
     let world = ready_cluster(2, |_| {}).await;
     annotate(&world, (CONFIGS, "default"), "rollout-canary-nodes", "1").await;

@@ -174,7 +174,8 @@ impl World {
         self.servers.iter().find(|server| server.name == name)
     }
 
-    /// Returns a random server. Prefers one that waits or works, because disturbances matter most there.
+    /// Returns a random server. Prefers one that waits or works, because disturbances matter most
+    /// there.
     pub(super) fn some_server(&self) -> Rc<Server> {
         let weight = |server: &Server| {
             let state = self.state(server);

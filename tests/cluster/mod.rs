@@ -1,4 +1,5 @@
-//! Tests against a real API server, by subject. They run side by side, so no time limit decides them except for patience.
+//! Tests against a real API server, by subject. They run side by side, so no time limit decides
+//! them except for patience.
 
 mod accidents;
 pub(crate) mod admission;

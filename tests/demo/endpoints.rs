@@ -1,5 +1,5 @@
-//! Writes the endpoints of the webhook Services in a cluster that the demo has not started. They contain the address of this
-//! machine, because the operator runs here and not in a pod.
+//! Writes the endpoints of the webhook Services in a cluster that the demo has not started. They
+//! contain the address of this machine, because the operator runs here and not in a pod.
 
 use std::net::{IpAddr, UdpSocket};
 use std::time::Duration;
@@ -20,7 +20,8 @@ pub(crate) struct Endpoints {
 }
 
 impl Endpoints {
-    /// Makes this machine the endpoint of every Service in the operator's namespace. `port` is the webhook port of the operator.
+    /// Makes this machine the endpoint of every Service in the operator's namespace. `port` is the
+    /// webhook port of the operator.
     pub(crate) fn publish(admin: User, port: u16) -> Self {
         let mut task = JoinSet::new();
         task.spawn(async move {
@@ -49,7 +50,8 @@ async fn publish_once(admin: &User, port: u16) -> Result<()> {
     Ok(())
 }
 
-/// Returns the endpoints of a Service. The Service owns them, so that Kubernetes deletes both together.
+/// Returns the endpoints of a Service. The Service owns them, so that Kubernetes deletes both
+/// together.
 fn slice(service: &Value, address: IpAddr, port: u16) -> Value {
     let name = text(service, "/metadata/name");
     json!({

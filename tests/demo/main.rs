@@ -1,14 +1,17 @@
 //! Shows the main tasks of the operator on a real API server: `make demo`.
 //!
-//! The demo fails if a step fails, and leaves nothing behind. `KEEP=1` waits before the end, so that you can try your own
-//! commands. `KUBECONFIG_DEMO` names a cluster to use instead of a new one.
+//! The demo fails if a step fails, and leaves nothing behind. `KEEP=1` waits before the end, so
+//! that you can try your own commands. `KUBECONFIG_DEMO` names a cluster to use instead of a new
+//! one.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
-/// The messages of the harness, such as each moment in which the operator is not ready. They matter only if a step fails.
+/// The messages of the harness, such as each moment in which the operator is not ready. They matter
+/// only if a step fails.
 static HARNESS_LOG: parking_lot::Mutex<Vec<String>> = parking_lot::Mutex::new(Vec::new());
 
-/// Replaces the macro of the standard library in the modules below, so that the harness does not print between the steps.
+/// Replaces the macro of the standard library in the modules below, so that the harness does not
+/// print between the steps.
 macro_rules! eprintln {
     ($($message:tt)*) => {
         crate::HARNESS_LOG.lock().push(format!($($message)*))

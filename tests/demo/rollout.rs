@@ -10,7 +10,8 @@ use crate::support::wait::eventually;
 use crate::support::{cli, manifests, world};
 use crate::transcript::Transcript;
 
-/// Changes a policy, and lets the change fail on the first node. Only nodes of a cluster that the demo booted are drained.
+/// Changes a policy, and lets the change fail on the first node. Only nodes of a cluster that the
+/// demo booted are drained.
 pub(crate) async fn rollout(
     transcript: &Transcript,
     stage: &Stage,

@@ -1,4 +1,5 @@
-//! The commands of the quick start, from an unknown cluster to a network. `verify` is missing, because no node runs pods.
+//! The commands of the quick start, from an unknown cluster to a network. `verify` is missing,
+//! because no node runs pods.
 
 use std::path::Path;
 use std::time::Duration;
@@ -15,7 +16,8 @@ const GENERATE: &str = "generate --nic ens1f0 --vfs 8 --subnet 192.0.2.0/24 --na
 /// The time between two steps of the config daemons.
 const TURN: Duration = Duration::from_millis(100);
 
-/// Creates the policy `fast-nics` and its network. Only nodes of a cluster that the demo booted get VFs.
+/// Creates the policy `fast-nics` and its network. Only nodes of a cluster that the demo booted get
+/// VFs.
 pub(crate) async fn first_network(
     transcript: &Transcript,
     stage: &Stage,

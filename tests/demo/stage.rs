@@ -1,5 +1,5 @@
-//! Starts a cluster and an operator for the demo, or uses the cluster that `KUBECONFIG_DEMO` names. In that case, it deletes
-//! the objects of the demo at the end.
+//! Starts a cluster and an operator for the demo, or uses the cluster that `KUBECONFIG_DEMO` names.
+//! In that case, it deletes the objects of the demo at the end.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -27,7 +27,8 @@ pub(crate) struct Stage {
     pub(crate) admin: User,
     /// The objects that existed before the operator ran.
     pub(crate) found: BTreeMap<String, String>,
-    /// Objects to delete at the end, in the order of their creation. None if the cluster ends with the demo.
+    /// Objects to delete at the end, in the order of their creation. None if the cluster ends with
+    /// the demo.
     created: Vec<Value>,
     kubeconfig: PathBuf,
     pub(crate) cluster: Option<Cluster>,

@@ -1,4 +1,5 @@
-//! The steps of the demo, in their order. Each step does one thing as a user would, and checks the result.
+//! The steps of the demo, in their order. Each step does one thing as a user would, and checks the
+//! result.
 
 use std::time::{Duration, Instant};
 

@@ -1,5 +1,6 @@
-//! Tests the image without a container engine. The root directory contains exactly the files of the final stage of the Dockerfile
-//! and the libraries of the base image. The program runs there with chroot, as the user of the image.
+//! Tests the image without a container engine. The root directory contains exactly the files of the
+//! final stage of the Dockerfile and the libraries of the base image. The program runs there with
+//! chroot, as the user of the image.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;

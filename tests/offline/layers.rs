@@ -1,5 +1,6 @@
-//! The layers of `src`: a module uses only the modules above it in the tables of `src/lib.rs` and `src/rules/mod.rs`, the rules are
-//! pure, the commands are independent, and the imports of the files form no cycle.
+//! The layers of `src`: a module uses only the modules above it in the tables of `src/lib.rs` and
+//! `src/rules/mod.rs`, the rules are pure, the commands are independent, and the imports of the
+//! files form no cycle.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -226,7 +227,8 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
-/// Returns the source of each module without comments, tests, and the hidden re-exports of earlier paths.
+/// Returns the source of each module without comments, tests, and the hidden re-exports of earlier
+/// paths.
 fn sources() -> Result<BTreeMap<ModulePath, String>> {
     let mut sources = BTreeMap::new();
     let mut folders = vec![(root(), ModulePath::new())];
@@ -271,7 +273,8 @@ fn without_tests(source: &str) -> String {
         .join("\n")
 }
 
-/// Returns the absolute path of each item that a module uses. A `pub use` counts only if the module also uses the item.
+/// Returns the absolute path of each item that a module uses. A `pub use` counts only if the module
+/// also uses the item.
 fn imports(module: &ModulePath, source: &str) -> Vec<ModulePath> {
     let source = source
         .replace("pub(crate)", "pub")
@@ -298,7 +301,8 @@ fn split_statements(source: &str, keyword: &str) -> (String, String) {
     (statements, code)
 }
 
-/// Returns the paths in `text` that begin with `crate`, `super`, `self` or a module that `source` declares, as absolute paths.
+/// Returns the paths in `text` that begin with `crate`, `super`, `self` or a module that `source`
+/// declares, as absolute paths.
 fn own_paths(module: &ModulePath, source: &str, text: &str) -> Vec<ModulePath> {
     let is_own = |first: &str| {
         ["crate", "super", "self"].contains(&first) || source.contains(&format!("mod {first};"))

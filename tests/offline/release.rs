@@ -22,7 +22,8 @@ fn run(folder: &Path, script: &str) -> Result<Output> {
         .output()?)
 }
 
-/// Links `program`, which needs one symbol version of a library. The library is a stand-in, so the glibc of the machine does not matter.
+/// Links `program`, which needs one symbol version of a library. The library is a stand-in, so the
+/// glibc of the machine does not matter.
 fn link(folder: &Path, library: &str, version: &str) -> Result<()> {
     let script = format!(
         "echo 'void f(void) {{}}' >library.c
@@ -74,7 +75,8 @@ fn a_release_links_for_the_old_glibc_and_checks_its_archive() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let folder = folder.path();
     fs::create_dir(folder.join("tools"))?;
-    // These stand-ins install a compiler that records its arguments and delivers the linked program.
+    // These stand-ins install a compiler that records its arguments and delivers the linked
+    // program.
     for (name, script) in [
         ("python3", "mkdir -p \"$3\"; cp -r tools \"$3/bin\""),
         ("pip", "true"),

@@ -1,4 +1,5 @@
-//! The released names that programs and scripts use. `tests/data/released` lists them, and none of them may disappear.
+//! The released names that programs and scripts use. `tests/data/released` lists them, and none of
+//! them may disappear.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -46,7 +47,8 @@ pub(crate) fn add_paths(path: &str, value: &Value, paths: &mut BTreeSet<String>)
     }
 }
 
-/// Fails if the report of a command lacks a released field. Such a command has its own list, because it needs its own cluster.
+/// Fails if the report of a command lacks a released field. Such a command has its own list,
+/// because it needs its own cluster.
 pub(crate) fn ensure_fields_kept(command: &str, report: &Value) -> Result<()> {
     let mut paths = BTreeSet::new();
     add_paths(command, report, &mut paths);

@@ -1,4 +1,5 @@
-//! Every public path of release 0.1.0. If one disappears, this file does not compile. Add a re-export to `src/compat.rs` then.
+//! Every public path of release 0.1.0. If one disappears, this file does not compile. Add a
+//! re-export to `src/compat.rs` then.
 
 #![allow(unused_imports, reason = "the imports are the test")]
 

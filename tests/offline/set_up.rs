@@ -25,7 +25,8 @@ fn tools() -> Result<StandIns> {
     Ok(tools)
 }
 
-/// Runs a script that prints a directory, and returns the name and the source of each program there.
+/// Runs a script that prints a directory, and returns the name and the source of each program
+/// there.
 fn provided(tools: &StandIns, line: &str) -> Result<String> {
     let line = format!(
         r#"set -e; folder=$({line}); cd "$folder"; for name in *; do echo "$name $(./$name)"; done"#

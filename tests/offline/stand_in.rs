@@ -59,7 +59,8 @@ fn own_steps(mut daemon: ConfigDaemon, wanted: i64, fails: bool) -> Vec<&'static
 #[test]
 fn the_stand_in_makes_the_recorded_steps() -> Result<()> {
     use DaemonBehavior::{Configure, LoopWith, Reboot};
-    // The stand-in knows only the number of VFs, so another number takes the place of another MTU or driver.
+    // The stand-in knows only the number of VFs, so another number takes the place of another MTU
+    // or driver.
     for (name, before, wanted, behavior, fails) in [
         ("01-first-policy", 0, 4, Configure, false),
         ("03-num-vfs-up", 4, 6, Configure, false),

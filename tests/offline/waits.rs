@@ -1,4 +1,5 @@
-//! The waits of the harness, on a paused clock. If these tests fail, the results of the other tests do not count.
+//! The waits of the harness, on a paused clock. If these tests fail, the results of the other tests
+//! do not count.
 
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use tokio::time::Instant;
 
 use crate::support::wait::{PATIENCE, Wait, eventually, within};
 
-/// Waits for a state that depends on the seconds so far, until it is `None`. Returns the seconds and the error.
+/// Waits for a state that depends on the seconds so far, until it is `None`. Returns the seconds
+/// and the error.
 async fn wait_for(state: fn(u64) -> Option<u64>) -> (u64, Option<String>) {
     let start = Instant::now();
     let result = eventually(PATIENCE, "the end", async || {

@@ -1,4 +1,5 @@
-//! Sends pods and policies to the API server at a constant rate, as dry runs, and compares each response with the model.
+//! Sends pods and policies to the API server at a constant rate, as dry runs, and compares each
+//! response with the model.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

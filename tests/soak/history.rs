@@ -1,5 +1,6 @@
-//! The history of the cluster. Each fact that affects a decision has a list of versions, with the time in which the version
-//! became effective. A response is correct if it fits a state that was possible at its time.
+//! The history of the cluster. Each fact that affects a decision has a list of versions, with the
+//! time in which the version became effective. A response is correct if it fits a state that was
+//! possible at its time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -11,8 +12,8 @@ use crate::lock;
 
 /// The highest age of a state for a decision: the delay of the caches on a busy machine.
 const LAG: Duration = Duration::from_secs(3);
-/// The time until the API server calls an enabled webhook, or no longer calls a disabled one. The leader and the API server may
-/// just have been killed.
+/// The time until the API server calls an enabled webhook, or no longer calls a disabled one. The
+/// leader and the API server may just have been killed.
 const SWITCHING: Duration = Duration::from_secs(25);
 /// The time for which old versions are kept.
 const RETENTION: Duration = Duration::from_secs(180);
@@ -32,7 +33,8 @@ pub(crate) enum Fact {
     ControlSwitches,
     /// True if the webhook sets the defaults of policies.
     Defaulting,
-    /// True if the webhook validates policies. Its registration changes shortly before or after the other one.
+    /// True if the webhook validates policies. Its registration changes shortly before or after the
+    /// other one.
     Validation,
     /// True if the webhook injects pods.
     Injector,
@@ -143,7 +145,8 @@ impl History {
         }
     }
 
-    /// Returns every possible state for a request that started at `from` and ended at `to`, with the newest first.
+    /// Returns every possible state for a request that started at `from` and ended at `to`, with
+    /// the newest first.
     pub(crate) fn candidates(&self, facts: &[Fact], from: Instant, to: Instant) -> Vec<Candidate> {
         let inner = lock(&self.0);
         let mut candidates = vec![Candidate {

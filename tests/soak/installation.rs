@@ -1,5 +1,5 @@
-//! The cluster of the soak test: its nodes, two replicas with short certificate lifetimes, the proxy, and the changes of the
-//! config.
+//! The cluster of the soak test: its nodes, two replicas with short certificate lifetimes, the
+//! proxy, and the changes of the config.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -42,8 +42,8 @@ pub(crate) struct Installation {
 }
 
 impl Installation {
-    /// Waits until both replicas are ready, both webhooks are registered, and the cluster has the first state of the model. The
-    /// certificate lifetime depends on the duration of the run.
+    /// Waits until both replicas are ready, both webhooks are registered, and the cluster has the
+    /// first state of the model. The certificate lifetime depends on the duration of the run.
     pub(crate) async fn prepare(length: Duration) -> Result<Self> {
         let cluster = Cluster::boot().await?;
         let admin = cluster.admin().clone();
@@ -93,7 +93,8 @@ impl Installation {
             let config = admin.must_get(CONFIG, "default").await?;
             let ready = world::condition(&config, "Ready")?;
             ensure!(ready["status"] == "True", "{ready}");
-            // The API server reads a new webhook configuration later than the operator reports `Ready`.
+            // The API server reads a new webhook configuration later than the operator reports
+            // `Ready`.
             let other = world::custom(CONFIG, "other", &json!({}));
             let answer = admin.ask_create(&other).await?;
             ensure!(answer.denied_by() == Some(DeniedBy::Webhook), "{answer:?}");
@@ -109,7 +110,8 @@ impl Installation {
     }
 }
 
-/// Returns the changes of the config in their order, with the facts that each change affects. No change removes a node.
+/// Returns the changes of the config in their order, with the facts that each change affects. No
+/// change removes a node.
 fn settings() -> Vec<(&'static [Fact], bool, Value)> {
     let worker = "node-role.kubernetes.io/worker";
     let webhook = &[Fact::Defaulting, Fact::Validation];

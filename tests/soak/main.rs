@@ -1,5 +1,6 @@
-//! `make soak` runs two replicas under load for a limited time (`SOAK_SECONDS`, default 600). Certificates rotate, the config and
-//! other objects change, the API server restarts twice, and a replica is killed every half minute.
+//! `make soak` runs two replicas under load for a limited time (`SOAK_SECONDS`, default 600).
+//! Certificates rotate, the config and other objects change, the API server restarts twice, and a
+//! replica is killed every half minute.
 //!
 //! ```text
 //! schedule        the times of the kills

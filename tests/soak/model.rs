@@ -1,5 +1,5 @@
-//! The requests of the soak test, and their correct outcomes in a given state of the cluster. The model uses the same pure rules
-//! as the webhooks, without caches, watches and certificates.
+//! The requests of the soak test, and their correct outcomes in a given state of the cluster. The
+//! model uses the same pure rules as the webhooks, without caches, watches and certificates.
 
 use std::collections::BTreeMap;
 

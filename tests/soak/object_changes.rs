@@ -1,5 +1,6 @@
-//! Changes networks, node states, policies and ConfigMaps at a constant rate, and records each change in the history. After a
-//! failed write, it reads the object, so that the history stays correct.
+//! Changes networks, node states, policies and ConfigMaps at a constant rate, and records each
+//! change in the history. After a failed write, it reads the object, so that the history stays
+//! correct.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -46,8 +47,8 @@ impl ObjectChanges {
         tasks.spawn(async move {
             let mut order = facts();
             while !stopped.load(Ordering::Relaxed) {
-                // Each object changes once per round, in random order, so that no object changes faster than the comparison
-                // allows.
+                // Each object changes once per round, in random order, so that no object changes
+                // faster than the comparison allows.
                 random.shuffle(&mut order);
                 for fact in &order {
                     if stopped.load(Ordering::Relaxed) {

@@ -94,7 +94,8 @@ impl ProcessRecord {
             .unwrap_or_default()
     }
 
-    /// Returns the memory after the warm-up and at the end, as medians. Returns nothing for a process with a short lifetime.
+    /// Returns the memory after the warm-up and at the end, as medians. Returns nothing for a
+    /// process with a short lifetime.
     pub(crate) fn memory(&self) -> Option<(f64, f64)> {
         let warm: Vec<&Sample> = self
             .samples

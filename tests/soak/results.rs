@@ -1,5 +1,5 @@
-//! Counts the results of the calls: correct, wrong or failed. A failed call is no error if the API server was down or a replica
-//! was killed at the same time.
+//! Counts the results of the calls: correct, wrong or failed. A failed call is no error if the API
+//! server was down or a replica was killed at the same time.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use crate::history::Age;
 use crate::lock;
 
-/// The time after a kill in which connections can still go to the killed replica, as with kube-proxy.
+/// The time after a kill in which connections can still go to the killed replica, as with
+/// kube-proxy.
 const NOTICED: Duration = Duration::from_secs(1);
 /// The time after the readiness of the API server in which it is still busy.
 const COMING_UP: Duration = Duration::from_secs(1);

@@ -1,4 +1,5 @@
-//! The main loop of the soak test: it performs the scheduled actions, measures the replicas, and creates the report.
+//! The main loop of the soak test: it performs the scheduled actions, measures the replicas, and
+//! creates the report.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -31,12 +32,13 @@ const PRINT_EVERY: Duration = Duration::from_secs(10);
 const STARTING: Duration = Duration::from_secs(5);
 /// The time limit until the operator is idle.
 const SETTLING: Duration = Duration::from_secs(60);
-/// The time until the status shows the last change. A node is ready 10 s after a new spec if its config daemon reports nothing, and the
-/// status of its policies follows.
+/// The time until the status shows the last change. A node is ready 10 s after a new spec if its
+/// config daemon reports nothing, and the status of its policies follows.
 const LAST_STATUS: Duration = Duration::from_secs(16);
 /// The time of the measurement while the operator is idle.
 const IDLE_TIME: Duration = Duration::from_secs(6);
-/// The time until interrupted watches work again: the longest pause between two attempts, and a list.
+/// The time until interrupted watches work again: the longest pause between two attempts, and a
+/// list.
 const WATCHES_ARE_BACK: Duration = Duration::from_secs(15);
 /// The time limit for the start of the API server.
 const API_SERVER_START: Duration = Duration::from_secs(120);
@@ -175,7 +177,8 @@ impl Run {
                     .interrupted(since, Instant::now() + WATCHES_ARE_BACK);
                 self.restarts
                     .push(first_call..self.installation.cluster.calls()?.len());
-                // The previous leader may have lost the Lease, and either replica can be the leader now.
+                // The previous leader may have lost the Lease, and either replica can be the leader
+                // now.
                 self.leaderships += 2;
                 println!(
                     "[{:>4} s] the API server is ready",
@@ -251,7 +254,8 @@ impl Run {
         );
     }
 
-    /// Waits until no load is left, and checks that there are no writes. Returns the number of earlier calls.
+    /// Waits until no load is left, and checks that there are no writes. Returns the number of
+    /// earlier calls.
     async fn wait_until_idle(&mut self, before: &[Sample]) -> Result<usize> {
         for (number, process) in self.processes.iter_mut().enumerate() {
             // Wait for the effects of the last kill.

@@ -16,8 +16,8 @@ pub(crate) fn away(length: Duration) -> Duration {
     (length / 20).min(LONGEST_AWAY)
 }
 
-/// Returns the lifetime of a CA in seconds. A certificate that needs a renewal during an outage must stay valid until the end, so
-/// that the outage is at most a third of the lifetime.
+/// Returns the lifetime of a CA in seconds. A certificate that needs a renewal during an outage
+/// must stay valid until the end, so that the outage is at most a third of the lifetime.
 pub(crate) fn ca_lifetime(length: Duration) -> u64 {
     60 + 3 * away(length).as_secs()
 }
@@ -33,8 +33,8 @@ pub(crate) enum Action {
     RestartApiServer(Duration),
 }
 
-/// Returns the actions of a run in their order. In the second half, one replica is never killed, so that its memory can be
-/// measured over a long time.
+/// Returns the actions of a run in their order. In the second half, one replica is never killed, so
+/// that its memory can be measured over a long time.
 pub(crate) fn actions(length: Duration) -> Vec<(Duration, Action)> {
     let mut actions = Vec::new();
     let mut at = FIRST_KILL;

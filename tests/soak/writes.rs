@@ -1,5 +1,6 @@
-//! Checks the writes of the replicas in the audit log: no write without a change, except in the first reconcile of a new leader,
-//! and no more writes than reasons. An idle operator writes only for the rotation.
+//! Checks the writes of the replicas in the audit log: no write without a change, except in the
+//! first reconcile of a new leader, and no more writes than reasons. An idle operator writes only
+//! for the rotation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -77,7 +78,8 @@ impl Purpose {
             changes,
             seconds,
         } = reasons;
-        // A CA lasts for at least a minute, and its rotation has three steps. A certificate is issued every half minute.
+        // A CA lasts for at least a minute, and its rotation has three steps. A certificate is
+        // issued every half minute.
         let rotation = seconds / 6 + 10;
         match self {
             // A disabled component is deleted, and an enabled one is created.
@@ -165,8 +167,8 @@ pub(crate) fn examine(
     findings
 }
 
-/// Returns the rights that the roles never grant. An API server that has just started denies some allowed requests, and the
-/// operator may not need to repeat them.
+/// Returns the rights that the roles never grant. An API server that has just started denies some
+/// allowed requests, and the operator may not need to repeat them.
 fn never_allowed(calls: &[Call], restarts: &[Range<usize>]) -> Vec<String> {
     let describe = |call: &Call| format!("{} {}", call.verb, object(&call.uri));
     let allowed: BTreeSet<String> = calls

@@ -33,7 +33,8 @@ impl<'a> Account<'a> {
         Ok(Self::new(cluster, name))
     }
 
-    /// Gives the account these rules in one namespace or in all. The role and its binding have the name `role`.
+    /// Gives the account these rules in one namespace or in all. The role and its binding have the
+    /// name `role`.
     pub(crate) async fn grant(
         &self,
         role: &str,

@@ -1,5 +1,5 @@
-//! The binaries of the control plane. They are in `CONTROL_PLANE_ASSETS`, which the Makefile sets, or in the directory of
-//! `tests/control-plane/build.sh`.
+//! The binaries of the control plane. They are in `CONTROL_PLANE_ASSETS`, which the Makefile sets,
+//! or in the directory of `tests/control-plane/build.sh`.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -45,7 +45,8 @@ pub(crate) fn dra_flags() -> Result<&'static [&'static str]> {
     })
 }
 
-/// Returns true if the API server lacks `resource.k8s.io/v1`, and names the test that therefore skips its checks.
+/// Returns true if the API server lacks `resource.k8s.io/v1`, and names the test that therefore
+/// skips its checks.
 pub(crate) fn skips_dra() -> Result<bool> {
     let minor = kubernetes_minor()?;
     if minor < FIRST_WITH_DRA {

@@ -1,5 +1,5 @@
-//! The audit log of the API server for the ServiceAccounts in the operator's namespace. It shows the writes of the operator and
-//! denied requests.
+//! The audit log of the API server for the ServiceAccounts in the operator's namespace. It shows
+//! the writes of the operator and denied requests.
 
 use std::{
     fs::File,
@@ -34,8 +34,8 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Returns true if the request can change an object. Leases do not count, because the operator renews them all the time.
-    /// The dry runs that test the webhooks change nothing.
+    /// Returns true if the request can change an object. Leases do not count, because the operator
+    /// renews them all the time. The dry runs that test the webhooks change nothing.
     pub(crate) fn is_write(&self) -> bool {
         matches!(
             self.verb.as_str(),

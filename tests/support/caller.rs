@@ -1,4 +1,5 @@
-//! TLS connections to the webhook port of a replica without the API server, like an API server or an untrusted client.
+//! TLS connections to the webhook port of a replica without the API server, like an API server or
+//! an untrusted client.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

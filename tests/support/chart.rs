@@ -5,14 +5,15 @@ use serde_json::{Value, json};
 
 use super::{helm, user::User};
 
-/// Gives the ServiceAccount of the operator the roles of the chart for `in-process` or `dedicated` serving.
+/// Gives the ServiceAccount of the operator the roles of the chart for `in-process` or `dedicated`
+/// serving.
 pub(crate) async fn grant(admin: &User, serving: &str) -> Result<()> {
     let values = json!({ "operator": { "admissionControllers": { "serving": serving } } });
     grant_for(admin, &values).await
 }
 
-/// Gives the ServiceAccount of the operator the roles of the chart for these values, and creates the roles that the operator
-/// binds.
+/// Gives the ServiceAccount of the operator the roles of the chart for these values, and creates
+/// the roles that the operator binds.
 pub(crate) async fn grant_for(admin: &User, values: &Value) -> Result<()> {
     let objects = helm::render(values)?;
     for role in objects.of("Role").chain(objects.of("ClusterRole")) {

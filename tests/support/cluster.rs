@@ -1,5 +1,6 @@
-//! A cluster for one test: a control plane, its credentials, and a directory for the files of the test. A cluster from
-//! [`Cluster::installed`] or [`Cluster::seeded`] borrows its control plane from the pool. Each other one starts its own.
+//! A cluster for one test: a control plane, its credentials, and a directory for the files of the
+//! test. A cluster from [`Cluster::installed`] or [`Cluster::seeded`] borrows its control plane
+//! from the pool. Each other one starts its own.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -54,8 +55,9 @@ impl Cluster {
         Self::boot_with(false, flags).await
     }
 
-    /// Does the same with IPv4 and IPv6 cluster IPs that are valid as external addresses. The API server cannot call these Services.
-    /// It accepts all spellings of an address, as before Kubernetes 1.36.
+    /// Does the same with IPv4 and IPv6 cluster IPs that are valid as external addresses. The API
+    /// server cannot call these Services. It accepts all spellings of an address, as before
+    /// Kubernetes 1.36.
     pub(crate) async fn boot_with_routable_services() -> Result<Self> {
         const RANGES: &str = "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112";
         let flags: &[&str] = match assets::kubernetes_minor()? {
@@ -70,7 +72,8 @@ impl Cluster {
         Self::on(Loan::take(Content::Installed).await?).await
     }
 
-    /// Returns such a cluster with the nodes, networks and supported NICs of `tests/data/seed.yaml`.
+    /// Returns such a cluster with the nodes, networks and supported NICs of
+    /// `tests/data/seed.yaml`.
     pub(crate) async fn seeded() -> Result<Self> {
         Self::on(Loan::take(Content::Seeded).await?).await
     }
@@ -109,7 +112,8 @@ impl Cluster {
         self.plane.keep().start_api_server().await
     }
 
-    /// Stops the control plane, calls `change` with the data directory of etcd, and starts the control plane again.
+    /// Stops the control plane, calls `change` with the data directory of etcd, and starts the
+    /// control plane again.
     pub(crate) async fn change_etcd(
         &mut self,
         change: impl FnOnce(&Path) -> Result<()>,

@@ -1,5 +1,6 @@
-//! A stand-in for the config daemons of all nodes. They configure the first NIC of each node. If the NIC has virtual
-//! functions, a change needs a drain. `offline::stand_in` compares the steps with the recordings of a real node.
+//! A stand-in for the config daemons of all nodes. They configure the first NIC of each node. If
+//! the NIC has virtual functions, a change needs a drain. `offline::stand_in` compares the steps
+//! with the recordings of a real node.
 
 use std::collections::BTreeMap;
 
@@ -18,11 +19,13 @@ pub(crate) const COMPLETE: &str = "DrainComplete";
 
 /// The annotation of a node with the request of its config daemon.
 pub(crate) const STATE: &str = "sriovnetwork.openshift.io/state";
-/// The annotations of a node state with the progress of the operator and the request of the config daemon.
+/// The annotations of a node state with the progress of the operator and the request of the config
+/// daemon.
 pub(crate) const CURRENT: &str = "sriovnetwork.openshift.io/current-state";
 pub(crate) const DESIRED: &str = "sriovnetwork.openshift.io/desired-state";
 
-/// The number of attempts and reboots after which a config daemon that fails is idle, as a real one is during its backoff.
+/// The number of attempts and reboots after which a config daemon that fails is idle, as a real one
+/// is during its backoff.
 const RETRIES: u32 = 6;
 
 /// Writes the request of the config daemon of a node.
@@ -137,7 +140,8 @@ impl ConfigDaemons {
                 .unwrap_or_default();
             let fails = self.failing == Some(wanted);
             for step in daemon.next_steps(generation, wanted, annotation(state, CURRENT), fails) {
-                // One new pod changes no result, and pods for all nodes would double the time of a rollout.
+                // One new pod changes no result, and pods for all nodes would double the time of a
+                // rollout.
                 if fails || step != DaemonStep::ReplacePlugin {
                     daemon.perform(admin, state, step).await?;
                 }
@@ -148,7 +152,8 @@ impl ConfigDaemons {
 }
 
 impl ConfigDaemon {
-    /// Returns the next steps towards a spec with `wanted` virtual functions. `progress` is that of the drain.
+    /// Returns the next steps towards a spec with `wanted` virtual functions. `progress` is that of
+    /// the drain.
     pub(crate) fn next_steps(
         &mut self,
         generation: i64,
@@ -190,7 +195,8 @@ impl ConfigDaemon {
             (self.is_down, self.retries) = (true, self.retries + 1);
             steps.push(DaemonStep::ShutDown);
         } else if fails {
-            // The config daemon deletes the virtual functions, and reports no error. The node stays drained.
+            // The config daemon deletes the virtual functions, and reports no error. The node stays
+            // drained.
             (self.num_vfs, self.retries) = (0, self.retries + 1);
             steps.push(DaemonStep::Report("InProgress", 0));
         } else {

@@ -1,7 +1,8 @@
 //! The processes of a control plane: etcd and kube-apiserver on loopback addresses.
 //!
-//! Without a proxy, the API server connects to the ClusterIP of a webhook Service. The addresses of the Services belong to this
-//! machine, so that the API server calls the webhooks through `clientConfig.service` and `caBundle`.
+//! Without a proxy, the API server connects to the ClusterIP of a webhook Service. The addresses of
+//! the Services belong to this machine, so that the API server calls the webhooks through
+//! `clientConfig.service` and `caBundle`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,8 +25,9 @@ use super::{assets, audit};
 const BOOT_TIME: Duration = Duration::from_secs(120);
 /// An API server needs a processor for some seconds while it starts.
 static AT_ONCE: Semaphore = Semaphore::const_new(2);
-/// Enables an admission plugin that is active on OpenShift. Only the first start has this flag. After a restart, the plugin can miss
-/// the CRDs for 30 seconds, and then denies each new object that a custom resource owns.
+/// Enables an admission plugin that is active on OpenShift. Only the first start has this flag.
+/// After a restart, the plugin can miss the CRDs for 30 seconds, and then denies each new object
+/// that a custom resource owns.
 const CHECK_OWNER_REFERENCES: &str =
     "--enable-admission-plugins=OwnerReferencesPermissionEnforcement";
 
@@ -42,7 +44,8 @@ pub(super) struct ControlPlane {
 }
 
 impl ControlPlane {
-    /// Starts etcd and kube-apiserver. If `known_to_webhooks` is true, the API server presents a client certificate to webhooks.
+    /// Starts etcd and kube-apiserver. If `known_to_webhooks` is true, the API server presents a
+    /// client certificate to webhooks.
     pub(super) async fn boot(
         known_to_webhooks: bool,
         flags: &'static [&'static str],
@@ -128,7 +131,8 @@ impl ControlPlane {
         self.wait_until_ready().await
     }
 
-    /// Stops the control plane, calls `change` with the data directory of etcd, and starts the control plane again.
+    /// Stops the control plane, calls `change` with the data directory of etcd, and starts the
+    /// control plane again.
     pub(super) async fn change_etcd(
         &mut self,
         change: impl FnOnce(&Path) -> Result<()>,

@@ -1,5 +1,5 @@
-//! Saves and restores the content of a running etcd. The API server sees a restore in its watches, like any other write, but neither
-//! finalizers nor admission can stop it.
+//! Saves and restores the content of a running etcd. The API server sees a restore in its watches,
+//! like any other write, but neither finalizers nor admission can stop it.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;

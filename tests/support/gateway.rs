@@ -1,5 +1,5 @@
-//! A gateway between the operator and the API server that can cause failures. It accepts plain HTTP, passes the token of the
-//! operator on, and counts the requests.
+//! A gateway between the operator and the API server that can cause failures. It accepts plain
+//! HTTP, passes the token of the operator on, and counts the requests.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -35,9 +35,11 @@ pub(crate) enum Trouble {
     Gone,
     /// Requests get no response.
     Silence,
-    /// The next write, except of an Event, is passed on without a response. After that, requests get no response.
+    /// The next write, except of an Event, is passed on without a response. After that, requests
+    /// get no response.
     LastWrite,
-    /// The watches of the resources with these plurals stay open and get no events. Other requests are passed on.
+    /// The watches of the resources with these plurals stay open and get no events. Other requests
+    /// are passed on.
     StaleWatch(&'static [&'static str]),
     /// Each list of the Nodes takes two seconds.
     SlowNodes,
@@ -101,8 +103,8 @@ impl Gateway {
         format!("http://{}", self.address)
     }
 
-    /// Changes the handling of requests. Open watches end, except with `None`, `Silence`, `SlowNodes` and `StaleWatch`. With `Silence`, they stay
-    /// open and get no events.
+    /// Changes the handling of requests. Open watches end, except with `None`, `Silence`,
+    /// `SlowNodes` and `StaleWatch`. With `Silence`, they stay open and get no events.
     pub(crate) fn make(&self, trouble: Trouble) {
         self.trouble.send_replace(trouble);
     }

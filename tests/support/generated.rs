@@ -1,4 +1,5 @@
-//! Files that tests generate from the code. `make generate` writes them, and each other run compares them.
+//! Files that tests generate from the code. `make generate` writes them, and each other run
+//! compares them.
 
 use std::fs;
 

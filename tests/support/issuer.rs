@@ -1,5 +1,5 @@
-//! Certificates of other issuers, and stand-ins for cert-manager and the service CA of OpenShift. The stand-ins write the same
-//! fields as the real components, with their own field managers.
+//! Certificates of other issuers, and stand-ins for cert-manager and the service CA of OpenShift.
+//! The stand-ins write the same fields as the real components, with their own field managers.
 
 use std::time::Duration;
 
@@ -118,8 +118,8 @@ pub(crate) async fn live_bundle(admin: &User, kind: Kind, name: &str) -> Result<
 /// The component that a stand-in represents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// cert-manager with Certificates for the two Secrets. The CA injector follows the annotation of the webhook configurations,
-    /// and preserves the CAs in a `caBundle`.
+    /// cert-manager with Certificates for the two Secrets. The CA injector follows the annotation
+    /// of the webhook configurations, and preserves the CAs in a `caBundle`.
     CertManager,
     /// cert-manager before version 1.19, whose CA injector replaces a `caBundle`.
     OldCertManager,

@@ -1,4 +1,5 @@
-//! The kinds that the tests use, with their paths. A table replaces the discovery, so that the tests are easier to read.
+//! The kinds that the tests use, with their paths. A table replaces the discovery, so that the
+//! tests are easier to read.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -95,7 +96,8 @@ impl Kind {
         self.namespaced
     }
 
-    /// Returns the path of the collection. Namespaced kinds without a namespace are in the operator's namespace.
+    /// Returns the path of the collection. Namespaced kinds without a namespace are in the
+    /// operator's namespace.
     pub(crate) fn collection(self, namespace: Option<&str>) -> String {
         let prefix = if self.api_version.contains('/') {
             "/apis"

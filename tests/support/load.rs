@@ -1,6 +1,6 @@
-//! Sends admission requests to the API server at a constant rate, as dry runs. Half of them are policies, which the API server
-//! denies if no webhook responds. The others are pods, which do not change if no webhook responds. So the result always shows if
-//! a webhook responded.
+//! Sends admission requests to the API server at a constant rate, as dry runs. Half of them are
+//! policies, which the API server denies if no webhook responds. The others are pods, which do not
+//! change if no webhook responds. So the result always shows if a webhook responded.
 
 use std::sync::Arc;
 use std::sync::Mutex;
@@ -37,7 +37,8 @@ struct Shared {
     failed: Mutex<Vec<String>>,
 }
 
-/// Waits until the API server calls the webhooks. After a start or a new registration, this takes a moment.
+/// Waits until the API server calls the webhooks. After a start or a new registration, this takes a
+/// moment.
 pub(crate) async fn is_answered(admin: &User) -> Result<()> {
     eventually(LED_WITHIN, "the webhooks to be called", async || {
         call(admin, 1).await?;

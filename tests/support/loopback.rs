@@ -1,5 +1,6 @@
-//! The addresses of a cluster: a /16 of 127.0.0.0/8, which belongs to this machine. The lower half is the range of the Services.
-//! The upper half contains the control plane and the replicas. Each replica has its own address, so that the ports are fixed.
+//! The addresses of a cluster: a /16 of 127.0.0.0/8, which belongs to this machine. The lower half
+//! is the range of the Services. The upper half contains the control plane and the replicas. Each
+//! replica has its own address, so that the ports are fixed.
 
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener};
 

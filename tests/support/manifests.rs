@@ -1,5 +1,5 @@
-//! The objects that an administrator applies before the operator runs: the namespace, the CRDs, and the accounts, roles and
-//! admission policies of the install manifest.
+//! The objects that an administrator applies before the operator runs: the namespace, the CRDs, and
+//! the accounts, roles and admission policies of the install manifest.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use super::wait::eventually;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The kinds of the manifests that the tests need. The operator runs as a process, so that the Deployment is not necessary.
+/// The kinds of the manifests that the tests need. The operator runs as a process, so that the
+/// Deployment is not necessary.
 const KINDS: [&str; 11] = [
     "CustomResourceDefinition",
     "Namespace",

@@ -1,5 +1,5 @@
-//! The harness: a real control plane on loopback addresses, and the real operator with its own ServiceAccount. The harness has no
-//! expectations about the operator. They are in the tests.
+//! The harness: a real control plane on loopback addresses, and the real operator with its own
+//! ServiceAccount. The harness has no expectations about the operator. They are in the tests.
 //!
 //! ```text
 //! assets      -> the binaries of the control plane

@@ -1,5 +1,5 @@
-//! A webhook server of another program with its own CA. It denies every policy with a message that differs from those of the
-//! operator.
+//! A webhook server of another program with its own CA. It denies every policy with a message that
+//! differs from those of the operator.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

@@ -1,4 +1,5 @@
-//! A replica of the operator: the real program with its own address, like a pod, and with the token of its ServiceAccount.
+//! A replica of the operator: the real program with its own address, like a pod, and with the token
+//! of its ServiceAccount.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -95,7 +96,8 @@ pub(crate) struct Operator {
 }
 
 impl Operator {
-    /// Creates a replica for the cluster of the kubeconfig. Its files are in `directory`, which must exist longer.
+    /// Creates a replica for the cluster of the kubeconfig. Its files are in `directory`, which
+    /// must exist longer.
     pub(crate) async fn new(
         admin: &User,
         admin_kubeconfig: &str,
@@ -119,7 +121,8 @@ impl Operator {
         ] {
             environment.push((name.to_owned(), value.to_owned()));
         }
-        // A replica on the general loopback address represents one that is called from other machines.
+        // A replica on the general loopback address represents one that is called from other
+        // machines.
         let (webhook_host, ports) = if address == Ipv4Addr::LOCALHOST {
             (Ipv4Addr::UNSPECIFIED, Ports::free()?)
         } else {
@@ -186,8 +189,8 @@ impl Operator {
         self.arguments.push(argument.to_owned());
     }
 
-    /// Skips the waits that only other replicas and earlier backends need: the shutdown delay, and at the first start the wait for a
-    /// previous leader.
+    /// Skips the waits that only other replicas and earlier backends need: the shutdown delay, and
+    /// at the first start the wait for a previous leader.
     pub(crate) fn skip_waits(&mut self) {
         self.skips_waits = true;
     }
@@ -211,7 +214,8 @@ impl Operator {
         }
     }
 
-    /// Starts the process. `PREVIOUS_OPERATOR` can name the program of a release for the first start, so that a restart is an upgrade.
+    /// Starts the process. `PREVIOUS_OPERATOR` can name the program of a release for the first
+    /// start, so that a restart is an upgrade.
     pub(crate) fn start(&mut self) -> Result<()> {
         let mut arguments = vec![
             "run".to_owned(),

@@ -1,4 +1,5 @@
-//! The CA of the cluster, and the certificates of the API server and an administrator. The operator has its own certificates.
+//! The CA of the cluster, and the certificates of the API server and an administrator. The operator
+//! has its own certificates.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -101,7 +102,8 @@ fn params(
     Ok(params)
 }
 
-/// Returns a certificate without its version and its extensions, as `openssl x509 -req` of OpenSSL 3.0 writes it.
+/// Returns a certificate without its version and its extensions, as `openssl x509 -req` of OpenSSL
+/// 3.0 writes it.
 fn as_version_1(certificate: &str, ca: &KeyPair) -> Result<String> {
     const VERSION_3: [u8; 5] = [0xa0, 3, 2, 1, 2];
     const ECDSA_SHA256: [u8; 12] = [0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2];

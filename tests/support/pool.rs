@@ -1,5 +1,6 @@
-//! Lends control planes to tests, because the start of an API server takes longer than most tests. Before each loan, the pool restores
-//! the objects that the control plane had after its installation.
+//! Lends control planes to tests, because the start of an API server takes longer than most tests.
+//! Before each loan, the pool restores the objects that the control plane had after its
+//! installation.
 
 use std::collections::VecDeque;
 use std::ops::Deref;
@@ -50,7 +51,8 @@ struct Membership {
     _janitor: Janitor,
 }
 
-/// A control plane that a test uses. It returns to the pool when it is dropped, if it belongs there.
+/// A control plane that a test uses. It returns to the pool when it is dropped, if it belongs
+/// there.
 pub(super) struct Loan {
     membership: Option<Membership>,
     /// `None` only during the drop.
@@ -189,7 +191,8 @@ async fn has_kind(admin: &User, crd: &str, is_wanted: bool) -> Result<()> {
     .await
 }
 
-/// A process that removes a control plane when this process ends, because nothing drops the pool then.
+/// A process that removes a control plane when this process ends, because nothing drops the pool
+/// then.
 struct Janitor(Child);
 
 impl Janitor {

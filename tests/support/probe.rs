@@ -1,4 +1,5 @@
-//! Plain HTTP requests to the health and metrics ports of a replica, like those of kubelet and Prometheus.
+//! Plain HTTP requests to the health and metrics ports of a replica, like those of kubelet and
+//! Prometheus.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
@@ -33,7 +34,8 @@ impl Probe {
         self.address
     }
 
-    /// Succeeds if `/readyz` does. The error contains the response. A busy machine can delay a single answer.
+    /// Succeeds if `/readyz` does. The error contains the response. A busy machine can delay a
+    /// single answer.
     pub(crate) async fn ready(&self) -> Result<()> {
         let mut answer = timeout(PROBE_DEADLINE, self.get("/readyz")).await;
         for _ in 1..UNANSWERED_PROBES {

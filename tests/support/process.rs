@@ -1,5 +1,5 @@
-//! A child process. It ends when it is dropped. If this process is killed, the kernel ends the child (if `setpriv` is installed).
-//! The output goes to a file.
+//! A child process. It ends when it is dropped. If this process is killed, the kernel ends the
+//! child (if `setpriv` is installed). The output goes to a file.
 
 use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
@@ -116,8 +116,8 @@ impl Drop for Process {
     }
 }
 
-/// Starts a command from a thread that never ends. The kernel kills a child when the thread of its start ends, and each test has its
-/// own thread.
+/// Starts a command from a thread that never ends. The kernel kills a child when the thread of its
+/// start ends, and each test has its own thread.
 fn spawn(command: Command) -> Result<Child> {
     type Order = (Command, mpsc::Sender<std::io::Result<Child>>);
     static ORDERS: LazyLock<mpsc::Sender<Order>> = LazyLock::new(|| {

@@ -1,5 +1,6 @@
-//! A replacement for kube-proxy and the readiness probes of the kubelet. It forwards connections from the ClusterIP of a Service
-//! to the target port of a ready replica with matching labels. Without a ready replica, connections are refused.
+//! A replacement for kube-proxy and the readiness probes of the kubelet. It forwards connections
+//! from the ClusterIP of a Service to the target port of a ready replica with matching labels.
+//! Without a ready replica, connections are refused.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -74,7 +75,8 @@ struct Forwarder {
 }
 
 impl ServiceProxy {
-    /// Watches the Services in the operator's namespace and serves those with port 443. Probes the replicas with this period.
+    /// Watches the Services in the operator's namespace and serves those with port 443. Probes the
+    /// replicas with this period.
     pub(crate) fn start(client: Client, every: Duration) -> Self {
         let pods = Arc::new(Mutex::new(Vec::new()));
         let mut tasks = JoinSet::new();
@@ -173,7 +175,8 @@ fn described(service: &Service) -> Option<(SocketAddr, IntOrString, BTreeMap<Str
 }
 
 impl Pod {
-    /// Returns the endpoint of a pod for a target port. A pod without a port of this name is no endpoint.
+    /// Returns the endpoint of a pod for a target port. A pod without a port of this name is no
+    /// endpoint.
     fn endpoint(&self, target: &IntOrString) -> Option<SocketAddr> {
         let port = match target {
             IntOrString::Int(port) => u16::try_from(*port).ok()?,
@@ -191,7 +194,8 @@ async fn probe(
 ) {
     while !ready_pods.is_closed() {
         let (mut ready, has_lost_one) = probe_all(&pods, &ready_pods).await;
-        // A test stops a replica as soon as the next one is ready, which can happen between two probes of one round.
+        // A test stops a replica as soon as the next one is ready, which can happen between two
+        // probes of one round.
         if has_lost_one {
             ready = probe_all(&pods, &ready_pods).await.0;
         }

@@ -1,5 +1,6 @@
-//! The environment of most tests: a cluster with the installed operator and some nodes, one replica, and the proxy. At the end,
-//! it prints the log of the replica, which the test runner shows for a failed test.
+//! The environment of most tests: a cluster with the installed operator and some nodes, one
+//! replica, and the proxy. At the end, it prints the log of the replica, which the test runner
+//! shows for a failed test.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -116,7 +117,8 @@ impl Scene {
         Ok(self)
     }
 
-    /// Waits until the API server calls all three webhooks. It reads a new configuration later than the operator reports `Ready`.
+    /// Waits until the API server calls all three webhooks. It reads a new configuration later than
+    /// the operator reports `Ready`.
     pub(crate) async fn is_called(&self) -> Result<()> {
         self.is_validating().await?;
         is_answered(self.admin()).await
@@ -133,8 +135,8 @@ impl Scene {
         .await
     }
 
-    /// Probes the readiness as rarely as a kubelet from now on. A replica that is unready for a moment gets no calls for some
-    /// seconds then.
+    /// Probes the readiness as rarely as a kubelet from now on. A replica that is unready for a
+    /// moment gets no calls for some seconds then.
     #[allow(dead_code, reason = "not every test binary has outages")]
     pub(crate) fn probe_rarely(&self) {
         self.proxy.probe_every(PROBED_RARELY);
@@ -145,7 +147,8 @@ impl Scene {
         self.cluster.admin()
     }
 
-    /// Creates another replica behind the Services, which is not started. The first one has number 1.
+    /// Creates another replica behind the Services, which is not started. The first one has
+    /// number 1.
     pub(crate) async fn replica(&self, number: u8) -> Result<Operator> {
         let operator = self.cluster.operator(number).await?;
         self.proxy.add(operator.pod());
@@ -168,7 +171,8 @@ impl Scene {
         .await
     }
 
-    /// Runs a pod of a deployed DaemonSet behind the Services, and sets the status of the DaemonSet after the pod is ready.
+    /// Runs a pod of a deployed DaemonSet behind the Services, and sets the status of the DaemonSet
+    /// after the pod is ready.
     pub(crate) async fn run_pod_of(&self, name: &str, number: u8) -> Result<Workload> {
         let daemon_set = eventually(PATIENCE, &format!("DaemonSet {name}"), async || {
             self.admin().must_get(DAEMON_SET, name).await
@@ -216,8 +220,8 @@ impl Scene {
             .map(drop)
     }
 
-    /// Waits until the condition `Ready` is True for the current generation of the config. If no webhook responds, the operator
-    /// registers the webhooks after 30 s.
+    /// Waits until the condition `Ready` is True for the current generation of the config. If no
+    /// webhook responds, the operator registers the webhooks after 30 s.
     pub(crate) async fn is_ready(&mut self) -> Result<()> {
         let admin = self.cluster.admin();
         eventually(PATIENCE * 3, "the configuration to be Ready", async || {
@@ -239,7 +243,8 @@ impl Scene {
         self.is_ready().await
     }
 
-    /// Waits until the condition `Ready` is False with this reason and a message that contains all these texts.
+    /// Waits until the condition `Ready` is False with this reason and a message that contains all
+    /// these texts.
     pub(crate) async fn is_not_ready(&self, reason: &str, said: &[&str]) -> Result<Value> {
         eventually(PATIENCE, "the configuration not to be Ready", async || {
             let config = self.admin().must_get(CONFIG, "default").await?;
@@ -338,7 +343,8 @@ impl Scene {
         .await
     }
 
-    /// Returns the requests of the operator, except watches, requests for Leases, and writes of Events.
+    /// Returns the requests of the operator, except watches, requests for Leases, and writes of
+    /// Events.
     pub(crate) fn requests(&self) -> Result<Vec<Call>> {
         let mut calls = self.cluster.calls()?;
         calls.retain(|call| {
@@ -361,7 +367,8 @@ impl Scene {
         eventually(PATIENCE, "the final phases", check).await
     }
 
-    /// Waits until the operator writes nothing for a while, not even Events. Returns the number of writes until then.
+    /// Waits until the operator writes nothing for a while, not even Events. Returns the number of
+    /// writes until then.
     pub(crate) async fn settled_writes(&self) -> Result<usize> {
         self.wait_for_final_phases().await?;
         let mut before = self.writes()?.len();
@@ -384,8 +391,9 @@ impl Scene {
         })
     }
 
-    /// Fails unless the operator becomes idle and sends no requests for a while. Watches and requests for Leases and Events do
-    /// not count, unless they are denied or their kind is unknown.
+    /// Fails unless the operator becomes idle and sends no requests for a while. Watches and
+    /// requests for Leases and Events do not count, unless they are denied or their kind is
+    /// unknown.
     pub(crate) async fn is_quiet(&self, why: &str) -> Result<()> {
         let mark = self.wait_until_idle(why).await?;
         self.stays_quiet(&mark, why).await

@@ -188,7 +188,8 @@ impl User {
             .ok_or_else(|| anyhow!("{} {name} is not there", kind.name))
     }
 
-    /// Returns all objects of a kind in the operator's namespace, or all cluster-scoped objects of the kind.
+    /// Returns all objects of a kind in the operator's namespace, or all cluster-scoped objects of
+    /// the kind.
     pub(crate) async fn list(&self, kind: Kind) -> Result<Vec<Value>> {
         let mut list = self
             .call(Method::GET, &kind.collection(None), JSON, None)
@@ -232,8 +233,8 @@ impl User {
         self.post(object, "?dryRun=All").await
     }
 
-    /// Replaces an object as a dry run, and returns the response. Repeats the request if the operator has changed the object
-    /// after the read.
+    /// Replaces an object as a dry run, and returns the response. Repeats the request if the
+    /// operator has changed the object after the read.
     pub(crate) async fn ask_update(&self, object: &Value) -> Result<Answer> {
         let path = path_of(object)?;
         let dry_run = format!("{path}?dryRun=All");

@@ -9,14 +9,16 @@ use anyhow::{Context, Result, bail, ensure};
 use tokio::time::Instant;
 
 const PAUSE: Duration = Duration::from_millis(25);
-/// A long wait asks less often. Otherwise, the waiting tests of a busy machine take the CPU from what they wait for.
+/// A long wait asks less often. Otherwise, the waiting tests of a busy machine take the CPU from
+/// what they wait for.
 const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 /// The time in which a busy machine reaches a new state.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// The time after which a wait fails although it still sees new states.
 const HARD_LIMIT: Duration = Duration::from_secs(600);
 
-/// A wait that continues while it sees new states, so that it fails if something is stuck, and not if the machine is slow.
+/// A wait that continues while it sees new states, so that it fails if something is stuck, and not
+/// if the machine is slow.
 pub(crate) struct Wait {
     what: String,
     patience: Duration,
@@ -80,8 +82,8 @@ impl Wait {
     }
 }
 
-/// Repeats `attempt` until it succeeds. The text of its error is the state. After `patience` without a new one, fails with the
-/// last error.
+/// Repeats `attempt` until it succeeds. The text of its error is the state. After `patience`
+/// without a new one, fails with the last error.
 pub(crate) async fn eventually<T>(
     patience: Duration,
     what: &str,
@@ -90,8 +92,8 @@ pub(crate) async fn eventually<T>(
     Wait::new(patience, what).repeat(attempt).await
 }
 
-/// Repeats `attempt` until it succeeds. After `limit`, fails with the last error. Use this function if the time is the subject of
-/// the test, or if the test waits for changes to end.
+/// Repeats `attempt` until it succeeds. After `limit`, fails with the last error. Use this function
+/// if the time is the subject of the test, or if the test waits for changes to end.
 pub(crate) async fn within<T>(
     limit: Duration,
     what: &str,
@@ -104,7 +106,8 @@ pub(crate) async fn within<T>(
     wait.repeat(attempt).await
 }
 
-/// How long changes took to apply. Only the tests in `tests/timed` compare these times with a limit.
+/// How long changes took to apply. Only the tests in `tests/timed` compare these times with a
+/// limit.
 #[derive(Debug, Default)]
 pub(crate) struct Delays(Vec<(String, Duration)>);
 

@@ -1,5 +1,5 @@
-//! A pod of a rendered DaemonSet that runs the operator: the real program with the arguments and the environment of the
-//! container, and with the ServiceAccount of the pod.
+//! A pod of a rendered DaemonSet that runs the operator: the real program with the arguments and
+//! the environment of the container, and with the ServiceAccount of the pod.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

@@ -1,5 +1,5 @@
-//! Loads the objects of a cluster in their order: namespaces first, the status of node states through its subresource, and the
-//! config last.
+//! Loads the objects of a cluster in their order: namespaces first, the status of node states
+//! through its subresource, and the config last.
 
 use std::collections::BTreeMap;
 

@@ -19,8 +19,8 @@ const UNTRUSTED_CLIENTS: u32 = 10_000;
 /// The number of connections without a response that a replica accepts from one address.
 const NEW_CONNECTIONS: usize = 3000;
 
-/// Raises the limit of open files, because the test process has the client side of all connections. Only root can exceed the hard
-/// limit.
+/// Raises the limit of open files, because the test process has the client side of all connections.
+/// Only root can exceed the hard limit.
 fn raise_file_limit(files: u64) -> Result<()> {
     let limit = getrlimit(Resource::Nofile);
     let maximum = limit.maximum.map(|most| most.max(files));
@@ -43,7 +43,8 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
     let open = scene.operator.open_files()?;
     let load = Load::start(scene.admin(), 20).await?;
 
-    // Most of the ten thousand connections are silent. Some send no TLS, or only the beginning of a handshake.
+    // Most of the ten thousand connections are silent. Some send no TLS, or only the beginning of a
+    // handshake.
     let mut silent = Vec::new();
     let mut noisy = JoinSet::new();
     for number in 0..UNTRUSTED_CLIENTS {

@@ -1,4 +1,5 @@
-//! The operator reacts to each change within its time limit. The tests in `tests/cluster` check the reactions themselves.
+//! The operator reacts to each change within its time limit. The tests in `tests/cluster` check the
+//! reactions themselves.
 
 use std::time::Duration;
 
@@ -67,7 +68,8 @@ async fn a_new_supported_nic_applies_within_a_second() -> Result<()> {
 #[tokio::test]
 async fn a_change_of_the_config_is_deployed_within_half_a_second() -> Result<()> {
     let scene = Scene::registered().await?;
-    // The condition `Ready` does not wait for the other controllers, and their first writes would delay the changes.
+    // The condition `Ready` does not wait for the other controllers, and their first writes would
+    // delay the changes.
     scene.settled_writes().await?;
     let delays = components::toggle_a_field(&scene).await?;
     delays.are_within(Duration::from_millis(500))

@@ -1,7 +1,9 @@
-//! Finds the end of a nested JSON value. A search byte by byte would take longer than the rest of an admission decision.
+//! Finds the end of a nested JSON value. A search byte by byte would take longer than the rest of
+//! an admission decision.
 //!
-//! The search handles blocks of 64 bytes. For each block, masks with one bit per byte show the quotes, backslashes and brackets.
-//! A few shifts of the masks then show which brackets are inside strings.
+//! The search handles blocks of 64 bytes. For each block, masks with one bit per byte show the
+//! quotes, backslashes and brackets. A few shifts of the masks then show which brackets are inside
+//! strings.
 
 use wide::u8x16;
 
@@ -12,8 +14,8 @@ const LANES: usize = 16;
 /// The only bit in which `[` and `]` differ from `{` and `}`.
 const BRACE_BIT: u8 = b'{' ^ b'[';
 
-/// Returns the length of the value at the start of `bytes`, which starts with an opening bracket. Returns `None` if the closing
-/// bracket is missing.
+/// Returns the length of the value at the start of `bytes`, which starts with an opening bracket.
+/// Returns `None` if the closing bracket is missing.
 pub(super) fn nested_length(bytes: &[u8]) -> Option<usize> {
     let mut search = EndSearch::default();
     let (blocks, rest) = bytes.as_chunks::<BLOCK>();
@@ -29,7 +31,8 @@ pub(super) fn nested_length(bytes: &[u8]) -> Option<usize> {
         .map(|end| blocks.len() * BLOCK + end)
 }
 
-/// The positions of the important characters in a block, with one bit per byte. The lowest bit is the first byte.
+/// The positions of the important characters in a block, with one bit per byte. The lowest bit is
+/// the first byte.
 #[derive(Default)]
 struct BlockMasks {
     quotes: u64,
@@ -69,7 +72,8 @@ struct EndSearch {
 }
 
 impl EndSearch {
-    /// Scans a block. Returns the length up to the closing bracket of the value, if the bracket is in this block.
+    /// Scans a block. Returns the length up to the closing bracket of the value, if the bracket is
+    /// in this block.
     fn scan_block(&mut self, block: &[u8; BLOCK]) -> Option<usize> {
         let masks = BlockMasks::new(block);
         let escaped = self.escaped(masks.backslashes);

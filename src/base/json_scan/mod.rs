@@ -1,9 +1,11 @@
-//! Finds parts of a JSON text without decoding the rest, because admission needs only small parts of a review.
+//! Finds parts of a JSON text without decoding the rest, because admission needs only small parts
+//! of a review.
 //!
-//! Plain serde needs more processor time than `docs/develop/benchmarks.md` promises, and `deny.toml` explains why `RawValue` is not safe.
+//! Plain serde needs more processor time than `docs/develop/benchmarks.md` promises, and
+//! `deny.toml` explains why `RawValue` is not safe.
 //!
-//! The scanner skips a value by its quotes and brackets, without a check that the value is valid JSON. The caller decodes the
-//! parts that it uses, for example with [`string`].
+//! The scanner skips a value by its quotes and brackets, without a check that the value is valid
+//! JSON. The caller decodes the parts that it uses, for example with [`string`].
 
 mod blocks;
 
@@ -12,7 +14,8 @@ use std::borrow::Cow;
 use blocks::nested_length;
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 
-/// The most values that the operator decodes from a text of a user. A decoded value can need a hundred times the memory of its text.
+/// The most values that the operator decodes from a text of a user. A decoded value can need a
+/// hundred times the memory of its text.
 pub const MAX_VALUES: usize = 50_000;
 
 /// The bytes that the search in a string compares together.
@@ -23,8 +26,8 @@ const LOW_BITS: u64 = u64::MAX / 0xff;
 const QUOTES: u64 = LOW_BITS * b'"' as u64;
 const BACKSLASHES: u64 = LOW_BITS * b'\\' as u64;
 
-/// A position in a JSON text. If a method returns `None`, the text does not have the expected format. Do not use the scanner
-/// after that.
+/// A position in a JSON text. If a method returns `None`, the text does not have the expected
+/// format. Do not use the scanner after that.
 #[derive(Debug, Clone)]
 pub struct Scanner<'a> {
     text: &'a str,
@@ -36,9 +39,9 @@ impl<'a> Scanner<'a> {
         Self { text, at: 0 }
     }
 
-    /// Calls `member` for each member of an object, with the key and with the scanner at the value. `member` must move the
-    /// scanner past the value, for example with [`value`](Self::value). Returns `None` if `member` does, or if a key contains
-    /// escapes.
+    /// Calls `member` for each member of an object, with the key and with the scanner at the value.
+    /// `member` must move the scanner past the value, for example with [`value`](Self::value).
+    /// Returns `None` if `member` does, or if a key contains escapes.
     pub fn members(
         &mut self,
         mut member: impl FnMut(&'a str, &mut Self) -> Option<()>,
@@ -65,8 +68,8 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// Calls `element` for each element of a list, with the scanner at the element. `element` must move the scanner past the
-    /// element.
+    /// Calls `element` for each element of a list, with the scanner at the element. `element` must
+    /// move the scanner past the element.
     pub fn elements(&mut self, mut element: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
         self.expect(b'[')?;
         if self.peek()? == b']' {
@@ -120,7 +123,8 @@ impl<'a> Scanner<'a> {
         self.peek().is_none()
     }
 
-    /// Moves from the inside of a string past its closing quote. Returns true if the string contains escapes.
+    /// Moves from the inside of a string past its closing quote. Returns true if the string
+    /// contains escapes.
     fn skip_string(&mut self) -> Option<bool> {
         let bytes = self.text.as_bytes();
         let mut has_escapes = false;
@@ -158,13 +162,14 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Stores the value of a member. Returns `None` if there is already a value, because no client repeats a member.
+/// Stores the value of a member. Returns `None` if there is already a value, because no client
+/// repeats a member.
 pub fn set_once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
     slot.replace(value).is_none().then_some(())
 }
 
-/// Returns the text of a member of an object. Returns `None` if the member is missing or null, if a key contains an escape,
-/// or if the text is no object.
+/// Returns the text of a member of an object. Returns `None` if the member is missing or null, if a
+/// key contains an escape, or if the text is no object.
 pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
     let mut found = None;
     Scanner::new(json).members(|key, scanner| {
@@ -192,7 +197,8 @@ pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
     Ok(elements)
 }
 
-/// Decodes a list or an object. Fails early for a string, because serde is slow to quote a long string in its error.
+/// Decodes a list or an object. Fails early for a string, because serde is slow to quote a long
+/// string in its error.
 pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
     if json.trim_ascii_start().starts_with('"') {
         return Err(serde_json::Error::custom("invalid type: string"));
@@ -200,25 +206,29 @@ pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_jso
     serde_json::from_str(json)
 }
 
-/// Decodes a JSON string, and borrows the text if it has no escapes. Returns `None` for other values.
+/// Decodes a JSON string, and borrows the text if it has no escapes. Returns `None` for other
+/// values.
 pub fn string(json: &str) -> Option<Cow<'_, str>> {
     #[derive(serde::Deserialize)]
     struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
     serde_json::from_str(json).ok().map(|Text(text)| text)
 }
 
-/// Returns true if a JSON text can have more than `max` values: if it has more opening brackets and commas outside of strings.
+/// Returns true if a JSON text can have more than `max` values: if it has more opening brackets and
+/// commas outside of strings.
 pub fn has_more_values(json: &str, max: usize) -> bool {
     json.len() > max && count_values(json) > max
 }
 
-/// Returns the number of opening brackets and commas outside of strings, which limits the number of values.
+/// Returns the number of opening brackets and commas outside of strings, which limits the number of
+/// values.
 pub fn count_values(json: &str) -> usize {
     let values = outside_of_strings(json).filter(|byte| matches!(byte, b'[' | b'{' | b','));
     values.count()
 }
 
-/// Decodes a whole object that a node or a user has written. Fails if it has more than [`MAX_VALUES`] values.
+/// Decodes a whole object that a node or a user has written. Fails if it has more than
+/// [`MAX_VALUES`] values.
 pub fn decode_limited<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
     if has_more_values(json, MAX_VALUES) {
         return Err(serde_json::Error::custom(format!(

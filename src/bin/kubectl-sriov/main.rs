@@ -1,6 +1,8 @@
-//! The plugin of kubectl: runs `sriov-operator` from the same directory under the name of this program.
+//! The plugin of kubectl: runs `sriov-operator` from the same directory under the name of this
+//! program.
 //!
-//! `cargo install` creates no links, and a second copy of `sriov-operator` would take minutes to build.
+//! `cargo install` creates no links, and a second copy of `sriov-operator` would take minutes to
+//! build.
 
 use std::{
     env, io,

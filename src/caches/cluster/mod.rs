@@ -1,6 +1,8 @@
-//! Validates custom resources against the cluster: nodes, node states, policies, pools and supported NICs.
+//! Validates custom resources against the cluster: nodes, node states, policies, pools and
+//! supported NICs.
 //!
-//! The caches keep a [`Cluster`] up to date, which has the indexes that make a validation fast in a large cluster.
+//! The caches keep a [`Cluster`] up to date, which has the indexes that make a validation fast in a
+//! large cluster.
 
 use std::{sync::Arc, time::Duration};
 
@@ -99,12 +101,13 @@ impl ClusterStores {
         })
     }
 
-    /// Validates an object against the stored ones. Returns `None` if this needs a new list of the policies. Call
-    /// [`list_policies`](Self::list_policies) then, and this again with `is_listed`.
+    /// Validates an object against the stored ones. Returns `None` if this needs a new list of the
+    /// policies. Call [`list_policies`](Self::list_policies) then, and this again with `is_listed`.
     ///
-    /// The watch may not show a policy yet that was created a moment ago. If the decision depends on a policy that this replica
-    /// has just admitted, the review waits for a new list. An admitted policy alone never changes a decision, because everybody
-    /// who reaches the webhook can send a review of a policy that is never stored.
+    /// The watch may not show a policy yet that was created a moment ago. If the decision depends
+    /// on a policy that this replica has just admitted, the review waits for a new list. An
+    /// admitted policy alone never changes a decision, because everybody who reaches the webhook
+    /// can send a review of a policy that is never stored.
     pub fn validate(
         &self,
         subject: &ValidationSubject<'_>,
@@ -122,7 +125,8 @@ impl ClusterStores {
             validate::validate(subject, ClusterView { cluster, admitted }, settings)
         };
         if subject.kind != ResourceKind::NodePolicy {
-            // For these kinds, policies cause only warnings. A network often follows its policy within milliseconds.
+            // For these kinds, policies cause only warnings. A network often follows its policy
+            // within milliseconds.
             let admitted = self.recent.at(Instant::now());
             return Ok(Some(if self.check_filled().is_ok() {
                 compare(&self.cluster.snapshot(), &admitted)
@@ -134,7 +138,8 @@ impl ClusterStores {
             return Ok(None);
         }
         let _only_review = self.policy_review.lock();
-        // The admitted policies come first, because the watch adds a policy to the cluster before it removes it from them.
+        // The admitted policies come first, because the watch adds a policy to the cluster before
+        // it removes it from them.
         let admitted = self.recent.at(Instant::now());
         let cluster = self.cluster.snapshot();
         let validation = compare(&cluster, &[]);
@@ -150,7 +155,8 @@ impl ClusterStores {
         Ok(Some(validation))
     }
 
-    /// Returns the warnings about the deletion of an object. There are none while a cache is not filled.
+    /// Returns the warnings about the deletion of an object. There are none while a cache is not
+    /// filled.
     pub(crate) fn deletion_warnings(
         &self,
         subject: &ValidationSubject<'_>,
@@ -169,7 +175,8 @@ impl ClusterStores {
             .update(|cluster| cluster.set_installation(installation));
     }
 
-    /// Waits until the cache has a new list of the policies. Reviews that wait at the same time share a list.
+    /// Waits until the cache has a new list of the policies. Reviews that wait at the same time
+    /// share a list.
     pub async fn list_policies(&self) -> Result<(), StoreUnavailable> {
         let list = self
             .policy_list
@@ -219,7 +226,8 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                     state.report,
                     DaemonReport::Applied | DaemonReport::Differing(_)
                 );
-                // The last report of a config daemon that is gone would deny `disableDrain` forever.
+                // The last report of a config daemon that is gone would deny `disableDrain`
+                // forever.
                 let has_daemon = state.written.keep_until.is_none() || state.is_daemon_away();
                 cluster.update(|cluster| {
                     cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
@@ -249,7 +257,8 @@ fn follow_policies(
             return;
         };
         cluster.update(|cluster| cluster.set_policy(name, policy.parsed.clone()));
-        // A new status says nothing about an admitted policy. It can belong to a deleted policy with the same name and spec.
+        // A new status says nothing about an admitted policy. It can belong to a deleted policy
+        // with the same name and spec.
         if !change.has_changed(|policy| &policy.parsed) {
             return;
         }
@@ -285,7 +294,8 @@ fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Sub
     })
 }
 
-/// Follows the settings of the config daemon. No review waits for the first list, because the default settings deny nothing.
+/// Follows the settings of the config daemon. No review waits for the first list, because the
+/// default settings deny nothing.
 fn follow_config(
     config: &Cache<SriovOperatorConfig>,
     cluster: SharedIndex<Cluster>,

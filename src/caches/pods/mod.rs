@@ -63,8 +63,8 @@ pub struct PodStores {
 }
 
 impl PodStores {
-    /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use `review_client`. `start_up` has the
-    /// values that the `ConfigMap` does not set.
+    /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use
+    /// `review_client`. `start_up` has the values that the `ConfigMap` does not set.
     pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
         let nads: SharedIndex<Nads> = SharedIndex::default();
         let cache = caches.nads();
@@ -129,7 +129,8 @@ impl PodStores {
         Ok(read(&self.nads.snapshot()))
     }
 
-    /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the same time share a list.
+    /// Lists the NADs, and returns those that the watch has not shown. The reviews that wait at the
+    /// same time share a list.
     ///
     /// # Errors
     /// The list failed or takes longer than `limit`, or too many reviews wait for one.
@@ -145,7 +146,8 @@ impl PodStores {
         })
     }
 
-    /// Reads the claims of a pod and their classes. The result lacks the objects that cannot be read in time.
+    /// Reads the claims of a pod and their classes. The result lacks the objects that cannot be
+    /// read in time.
     pub(crate) async fn read_claims(&self, needed: &NeededClaims) -> ClaimObjects {
         self.claims.read(&needed.namespace, &needed.sources).await
     }

@@ -20,7 +20,8 @@ use crate::{
     settings::Lifetimes,
 };
 
-/// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it earlier.
+/// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it
+/// earlier.
 const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Everything that decides the next step.
@@ -34,7 +35,8 @@ pub struct RotationInput<'a> {
     pub state: CaState,
     /// The serving Secrets, one for each Service.
     pub secrets: &'a [ServingSecret],
-    /// The `caBundle` of every webhook configuration that exists. It is empty if the API server cannot read it.
+    /// The `caBundle` of every webhook configuration that exists. It is empty if the API server
+    /// cannot read it.
     pub live: &'a [Bundle],
 }
 
@@ -129,7 +131,8 @@ impl RotationPlan {
     }
 }
 
-/// Decides the next step. Planning again after that step returns the same state and no further step.
+/// Decides the next step. Planning again after that step returns the same state and no further
+/// step.
 pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     let RotationInput {
         now,
@@ -140,7 +143,8 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     } = input;
     let mut changes = Vec::new();
 
-    // A CA that is not valid now cannot issue. Its certificate stays in the bundle until it expires.
+    // A CA that is not valid now cannot issue. Its certificate stays in the bundle until it
+    // expires.
     let is_invalid = |ca: &CertificateWithKey| !ca.certificate().validity().is_valid_at(now);
     if let Some(ca) = state.current.take_if(|ca| is_invalid(ca)) {
         state.retired.insert(ca.certificate().clone());
@@ -196,8 +200,9 @@ pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     })
 }
 
-/// Returns whether the known CAs issued every valid serving certificate. This is false if the CA Secret was lost, damaged or restored
-/// from a backup. Then the CAs of the live bundles stay trusted.
+/// Returns whether the known CAs issued every valid serving certificate. This is false if the CA
+/// Secret was lost, damaged or restored from a backup. Then the CAs of the live bundles stay
+/// trusted.
 fn has_all_issuers(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -> bool {
     let bundle = state.bundle();
     state.current.is_some()
@@ -206,7 +211,8 @@ fn has_all_issuers(state: &CaState, secrets: &[ServingSecret], now: Timestamp) -
         })
 }
 
-/// Makes the successor the current CA if no webhook call can fail. Returns the expiry time of the activated CA.
+/// Makes the successor the current CA if no webhook call can fail. Returns the expiry time of the
+/// activated CA.
 fn activate_successor(
     state: &mut CaState,
     now: Timestamp,
@@ -234,8 +240,8 @@ fn activate_successor(
     Some(expires)
 }
 
-/// Returns whether a webhook that works could fail if a new CA issued at once. If a webhook has no valid certificate, or soon
-/// has none, waiting does not help.
+/// Returns whether a webhook that works could fail if a new CA issued at once. If a webhook has no
+/// valid certificate, or soon has none, waiting does not help.
 fn has_working_webhooks(state: &CaState, now: Timestamp, secrets: &[ServingSecret]) -> bool {
     let works = |secret: &ServingSecret| {
         secret

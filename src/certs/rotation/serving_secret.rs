@@ -107,8 +107,8 @@ impl IssuingState<'_> {
         }
     }
 
-    /// Returns whether a certificate is due for renewal. While a successor waits, the certificate waits too, until its last sixth.
-    /// A new certificate must expire later than the old one.
+    /// Returns whether a certificate is due for renewal. While a successor waits, the certificate
+    /// waits too, until its last sixth. A new certificate must expire later than the old one.
     fn is_due(&self, certificate: &Certificate, current: &Certificate) -> bool {
         let validity = certificate.validity();
         let due_at = if self.rotating {

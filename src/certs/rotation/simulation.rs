@@ -1,6 +1,7 @@
-//! Simulates several rotations in compressed time. Everything can be late: the leader writes one bundle after the other and
-//! sees them later, replicas load Secrets later, and the leader dies between any two writes. At each step, the live bundle of
-//! every configuration must accept the certificate of every replica.
+//! Simulates several rotations in compressed time. Everything can be late: the leader writes one
+//! bundle after the other and sees them later, replicas load Secrets later, and the leader dies
+//! between any two writes. At each step, the live bundle of every configuration must accept the
+//! certificate of every replica.
 
 use std::time::Duration;
 
@@ -195,7 +196,8 @@ impl World {
             }
         }
         for (index, called) in CALLS.into_iter().enumerate() {
-            // A configuration is created when the first replica serves a certificate that the bundle verifies.
+            // A configuration is created when the first replica serves a certificate that the
+            // bundle verifies.
             let slot = &self.slots[called];
             let ready = slot.current().is_some_and(|certificate| {
                 let service = &slot.endpoint().service;

@@ -1,7 +1,8 @@
 //! The content of the CA Secret: the CA that issues, its successor, and the retired CAs.
 //!
-//! Reading never fails. It reports an invalid value and ignores it, and keeps every certificate that can still be trusted.
-//! Writing returns the complete data of the Secret, so that equal bytes mean "nothing to do".
+//! Reading never fails. It reports an invalid value and ignores it, and keeps every certificate
+//! that can still be trusted. Writing returns the complete data of the Secret, so that equal bytes
+//! mean "nothing to do".
 
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
@@ -34,7 +35,8 @@ pub const ALL_KEYS: [&str; 6] = [
 /// The state of a rotation between two reconciles.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CaState {
-    /// Issues the serving certificates. Missing before the first CA is created, and after damage until a new CA is trusted.
+    /// Issues the serving certificates. Missing before the first CA is created, and after damage
+    /// until a new CA is trusted.
     pub current: Option<CertificateWithKey>,
     /// Replaces the current CA when every live bundle contains it.
     pub next: Option<SuccessorCa>,
@@ -51,7 +53,8 @@ pub struct SuccessorCa {
 }
 
 impl CaState {
-    /// The bundle to publish: every known CA, the oldest first. The order is the same in all phases of a rotation.
+    /// The bundle to publish: every known CA, the oldest first. The order is the same in all phases
+    /// of a rotation.
     pub fn bundle(&self) -> Bundle {
         let issuers = self
             .current
@@ -101,7 +104,8 @@ impl CaState {
         (state, damage)
     }
 
-    /// Reads a CA. If its key is unusable, the certificate is retired, because replicas may serve what it signed.
+    /// Reads a CA. If its key is unusable, the certificate is retired, because replicas may serve
+    /// what it signed.
     fn decode_ca(
         &mut self,
         data: &SecretData,

@@ -1,8 +1,10 @@
-//! Writes the Secrets of the self-signed mode as [`super::rotation`] decides. Only the leader does this.
+//! Writes the Secrets of the self-signed mode as [`super::rotation`] decides. Only the leader does
+//! this.
 //!
-//! A reconcile looks at the CA Secret and the serving Secrets in the caches, plans, writes the CA Secret, and then writes the
-//! serving Secrets. A write fails if the Secret has changed since, and the reconcile then starts again. The operator never changes
-//! Secrets that others manage. For the other modes, see [`SecretReconciler::release_to_issuer`].
+//! A reconcile looks at the CA Secret and the serving Secrets in the caches, plans, writes the CA
+//! Secret, and then writes the serving Secrets. A write fails if the Secret has changed since, and
+//! the reconcile then starts again. The operator never changes Secrets that others manage. For the
+//! other modes, see [`SecretReconciler::release_to_issuer`].
 
 mod new_issuer;
 mod object;
@@ -103,11 +105,13 @@ impl SecretReconciler {
         join_all(follow).await;
     }
 
-    /// Brings the Secrets up to date, and returns the bundle to publish. The process can end at any point, and two replicas can
-    /// do this at the same time. Without a change, this sends no request.
+    /// Brings the Secrets up to date, and returns the bundle to publish. The process can end at any
+    /// point, and two replicas can do this at the same time. Without a change, this sends no
+    /// request.
     ///
     /// # Errors
-    /// If the CA Secret cannot be read or written. The errors of single serving Secrets are in [`SecretOutcome::errors`].
+    /// If the CA Secret cannot be read or written. The errors of single serving Secrets are in
+    /// [`SecretOutcome::errors`].
     pub async fn reconcile(&self, input: SecretInput<'_>) -> Result<SecretOutcome, SecretError> {
         let mut changes = Vec::new();
         for _ in 0..ATTEMPTS {
@@ -311,7 +315,8 @@ impl SecretReconciler {
         Ok(())
     }
 
-    /// Applies a Secret. Use `force` only for a Secret of the operator, with the `resourceVersion` that was read.
+    /// Applies a Secret. Use `force` only for a Secret of the operator, with the `resourceVersion`
+    /// that was read.
     async fn apply(&self, wanted: &Secret, force: bool) -> Result<(), SecretError> {
         let name = object::name(wanted);
         let params = PatchParams {
@@ -381,8 +386,8 @@ impl ServingView<'_> {
         ServingSecret::new(self.endpoint.service.clone(), data.as_ref())
     }
 
-    /// The CAs that verify a certificate of cert-manager. Replicas serve it, so that a Secret that cert-manager has left
-    /// behind, or has adopted too early, does not stop the webhook.
+    /// The CAs that verify a certificate of cert-manager. Replicas serve it, so that a Secret that
+    /// cert-manager has left behind, or has adopted too early, does not stop the webhook.
     fn cas_of_cert_manager(&self, now: Timestamp) -> Vec<Certificate> {
         let secret = self.secret.as_deref();
         let Some(secret) = secret.filter(|secret| object::is_of_cert_manager(secret)) else {

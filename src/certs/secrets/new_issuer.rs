@@ -19,8 +19,9 @@ pub enum NewIssuer {
 }
 
 impl SecretReconciler {
-    /// Releases the Secrets to which the new issuer has written, and deletes those that block it. Deletes the CA Secret when
-    /// no `caBundle` contains the CA any more. Returns whether nothing is left to do.
+    /// Releases the Secrets to which the new issuer has written, and deletes those that block it.
+    /// Deletes the CA Secret when no `caBundle` contains the CA any more. Returns whether nothing
+    /// is left to do.
     ///
     /// # Errors
     /// If a request fails. The next call continues.

@@ -35,14 +35,16 @@ const ORIGINATING_SERVICE: [&str; 2] = [
     "service.alpha.openshift.io/originating-service-name",
 ];
 
-/// Returns whether the operator manages a Secret: it has the label, `owner` is its controller, or the operator wrote its data last.
-/// One of them is enough, so that the operator still finds its Secret if somebody removes the label.
+/// Returns whether the operator manages a Secret: it has the label, `owner` is its controller, or
+/// the operator wrote its data last. One of them is enough, so that the operator still finds its
+/// Secret if somebody removes the label.
 pub(super) fn is_owned_by(secret: &Secret, owner: &OwnerReference) -> bool {
     let metadata = &secret.metadata;
     is_created(metadata) || is_controlled_by(metadata, &owner.uid)
 }
 
-/// Returns whether a Secret names an earlier config, as after a restore. An apply cannot replace this reference.
+/// Returns whether a Secret names an earlier config, as after a restore. An apply cannot replace
+/// this reference.
 pub(super) fn has_former_owner(secret: &Secret, owner: &OwnerReference) -> bool {
     secret
         .metadata
@@ -58,8 +60,9 @@ pub(super) fn has_certificate_of_others(secret: &Secret) -> bool {
         .is_ok_and(|serving| serving.certificate().issuer_common_name() != CA_NAME)
 }
 
-/// Returns whether cert-manager has issued the certificate of a serving Secret. The operator does not write such a Secret, even if it
-/// created the Secret, because both would keep overwriting the certificate.
+/// Returns whether cert-manager has issued the certificate of a serving Secret. The operator does
+/// not write such a Secret, even if it created the Secret, because both would keep overwriting the
+/// certificate.
 pub(super) fn is_of_cert_manager(secret: &Secret) -> bool {
     is_annotated_by_cert_manager(secret) && has_certificate_of_others(secret)
 }
@@ -77,7 +80,8 @@ fn has_annotation(secret: &Secret, key: &str) -> bool {
         .is_some_and(|annotations| annotations.contains_key(key))
 }
 
-/// Returns whether OpenShift's service CA has created a Secret, and cert-manager has not written to it since.
+/// Returns whether OpenShift's service CA has created a Secret, and cert-manager has not written to
+/// it since.
 pub(super) fn is_of_service_ca(secret: &Secret) -> bool {
     let mut annotations = ORIGINATING_SERVICE.into_iter();
     annotations.any(|key| has_annotation(secret, key)) && !is_annotated_by_cert_manager(secret)
@@ -106,8 +110,9 @@ pub(super) fn serving_secret(
     secret(name, namespace, owner, TLS, data)
 }
 
-/// The merge patch that changes the CA Secret from `live` to `wanted`. It contains only what the operator owns, and fails if the
-/// Secret has changed since. An apply could not delete a key that another client has written as well.
+/// The merge patch that changes the CA Secret from `live` to `wanted`. It contains only what the
+/// operator owns, and fails if the Secret has changed since. An apply could not delete a key that
+/// another client has written as well.
 pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
     let mut values = serde_json::Map::new();
     let empty = BTreeMap::new();
@@ -133,7 +138,8 @@ pub(super) fn ca_patch(live: &Secret, wanted: &Secret) -> Value {
     })
 }
 
-/// Returns whether `live` has the type, the labels and the owners of `wanted`, and the same data under `keys`. Others can add more.
+/// Returns whether `live` has the type, the labels and the owners of `wanted`, and the same data
+/// under `keys`. Others can add more.
 pub(super) fn is_as_wanted(live: &Secret, wanted: &Secret, keys: &[&str]) -> bool {
     let have = &live.metadata;
     let want = &wanted.metadata;
@@ -160,8 +166,8 @@ pub(super) fn must_be_recreated(live: &Secret, wanted: &Secret) -> bool {
     live.type_ != wanted.type_ || live.immutable == Some(true)
 }
 
-/// The Secret without anything that the operator owns, for a Secret that another client writes from now on. It contains the type,
-/// because the type cannot be removed.
+/// The Secret without anything that the operator owns, for a Secret that another client writes from
+/// now on. It contains the type, because the type cannot be removed.
 pub(super) fn release(live: &Secret) -> Secret {
     Secret {
         metadata: ObjectMeta {
@@ -196,8 +202,8 @@ fn secret(
     }
 }
 
-/// Returns the owners of `wanted`, and those that others have added. Omits an earlier config, because Kubernetes would delete the
-/// Secret with that config.
+/// Returns the owners of `wanted`, and those that others have added. Omits an earlier config,
+/// because Kubernetes would delete the Secret with that config.
 fn owners(live: &Secret, wanted: &Secret) -> Vec<OwnerReference> {
     let wanted_owners = wanted.metadata.owner_references.clone().unwrap_or_default();
     let others = live

@@ -1,4 +1,5 @@
-//! Deletes the Secrets with the CA and the serving certificates. The controller and `sriov-operator cleanup` use the same functions.
+//! Deletes the Secrets with the CA and the serving certificates. The controller and
+//! `sriov-operator cleanup` use the same functions.
 
 use k8s_openapi::{api::core::v1::Secret, apimachinery::pkg::apis::meta::v1::OwnerReference};
 use kube::{Api, api::ObjectMeta};
@@ -31,7 +32,8 @@ pub async fn delete_managed(
     delete(api, find_managed(api, serving, owner).await).await
 }
 
-/// Deletes those of the Secrets that cert-manager has written, because it keeps the Secrets of deleted Certificates.
+/// Deletes those of the Secrets that cert-manager has written, because it keeps the Secrets of
+/// deleted Certificates.
 pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[String]) -> SecretResults {
     delete(
         api,

@@ -18,8 +18,8 @@ use crate::{
     settings::{INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 
-/// The number of times that a reconcile starts again because another client has changed a Secret. Each attempt sees that change, so more
-/// attempts mean that somebody keeps writing.
+/// The number of times that a reconcile starts again because another client has changed a Secret.
+/// Each attempt sees that change, so more attempts mean that somebody keeps writing.
 pub(super) const ATTEMPTS: usize = 8;
 
 /// The variable that enables the cert-manager mode.
@@ -45,7 +45,8 @@ pub struct SecretOutcome {
     pub bundle: Bundle,
     /// The phase of the rotation.
     pub phase: RotationPhase,
-    /// The longest pause until the next reconcile. A change of a Secret or `caBundle` triggers it earlier.
+    /// The longest pause until the next reconcile. A change of a Secret or `caBundle` triggers it
+    /// earlier.
     pub check_again_in: Duration,
     /// The validity period of the CA that issues.
     pub ca_validity: Option<Validity>,

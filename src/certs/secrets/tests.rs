@@ -1,4 +1,5 @@
-//! The reconciler of the Secrets on a stand-in for the API server: its writes, the Secrets of others, and two replicas at once.
+//! The reconciler of the Secrets on a stand-in for the API server: its writes, the Secrets of
+//! others, and two replicas at once.
 
 use std::{sync::atomic::AtomicUsize, time::Duration};
 
@@ -52,7 +53,8 @@ fn start(client: Client) -> SecretReconciler {
     SecretReconciler::new(client, &caches, [OPERATOR, INJECTOR], lifetimes())
 }
 
-/// A client of a process that dies after some writes. Before each request, it lets others run for some turns.
+/// A client of a process that dies after some writes. Before each request, it lets others run for
+/// some turns.
 fn interrupted(api: &FakeApi, writes: usize, pauses: &[u8]) -> Client {
     let inner = api.client();
     let pauses = Arc::<[u8]>::from(pauses);

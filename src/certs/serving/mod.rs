@@ -1,8 +1,10 @@
-//! The certificates that this replica serves. It reads them from Secrets, and replaces them without closing a connection.
+//! The certificates that this replica serves. It reads them from Secrets, and replaces them without
+//! closing a connection.
 //!
-//! Each Service has a [`slot::CertificateSlot`], which chooses the certificate. The listener reads a table that is replaced
-//! atomically, so the next handshake uses the new certificate. If a Secret contains an unusable certificate, the old one stays
-//! in use, and [`ServingStore::status`] says why and when the old one expires.
+//! Each Service has a [`slot::CertificateSlot`], which chooses the certificate. The listener reads
+//! a table that is replaced atomically, so the next handshake uses the new certificate. If a Secret
+//! contains an unusable certificate, the old one stays in use, and [`ServingStore::status`] says
+//! why and when the old one expires.
 
 pub mod slot;
 
@@ -29,7 +31,8 @@ use super::{
 };
 use crate::{base::time, caches::Caches};
 
-/// The interval between two checks of the certificates, because they become valid, expire, or stay unusable.
+/// The interval between two checks of the certificates, because they become valid, expire, or stay
+/// unusable.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The serving certificates of this replica.
@@ -66,8 +69,8 @@ impl ServingStore {
         });
     }
 
-    /// Sets the CAs that every live configuration of `service` contains. `None` means that there is no configuration, or that
-    /// one has no `caBundle`.
+    /// Sets the CAs that every live configuration of `service` contains. `None` means that there is
+    /// no configuration, or that one has no `caBundle`.
     pub fn update_live_bundle(&self, service: &ServiceName, live: Option<&Bundle>, now: Timestamp) {
         self.change(now, |slot| {
             if slot.endpoint().service == *service {
@@ -76,7 +79,8 @@ impl ServingStore {
         });
     }
 
-    /// Follows the serving Secrets until dropped. If the API server does not answer, the certificates stay in use.
+    /// Follows the serving Secrets until dropped. If the API server does not answer, the
+    /// certificates stay in use.
     pub async fn follow_secrets(&self, caches: &Caches) {
         let mut names: Vec<String> = self.endpoints().into_iter().map(|one| one.secret).collect();
         names.sort();
@@ -132,7 +136,8 @@ impl ServingStore {
         slots.iter().map(|slot| slot.endpoint().clone()).collect()
     }
 
-    /// Returns a receiver that is notified when every Secret has been read, and when a certificate or its status changes.
+    /// Returns a receiver that is notified when every Secret has been read, and when a certificate
+    /// or its status changes.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
     }

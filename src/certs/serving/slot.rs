@@ -1,4 +1,5 @@
-//! The certificate of one Service: chooses between the certificate in use and the one in the Secret.
+//! The certificate of one Service: chooses between the certificate in use and the one in the
+//! Secret.
 //!
 //! Pure: the caller passes the data of the Secret, the live bundle and the time.
 
@@ -14,8 +15,8 @@ use crate::{
     },
 };
 
-/// The time for which a certificate must be unusable before this counts as an error. cert-manager writes a Secret shortly before the
-/// `caBundle` that verifies it.
+/// The time for which a certificate must be unusable before this counts as an error. cert-manager
+/// writes a Secret shortly before the `caBundle` that verifies it.
 pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
 
 /// The certificate of one Service, for conditions and metrics.
@@ -25,7 +26,8 @@ pub struct ServingStatus {
     pub endpoint: TlsEndpoint,
     /// The validity period of the certificate in use.
     pub validity: Option<Validity>,
-    /// The reason why the Secret's certificate is not used. An error that ends within some seconds does not count.
+    /// The reason why the Secret's certificate is not used. An error that ends within some seconds
+    /// does not count.
     pub unusable: Option<UnusableCertificate>,
     /// The number of new certificates since the start.
     pub reloads: ReloadCounts,
@@ -113,7 +115,8 @@ impl CertificateSlot {
         self.live = live.filter(|bundle| !bundle.is_empty());
     }
 
-    /// Chooses the certificate again. Returns true if the certificate in use or the error has changed.
+    /// Chooses the certificate again. Returns true if the certificate in use or the error has
+    /// changed.
     pub fn choose_again(&mut self, now: Timestamp) -> bool {
         let Some(offered) = &self.offered else {
             return false;
@@ -137,7 +140,8 @@ impl CertificateSlot {
                     since: now,
                     is_error: false,
                 });
-                // Nobody has issued a certificate yet. If a webhook needs one, the condition `Ready` says so.
+                // Nobody has issued a certificate yet. If a webhook needs one, the condition
+                // `Ready` says so.
                 let is_awaited =
                     self.current.is_none() && unusable.error == UnusableCertificate::NoSecret;
                 if !(unusable.is_error || is_awaited) && span(unusable.since, now) >= UNUSABLE_GRACE

@@ -1,6 +1,7 @@
-//! A serving certificate with its chain. Only [`CertificateChain::verify`] decides if the API server accepts a certificate.
-//! The API server uses the verifier of Go. It accepts a path to a CA of the `caBundle`, or a serving certificate that is
-//! itself in the bundle, with or without the CA bit. rustls is stricter, so this module adds the missing cases.
+//! A serving certificate with its chain. Only [`CertificateChain::verify`] decides if the API
+//! server accepts a certificate. The API server uses the verifier of Go. It accepts a path to a CA
+//! of the `caBundle`, or a serving certificate that is itself in the bundle, with or without the CA
+//! bit. rustls is stricter, so this module adds the missing cases.
 
 use jiff::Timestamp;
 use rustls::{
@@ -21,7 +22,8 @@ pub const TLS_KEY: &str = "tls.key";
 /// The key with the CA bundle.
 pub const CA_CRT: &str = "ca.crt";
 
-/// The largest number of intermediate certificates. The search for a path is exponential, and anybody may write the Secret.
+/// The largest number of intermediate certificates. The search for a path is exponential, and
+/// anybody may write the Secret.
 const MAX_INTERMEDIATES: usize = 8;
 /// The largest number of intermediate certificates in one path.
 const MAX_PATH: usize = 4;
@@ -109,8 +111,8 @@ impl CertificateChain {
         [&self.certificate].into_iter().chain(&self.intermediates)
     }
 
-    /// Checks if the API server accepts the certificate at `now` when it calls `service` with `bundle` as the `caBundle`.
-    /// Without a bundle, this checks only the name and the dates.
+    /// Checks if the API server accepts the certificate at `now` when it calls `service` with
+    /// `bundle` as the `caBundle`. Without a bundle, this checks only the name and the dates.
     pub fn verify(
         &self,
         service: &ServiceName,
@@ -156,7 +158,8 @@ impl CertificateChain {
         if !self.certificate.is_ca() {
             return self.check_path(&roots, now);
         }
-        // Go accepts a serving certificate with the CA bit, and rustls does not. `openssl req -x509` sets the bit by default.
+        // Go accepts a serving certificate with the CA bit, and rustls does not.
+        // `openssl req -x509` sets the bit by default.
         if self.has_path(&self.certificate, &roots, now, MAX_PATH) {
             Ok(())
         } else {

@@ -1,4 +1,5 @@
-//! Tests which certificates the API server accepts, with certificates as different tools create them.
+//! Tests which certificates the API server accepts, with certificates as different tools create
+//! them.
 
 use std::time::Duration;
 

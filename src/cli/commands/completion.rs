@@ -1,4 +1,5 @@
-//! Completes commands and flags: `sriov-operator completion` prints a script for a shell, and `kubectl_complete-sriov` answers kubectl.
+//! Completes commands and flags: `sriov-operator completion` prints a script for a shell, and
+//! `kubectl_complete-sriov` answers kubectl.
 
 use std::io::stdout;
 
@@ -10,7 +11,8 @@ use crate::cli::output;
 
 /// Print a script that completes commands and flags in your shell.
 ///
-/// kubectl completes `kubectl sriov` without a script if the program kubectl_complete-sriov is on the PATH.
+/// kubectl completes `kubectl sriov` without a script if the program kubectl_complete-sriov is on
+/// the PATH.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   source <(sriov-operator completion bash)
@@ -31,9 +33,11 @@ impl CompletionCommand {
     }
 }
 
-/// Returns the completions of the last word, in the format that kubectl expects from `kubectl_complete-sriov`.
+/// Returns the completions of the last word, in the format that kubectl expects from
+/// `kubectl_complete-sriov`.
 ///
-/// Each line is a completion, a tab and a description. The last line tells the shell if it completes file names as well.
+/// Each line is a completion, a tab and a description. The last line tells the shell if it
+/// completes file names as well.
 pub(crate) fn complete(program: &Command, words: &[String]) -> String {
     const FILES: &str = ":0\n";
     const NO_FILES: &str = ":4\n";

@@ -1,4 +1,5 @@
-//! `sriov-operator images`: prints the images that this version deploys, for mirrors and air-gapped sites.
+//! `sriov-operator images`: prints the images that this version deploys, for mirrors and air-gapped
+//! sites.
 
 use std::io::stdout;
 
@@ -15,7 +16,8 @@ use crate::cli::{
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  sriov-operator images\n  sriov-operator images --output json")]
 pub(crate) struct ImagesCommand {
-    /// Format of the list. JSON and YAML contain the repository, the tag and the digest of each image.
+    /// Format of the list. JSON and YAML contain the repository, the tag and the digest of each
+    /// image.
     #[arg(short, long, value_enum, default_value_t)]
     output: ReportFormat,
 }

@@ -31,8 +31,9 @@ use crate::{
 
 /// Run the operator and the admission server.
 ///
-/// Every replica answers admission reviews. The replica that holds the Lease sriov-operator also reconciles the SriovOperatorConfig
-/// named default. Each setting is a flag and an environment variable. The flag wins.
+/// Every replica answers admission reviews. The replica that holds the Lease sriov-operator also
+/// reconciles the SriovOperatorConfig named default. Each setting is a flag and an environment
+/// variable. The flag wins.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunCommand {
     #[command(flatten)]
@@ -140,7 +141,8 @@ fn elect(
     leadership
 }
 
-/// Runs a task that writes while this replica is the leader. If the task exits before its stage stops, the process fails.
+/// Runs a task that writes while this replica is the leader. If the task exits before its stage
+/// stops, the process fails.
 fn spawn_writer(
     process: &mut Process,
     name: &'static str,
@@ -156,7 +158,8 @@ fn spawn_writer(
         });
 }
 
-/// Applies the TLS profile of OpenShift to new connections. It replaces the TLS settings of the process.
+/// Applies the TLS profile of OpenShift to new connections. It replaces the TLS settings of the
+/// process.
 async fn follow_profile(
     caches: Caches,
     settings: Arc<Settings>,
@@ -176,7 +179,8 @@ async fn follow_profile(
     caches.api_server().follow("", "cluster", apply).await;
 }
 
-/// Returns the identity of this replica in the Lease: the name of the pod and the start time, because a container can restart.
+/// Returns the identity of this replica in the Lease: the name of the pod and the start time,
+/// because a container can restart.
 fn identity(settings: &Settings) -> String {
     let name = settings
         .process

@@ -11,8 +11,8 @@ use crate::{
 
 /// Run the admission server of one webhook.
 ///
-/// With dedicated serving, the operator deploys a DaemonSet for each webhook that runs this command. Each setting is a
-/// flag and an environment variable. The flag wins.
+/// With dedicated serving, the operator deploys a DaemonSet for each webhook that runs this
+/// command. Each setting is a flag and an environment variable. The flag wins.
 #[derive(Debug, clap::Args)]
 pub(crate) struct WebhookCommand {
     /// The webhook.

@@ -1,4 +1,5 @@
-//! Writes a renamed JSON field under both names, so that old scripts keep working. Use the functions with `#[serde(flatten)]`.
+//! Writes a renamed JSON field under both names, so that old scripts keep working. Use the
+//! functions with `#[serde(flatten)]`.
 
 use serde::{Serialize, Serializer};
 

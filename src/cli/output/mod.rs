@@ -1,5 +1,5 @@
-//! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text from files and from
-//! the cluster can neither break a line nor control the terminal.
+//! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text
+//! from files and from the cluster can neither break a line nor control the terminal.
 
 pub(crate) mod former_names;
 mod program;
@@ -92,7 +92,8 @@ impl ReportArgs {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct ColorArgs {
-    /// The use of colors. With auto, the command uses them on a terminal, unless the variable NO_COLOR is set.
+    /// The use of colors. With auto, the command uses them on a terminal, unless the variable
+    /// NO_COLOR is set.
     #[arg(long, value_enum, value_name = "WHEN", default_value_t)]
     color: ColorChoice,
 }
@@ -174,7 +175,8 @@ pub(crate) fn print_error(error: &anyhow::Error) {
     print_to_stderr(format_args!("{}: {error}", program::name()));
 }
 
-/// Returns the exit code of a command that reports: 0 for a good result, 1 for a bad one, and 2 without a result. Prints the error.
+/// Returns the exit code of a command that reports: 0 for a good result, 1 for a bad one, and 2
+/// without a result. Prints the error.
 pub(crate) fn exit_code(is_good: Result<bool>) -> ExitCode {
     match is_good {
         Ok(is_good) => ExitCode::from(u8::from(!is_good)),

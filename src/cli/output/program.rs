@@ -1,4 +1,5 @@
-//! The name by which the user has called the program. Hints begin with this name, also those that the operator has written.
+//! The name by which the user has called the program. Hints begin with this name, also those that
+//! the operator has written.
 
 use std::{env, path::Path};
 

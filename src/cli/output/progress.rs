@@ -1,4 +1,5 @@
-//! Shows the progress of long work on standard error, so that standard output contains only the result.
+//! Shows the progress of long work on standard error, so that standard output contains only the
+//! result.
 
 use std::{
     env,

@@ -5,7 +5,8 @@
 
 use unicode_width::UnicodeWidthStr;
 
-/// The widest column. A longer cell does not widen its column, because cells contain texts of users.
+/// The widest column. A longer cell does not widen its column, because cells contain texts of
+/// users.
 const MAX_COLUMN: usize = 256;
 /// A column does not shrink below this width to fit a terminal.
 const MIN_COLUMN: usize = 12;
@@ -21,8 +22,9 @@ struct Column {
     min_width: usize,
 }
 
-/// Aligns the columns of all tables. If a table is wider than the terminal, its widest cells continue
-/// on the next lines. If that is not enough, the first cells of each row get their own lines.
+/// Aligns the columns of all tables. If a table is wider than the terminal, its widest cells
+/// continue on the next lines. If that is not enough, the first cells of each row get their own
+/// lines.
 pub(super) fn align_tables(text: &str, terminal: Option<usize>) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let mut aligned = String::new();
@@ -143,8 +145,8 @@ fn total(columns: &[Column], width_of: fn(&Column) -> usize) -> usize {
     columns.iter().map(width_of).sum::<usize>() + GAP.len() * columns.len().saturating_sub(1)
 }
 
-/// Breaks a cell into lines between its words. A broken cell loses its colors, which would also paint
-/// its neighbors.
+/// Breaks a cell into lines between its words. A broken cell loses its colors, which would also
+/// paint its neighbors.
 fn wrap(cell: &str, room: usize) -> Vec<String> {
     if width(cell) <= room {
         return vec![cell.to_owned()];

@@ -46,7 +46,8 @@ impl ColoredText {
     }
 }
 
-/// Colors the text of each line if `colors` is true. Control characters in the text must be escaped already.
+/// Colors the text of each line if `colors` is true. Control characters in the text must be escaped
+/// already.
 pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
     if !colors {
         return text.to_owned();

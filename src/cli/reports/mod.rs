@@ -1,4 +1,5 @@
-//! The reports that several commands use. They are based on `snapshot` and `output`, and know no command.
+//! The reports that several commands use. They are based on `snapshot` and `output`, and know no
+//! command.
 
 pub(crate) mod pod_nics;
 pub(crate) mod probe;

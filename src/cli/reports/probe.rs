@@ -1,4 +1,5 @@
-//! The result of `sriov-operator probe`, which `verify` reads from the termination message of a pod.
+//! The result of `sriov-operator probe`, which `verify` reads from the termination message of a
+//! pod.
 //!
 //! The plugin and the image can have different versions, so each field has a default.
 
@@ -16,7 +17,8 @@ pub(crate) struct ProbeReport {
     pub(crate) requests: u64,
     /// The result of a sender for each address of the responder.
     pub(crate) paths: Vec<ProbedPath>,
-    /// The kernel does not let the probe bind its socket to the interface. Linux allows this since version 5.7.
+    /// The kernel does not let the probe bind its socket to the interface. Linux allows this since
+    /// version 5.7.
     pub(crate) is_unbound: bool,
     /// The reason why the probe could not do its work.
     pub(crate) error: Option<String>,

@@ -1,4 +1,5 @@
-//! Limits the memory for the values of a file. A value such as `{"a":1}` needs a hundred times the size of its text.
+//! Limits the memory for the values of a file. A value such as `{"a":1}` needs a hundred times the
+//! size of its text.
 
 use anyhow::{Result, ensure};
 
@@ -16,7 +17,8 @@ pub(super) struct MemoryBudget {
 }
 
 impl MemoryBudget {
-    /// Returns the budget for objects that a user wrote. The commands keep their lines too, and copy them for a check.
+    /// Returns the budget for objects that a user wrote. The commands keep their lines too, and
+    /// copy them for a check.
     pub(super) fn for_objects() -> Self {
         Self {
             limit: 96 << 20,

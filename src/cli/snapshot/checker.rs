@@ -60,7 +60,8 @@ impl Checker {
         }
     }
 
-    /// Checks the documents that admission reviews, in their order. All other documents are added to the cluster state first.
+    /// Checks the documents that admission reviews, in their order. All other documents are added
+    /// to the cluster state first.
     pub(crate) fn check_all(&mut self, documents: &[Document]) -> Vec<CheckedObject> {
         let (reviewed, others): (Vec<&Document>, Vec<&Document>) = documents
             .iter()
@@ -131,7 +132,8 @@ impl Checker {
         }
     }
 
-    /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the objects.
+    /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the
+    /// objects.
     pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
         let former_warnings = network_warnings::find(&self.state);
         let checked = self.check_all(documents);
@@ -214,7 +216,8 @@ impl Checker {
         errors
     }
 
-    /// Returns an object with a namespace. The default for a custom resource is the namespace of the operator.
+    /// Returns an object with a namespace. The default for a custom resource is the namespace of
+    /// the operator.
     fn with_namespace(&self, object: &Value) -> Value {
         let namespace = if object["kind"] == "Pod" {
             "default"
@@ -285,7 +288,8 @@ impl Checker {
     }
 }
 
-/// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of the operator.
+/// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of
+/// the operator.
 fn is_reviewed(object: &Value) -> bool {
     let kind = object["kind"].as_str().unwrap_or_default();
     ResourceKind::parse(kind).is_some()

@@ -56,7 +56,8 @@ pub(crate) async fn read_vfs(
     Readable::Read(vfs)
 }
 
-/// Keeps the items whose pod has a VF in a claim, or has no claims that matter. If the claims are unknown, only the latter remain.
+/// Keeps the items whose pod has a VF in a claim, or has no claims that matter. If the claims are
+/// unknown, only the latter remain.
 pub(crate) async fn drop_pods_without_vfs<T>(
     reader: &FactReader<'_>,
     items: &mut Vec<(T, Vec<ObjectKey>)>,
@@ -75,7 +76,8 @@ pub(crate) fn claims_of(pod: &DrainedPod) -> Vec<ObjectKey> {
         .collect()
 }
 
-/// Returns the claims and classes of the pods in these files. The objects of the files replace those of the cluster.
+/// Returns the claims and classes of the pods in these files. The objects of the files replace
+/// those of the cluster.
 pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) -> ClaimObjects {
     let mut objects = ClaimObjects::default();
     let all = documents.iter().map(|document| &document.object);

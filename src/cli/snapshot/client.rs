@@ -23,10 +23,12 @@ use crate::{
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Cluster", args_override_self = true)]
 pub(crate) struct ClusterArgs {
-    /// Namespace of the operator. By default, the command looks for the SriovOperatorConfig named default.
+    /// Namespace of the operator. By default, the command looks for the SriovOperatorConfig named
+    /// default.
     #[arg(short, long, env, hide_env_values = true)]
     pub(crate) namespace: Option<String>,
-    /// Kubeconfig files, separated by colons. The default is ~/.kube/config or, in a pod, its ServiceAccount.
+    /// Kubeconfig files, separated by colons. The default is ~/.kube/config or, in a pod, its
+    /// ServiceAccount.
     #[arg(long, env, hide_env_values = true, value_name = "PATHS")]
     kubeconfig: Option<OsString>,
     #[command(flatten)]
@@ -57,14 +59,16 @@ impl ClusterArgs {
         }
     }
 
-    /// Connects with the permissions of the user, and looks for the operator. Fails if it is not in the namespace that the user names.
+    /// Connects with the permissions of the user, and looks for the operator. Fails if it is not in
+    /// the namespace that the user names.
     pub(crate) async fn connect(&self) -> Result<ConnectedCluster> {
         let cluster = self.connect_to(self.namespace.as_deref()).await?;
         self.check_namespace(&FactReader::new(&cluster)).await?;
         Ok(cluster)
     }
 
-    /// Connects like [`Self::connect`], for a command whose result would be wrong without an installation.
+    /// Connects like [`Self::connect`], for a command whose result would be wrong without an
+    /// installation.
     pub(crate) async fn connect_to_installation(&self) -> Result<ConnectedCluster> {
         let cluster = self.connect_to(self.namespace.as_deref()).await?;
         let reader = FactReader::keeping(&cluster, &[Part::Config]).await;
@@ -76,7 +80,8 @@ impl ClusterArgs {
         Ok(cluster)
     }
 
-    /// Connects for a command whose `--namespace` can have another meaning. Without a namespace, looks for the operator.
+    /// Connects for a command whose `--namespace` can have another meaning. Without a namespace,
+    /// looks for the operator.
     pub(crate) async fn connect_to(&self, namespace: Option<&str>) -> Result<ConnectedCluster> {
         let (client, server) = connect_with(&self.paths(), &self.overrides).await?;
         let request = client.apiserver_version();

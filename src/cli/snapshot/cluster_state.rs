@@ -32,7 +32,8 @@ use crate::{
     settings::{ClusterType, Settings},
 };
 
-/// The name prefix of a placeholder node, which represents all nodes that one node selector selects.
+/// The name prefix of a placeholder node, which represents all nodes that one node selector
+/// selects.
 const ANY_NODE: &str = "selected by ";
 
 /// The state of a cluster that admission reads, and the stored custom resources.
@@ -111,8 +112,9 @@ impl ClusterState {
         }
     }
 
-    /// Returns the state of an unknown cluster. A Node without a node state says nothing about NICs. So without both, the state has a placeholder node for the node
-    /// selector of each policy, so that the policies are compared with each other.
+    /// Returns the state of an unknown cluster. A Node without a node state says nothing about
+    /// NICs. So without both, the state has a placeholder node for the node selector of each
+    /// policy, so that the policies are compared with each other.
     pub(crate) fn unknown(settings: Settings, documents: &[Document]) -> Self {
         let mut state = Self::new(settings).expecting(documents);
         state.is_complete = false;
@@ -136,14 +138,16 @@ impl ClusterState {
         state
     }
 
-    /// Keeps the objects that these documents change, so that a partial manifest can be merged into them.
+    /// Keeps the objects that these documents change, so that a partial manifest can be merged into
+    /// them.
     pub(crate) fn expecting(mut self, documents: &[Document]) -> Self {
         let ids = documents.iter().filter_map(|it| changed_id(&it.object));
         self.changed.extend(ids.map(|id| (id, Value::Null)));
         self
     }
 
-    /// Returns the stored version of an object that is no custom resource of a user, if a document changes it.
+    /// Returns the stored version of an object that is no custom resource of a user, if a document
+    /// changes it.
     pub(super) fn changed(&self, object: &Value) -> Option<&Value> {
         self.changed
             .get(&changed_id(object)?)
@@ -333,8 +337,8 @@ impl ClusterState {
     }
 }
 
-/// Returns true if the conditions of a node state say that its spec is not applied yet. `syncStatus` is still that of the previous spec
-/// until the config daemon has read the new one.
+/// Returns true if the conditions of a node state say that its spec is not applied yet.
+/// `syncStatus` is still that of the previous spec until the config daemon has read the new one.
 fn has_unanswered_spec(status: &SriovNetworkNodeStateStatus, generation: Option<i64>) -> bool {
     status.conditions.iter().any(|condition| {
         let observed = condition.observed_generation;

@@ -1,4 +1,5 @@
-//! The errors of the last attempt of a config daemon, read from its log with the permissions of the user.
+//! The errors of the last attempt of a config daemon, read from its log with the permissions of the
+//! user.
 
 use std::{pin::pin, time::Duration};
 

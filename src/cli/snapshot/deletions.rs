@@ -30,7 +30,8 @@ impl DeletionArgs {
         self.delete.is_empty()
     }
 
-    /// Removes the objects from the state. Fails if one does not exist, because a misspelled name would look like a harmless deletion.
+    /// Removes the objects from the state. Fails if one does not exist, because a misspelled name
+    /// would look like a harmless deletion.
     pub(crate) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         for (index, deletion) in self.delete.iter().enumerate() {
             let is_repeated = self.delete.iter().take(index).any(|it| it == deletion);

@@ -1,4 +1,5 @@
-//! Reads the files and directories that a user names. A repository also has files of other programs, which must not hide ours.
+//! Reads the files and directories that a user names. A repository also has files of other
+//! programs, which must not hide ours.
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,8 @@ const OWN_TEXTS: [&str; 3] = [GROUP, "k8s.v1.cni.cncf.io", "kind: Sriov"];
 /// The flag of kubectl for directories.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DirectoryArgs {
-    /// Also read the subdirectories of a directory. In a directory, only .yaml, .yml and .json files count.
+    /// Also read the subdirectories of a directory. In a directory, only .yaml, .yml and .json
+    /// files count.
     #[arg(short = 'R', long)]
     recursive: bool,
 }
@@ -42,7 +44,8 @@ pub(crate) struct IgnoredFile {
 }
 
 impl DirectoryArgs {
-    /// Reads these files and directories. Fails if one of them cannot be opened, or has no manifest.
+    /// Reads these files and directories. Fails if one of them cannot be opened, or has no
+    /// manifest.
     pub(crate) fn read(&self, paths: &[PathBuf]) -> Result<InputFiles> {
         let mut input = InputFiles::default();
         for path in paths {
@@ -65,7 +68,8 @@ impl DirectoryArgs {
         Ok(input)
     }
 
-    /// Returns the objects for a prediction, which would be wrong without one of them. Names the files of other programs.
+    /// Returns the objects for a prediction, which would be wrong without one of them. Names the
+    /// files of other programs.
     pub(crate) fn read_all(&self, paths: &[PathBuf]) -> Result<Vec<Document>> {
         let input = self.read(paths)?;
         if let Some(file) = input.ignored.iter().find(|file| file.unusable) {

@@ -1,4 +1,5 @@
-//! Reads input files and the standard input. The size is limited, because a path may name a device that never ends.
+//! Reads input files and the standard input. The size is limited, because a path may name a device
+//! that never ends.
 
 use std::{
     fs::File,
@@ -19,7 +20,8 @@ pub(crate) enum FileLimit {
     Config,
     /// Objects that a user wrote.
     Objects,
-    /// A dump of a cluster, which can be in a support bundle. With 5,000 nodes, it has hundreds of megabytes.
+    /// A dump of a cluster, which can be in a support bundle. With 5,000 nodes, it has hundreds of
+    /// megabytes.
     Dump,
 }
 
@@ -65,7 +67,8 @@ fn unpack(mut input: impl Read, name: &str, limit: FileLimit) -> Result<String> 
     })
 }
 
-/// Adds a file, or the manifests of a directory in the order of their names. Like kubectl, follows no link to an inner directory.
+/// Adds a file, or the manifests of a directory in the order of their names. Like kubectl, follows
+/// no link to an inner directory.
 pub(super) fn find(path: &Path, recursive: bool, files: &mut Vec<PathBuf>) -> Result<()> {
     if path.as_os_str() == "-" || !path.is_dir() {
         files.push(path.to_owned());

@@ -1,5 +1,6 @@
-//! The nodes whose changes wait, and why. The conditions show the present holds. A prediction, and a node without conditions, need
-//! the decision of the operator, which the commands compute with its functions.
+//! The nodes whose changes wait, and why. The conditions show the present holds. A prediction, and
+//! a node without conditions, need the decision of the operator, which the commands compute with
+//! its functions.
 
 use std::collections::BTreeMap;
 
@@ -92,7 +93,8 @@ const NODE_PARTS: [Part; 6] = [
     Part::Trials,
 ];
 
-/// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold them.
+/// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold
+/// them.
 pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
     let config: Option<SriovOperatorConfig> = reader.one(Part::Config).await.required()?;
     let pools: Vec<SriovNetworkPoolConfig> = reader.all(Part::POOLS).await.required()?;
@@ -233,7 +235,8 @@ mod tests {
         testing::{custom_resource_in, node, policy_spec},
     };
 
-    /// Returns the held nodes of a cluster in which `a` is a canary that has not finished, and `b` and `c` have a change.
+    /// Returns the held nodes of a cluster in which `a` is a canary that has not finished, and `b`
+    /// and `c` have a change.
     fn held(annotations: &Value) -> Vec<HeldGroup> {
         let settings = operator_settings::assume("sriov", &GivenSettings::default());
         let mut state = ClusterState::new(settings.unwrap());

@@ -1,6 +1,7 @@
 //! The images that this version deploys.
 //!
-//! The list is the section `images` of the chart's `values.yaml`, so that the commands and the chart cannot differ.
+//! The list is the section `images` of the chart's `values.yaml`, so that the commands and the
+//! chart cannot differ.
 
 use std::collections::BTreeMap;
 

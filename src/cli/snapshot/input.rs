@@ -1,4 +1,5 @@
-//! Reads objects from files: YAML documents or JSON values, one after the other, and the items of Lists.
+//! Reads objects from files: YAML documents or JSON values, one after the other, and the items of
+//! Lists.
 
 use std::path::PathBuf;
 
@@ -57,7 +58,8 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
     Ok(documents)
 }
 
-/// Adds the objects of a file. Returns the first error, but also adds the objects after a document that is no object.
+/// Adds the objects of a file. Returns the first error, but also adds the objects after a document
+/// that is no object.
 pub(super) fn add_documents(
     text: &str,
     source: &str,
@@ -80,7 +82,8 @@ pub(super) fn add_documents(
     result
 }
 
-/// Parses all documents. An error does not quote the text, because a symbolic link can lead to a file with secrets.
+/// Parses all documents. An error does not quote the text, because a symbolic link can lead to a
+/// file with secrets.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
     let documents = parse_documents(text, false, MemoryBudget::for_objects())?.into_iter();
     Ok(documents.map(|document| document.value).collect())

@@ -89,12 +89,14 @@ pub(crate) async fn ensure_installed(reader: &FactReader<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Fails if the nodes can belong to an installation in another namespace. Their labels and cordons do not show their owner.
+/// Fails if the nodes can belong to an installation in another namespace. Their labels and cordons
+/// do not show their owner.
 pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> {
     let reader = FactReader::new(cluster);
     let namespace = &cluster.namespace;
     let is_true = |part: Readable<bool>| part == Readable::Read(true);
-    // The Job of the chart also runs after the config and the Deployment are gone, and may not search other namespaces.
+    // The Job of the chart also runs after the config and the Deployment are gone, and may not
+    // search other namespaces.
     let job =
         Collection::of::<Pod>(Some(namespace)).with_label(OPERATOR_LABEL, "sriov-operator-cleanup");
     for sign in [node_states(namespace), operators(Some(namespace)), job] {
@@ -125,14 +127,16 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
     Ok(())
 }
 
-/// Returns true if the last leader has released its Lease, or has not renewed it. With `--leader-elect=false`, there is no Lease.
+/// Returns true if the last leader has released its Lease, or has not renewed it. With
+/// `--leader-elect=false`, there is no Lease.
 pub(crate) async fn is_stopped(reader: &FactReader<'_>) -> bool {
     let lease = reader.get_own::<Lease>(LEASE_NAME).await;
     let lease = lease.read().and_then(Option::as_ref);
     lease.is_some_and(|lease| current_holder(lease, time::now()).is_none())
 }
 
-/// Returns the namespaces with a config, or those with a Deployment of the operator if there is no config.
+/// Returns the namespaces with a config, or those with a Deployment of the operator if there is no
+/// config.
 async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
     let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
     let with_config = namespaces(reader, configs.in_small_pages())

@@ -1,4 +1,5 @@
-//! A node as the commands see it. They continue the history that the operator has stored in the conditions, so they have its verdict.
+//! A node as the commands see it. They continue the history that the operator has stored in the
+//! conditions, so they have its verdict.
 
 use std::time::Duration;
 
@@ -29,7 +30,8 @@ use crate::{
 
 /// The longest text that is shown. A compromised node can write a megabyte.
 const MAX_TEXT: usize = 4096;
-/// The default of `--node-progress-timeout`, for node states on which no operator has written conditions.
+/// The default of `--node-progress-timeout`, for node states on which no operator has written
+/// conditions.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// A Node with its node state, and the verdict about them.
@@ -38,7 +40,8 @@ pub(crate) struct NodeWithVerdict {
     pub(crate) node: NodeSummary,
     pub(crate) state: NodeStateSummary,
     pub(crate) verdict: NodeVerdict,
-    /// False if the conditions are missing or older than the objects, so that the verdict is not yet that of the operator.
+    /// False if the conditions are missing or older than the objects, so that the verdict is not
+    /// yet that of the operator.
     pub(crate) is_current: bool,
     pub(crate) hold: Option<NodeWait>,
     /// The reason why the node cannot drain until a user does something.
@@ -108,8 +111,8 @@ fn message_of(condition: &Condition) -> String {
 }
 
 impl NodeWithVerdict {
-    /// Returns `None` if the node state is malformed. Without the Node, which the user may not be allowed to read, the node state
-    /// still shows the progress.
+    /// Returns `None` if the node state is malformed. Without the Node, which the user may not be
+    /// allowed to read, the node state still shows the progress.
     pub(crate) fn new(
         node: Option<NodeSummary>,
         object: &SriovNetworkNodeState,
@@ -149,7 +152,8 @@ impl NodeWithVerdict {
         })
     }
 
-    /// Returns true if the conditions show whether the node is held. Another field manager can own the condition `Progressing`.
+    /// Returns true if the conditions show whether the node is held. Another field manager can own
+    /// the condition `Progressing`.
     pub(crate) fn shows_hold(&self) -> bool {
         let since = |status| {
             self.state
@@ -164,7 +168,8 @@ impl NodeWithVerdict {
         self.state.drain_request(Some(&self.node))
     }
 
-    /// Returns true if the config daemon has failed or has to do the next step, so that its log can show a cause.
+    /// Returns true if the config daemon has failed or has to do the next step, so that its log can
+    /// show a cause.
     pub(crate) fn has_daemon_work(&self) -> bool {
         match self.verdict.phase {
             NodePhase::Starting | NodePhase::Reading | NodePhase::Configuring => true,
@@ -181,7 +186,8 @@ impl NodeWithVerdict {
         self.verdict.has_lasted(SETTLING, self.now)
     }
 
-    /// Returns true if the config daemon has reported success on a node that is up, and if nothing has changed for a while.
+    /// Returns true if the config daemon has reported success on a node that is up, and if nothing
+    /// has changed for a while.
     pub(crate) fn is_settled(&self) -> bool {
         matches!(
             self.verdict.report,
@@ -191,7 +197,8 @@ impl NodeWithVerdict {
             && self.is_quiet()
     }
 
-    /// Returns true if a change or a boot explains why a pod of the node still starts. The phase shows if this takes too long.
+    /// Returns true if a change or a boot explains why a pod of the node still starts. The phase
+    /// shows if this takes too long.
     pub(crate) fn is_starting(&self) -> bool {
         let up_for = self.node.ready_changed_at.map(|at| span(at, self.now));
         self.node.is_down
@@ -199,7 +206,8 @@ impl NodeWithVerdict {
             || up_for.is_some_and(|up_for| up_for < settle_time(DEFAULT_TIMEOUT))
     }
 
-    /// Returns the error that the config daemon reports. The verdict has only its beginning, and the cause is often at the end.
+    /// Returns the error that the config daemon reports. The verdict has only its beginning, and
+    /// the cause is often at the end.
     pub(crate) fn whole_error(&self, object: &SriovNetworkNodeState) -> Option<String> {
         let beginning = self.verdict.report.error()?;
         let status = object.status.as_ref()?;

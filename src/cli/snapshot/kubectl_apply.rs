@@ -26,13 +26,15 @@ pub(crate) struct ApplyArgs {
     /// With --server-side, also change the fields of other field managers.
     #[arg(long, requires = "server_side")]
     force_conflicts: bool,
-    /// With --server-side, the field manager that applies the files, such as helm. The default is kubectl.
+    /// With --server-side, the field manager that applies the files, such as helm. The default is
+    /// kubectl.
     #[arg(long, value_name = "NAME", requires = "server_side")]
     field_manager: Option<String>,
 }
 
 impl ApplyArgs {
-    /// Returns a custom resource after its file is applied, and the reasons why the apply fails before admission.
+    /// Returns a custom resource after its file is applied, and the reasons why the apply fails
+    /// before admission.
     pub(super) fn apply(&self, stored: Option<&Value>, file: &Value) -> (Value, Vec<FieldError>) {
         let mut errors = stored.map_or_else(Vec::new, |stored| outdated_fields(stored, file));
         let given = &file["metadata"];
@@ -61,7 +63,8 @@ impl ApplyArgs {
     }
 }
 
-/// Returns an error for each field that ties a file to another version of the object. The output of `kubectl get` has these fields.
+/// Returns an error for each field that ties a file to another version of the object. The output of
+/// `kubectl get` has these fields.
 fn outdated_fields(stored: &Value, file: &Value) -> Vec<FieldError> {
     let outdated = ["resourceVersion", "uid"].into_iter().filter_map(|field| {
         let given = file["metadata"][field]
@@ -83,7 +86,8 @@ fn outdated_fields(stored: &Value, file: &Value) -> Vec<FieldError> {
     outdated.collect()
 }
 
-/// Merges like a client-side apply. A stored field stays, unless the last applied file had it and this one does not.
+/// Merges like a client-side apply. A stored field stays, unless the last applied file had it and
+/// this one does not.
 fn merge(stored: &Value, file: &Value) -> Value {
     let mut last = last_applied(stored);
     let mut file = file.clone();
@@ -106,7 +110,8 @@ fn merge(stored: &Value, file: &Value) -> Value {
     merged
 }
 
-/// Removes the stored fields that only the last file has. Also removes each null that the last file had too, because kubectl sends it once.
+/// Removes the stored fields that only the last file has. Also removes each null that the last file
+/// had too, because kubectl sends it once.
 fn remove_dropped(stored: &mut Value, last: &Value, file: &mut Value) {
     let (Value::Object(stored), Value::Object(last), Value::Object(file)) = (stored, last, file)
     else {

@@ -11,7 +11,8 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    /// Returns the line of a field such as `spec.nodeSelector[role]`. For a missing field, returns the line of its nearest parent.
+    /// Returns the line of a field such as `spec.nodeSelector[role]`. For a missing field, returns
+    /// the line of its nearest parent.
     pub(super) fn find(&self, field: &str) -> Option<usize> {
         let (path, ends) = match field.strip_prefix('[') {
             Some(path) => (path, &[']'][..]),

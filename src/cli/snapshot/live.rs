@@ -16,7 +16,8 @@ use crate::settings::GivenSettings;
 /// The API group of the IPAM plugin Whereabouts.
 pub(crate) const WHEREABOUTS_GROUP: &str = "whereabouts.cni.cncf.io";
 
-/// Reads the cluster state that is needed to apply these documents, and to check objects of these kinds.
+/// Reads the cluster state that is needed to apply these documents, and to check objects of these
+/// kinds.
 pub(crate) async fn read(
     cluster: &ConnectedCluster,
     given: &GivenSettings,

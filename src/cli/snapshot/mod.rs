@@ -5,7 +5,8 @@
 //! input: a dump or files ---------+-> cluster_state -> checker, planner, held_nodes
 //! ```
 //!
-//! A part that several commands need is a [`part::Part`]. The reader returns each part as a [`readable::Readable`].
+//! A part that several commands need is a [`part::Part`]. The reader returns each part as a
+//! [`readable::Readable`].
 
 mod budget;
 pub(crate) mod bundle;

@@ -1,4 +1,5 @@
-//! Finds the networks of a cluster state whose CNI plugins cannot use the devices of their resource.
+//! Finds the networks of a cluster state whose CNI plugins cannot use the devices of their
+//! resource.
 
 use std::collections::{BTreeSet, HashMap};
 

@@ -63,7 +63,8 @@ impl NodeFilterArgs {
         }
     }
 
-    /// Lets the API server select the objects of a single node. `field` contains the name of the node.
+    /// Lets the API server select the objects of a single node. `field` contains the name of the
+    /// node.
     pub(crate) fn narrow(&self, all: Collection, field: &str) -> Collection {
         match self.nodes.as_slice() {
             [node] => all.with_field(field, node),
@@ -90,7 +91,8 @@ pub(crate) fn node_name(text: &str) -> Result<String, &'static str> {
     dns_subdomain(text.strip_prefix("node/").unwrap_or(text))
 }
 
-/// The status of a node state with only its NICs and its `syncStatus`, so that an error in a condition hides no NIC.
+/// The status of a node state with only its NICs and its `syncStatus`, so that an error in a
+/// condition hides no NIC.
 #[derive(Debug, Default, Deserialize)]
 #[serde(from = "NicFields")]
 pub(crate) struct NicStatus(pub(crate) SriovNetworkNodeStateStatus);

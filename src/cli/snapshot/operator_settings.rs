@@ -1,4 +1,5 @@
-//! Reads the settings of the operator from its Deployment. The flags and variables of the user override them.
+//! Reads the settings of the operator from its Deployment. The flags and variables of the user
+//! override them.
 
 use std::ffi::OsString;
 
@@ -28,7 +29,8 @@ use crate::{
     },
 };
 
-/// The variable that identifies the container of this operator or the upstream operator. Their other pods do not have it.
+/// The variable that identifies the container of this operator or the upstream operator. Their
+/// other pods do not have it.
 pub(crate) const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 /// An API group that only OpenShift has.
 const OPENSHIFT: &str = "config.openshift.io";
@@ -54,7 +56,8 @@ pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> R
     Ok(settings)
 }
 
-/// Returns the settings with which the operator would start. A Deployment in the files replaces the one in the cluster.
+/// Returns the settings with which the operator would start. A Deployment in the files replaces the
+/// one in the cluster.
 pub(crate) async fn resolve(
     cluster: &ConnectedCluster,
     given: &GivenSettings,
@@ -94,8 +97,8 @@ pub(crate) async fn resolve_with_added(
         flags.extend(flags_among(operator.args.as_deref().unwrap_or_default()));
     }
     let (mut settings, added) = complete(flags, given, &cluster.namespace)?;
-    // The paths in a Deployment refer to files in its pods. The author of the Deployment must not choose which local files a command
-    // prints.
+    // The paths in a Deployment refer to files in its pods. The author of the Deployment must not
+    // choose which local files a command prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
     if !given.0.iter().any(is_given) && settings.components.templates_dir.is_some() {
         settings.components.templates_dir = None;
@@ -176,8 +179,8 @@ fn operator_container(deployment: &Deployment) -> Option<&Container> {
     pod.containers.iter().find(has_variable)
 }
 
-/// Returns the CA bundle of a variable that comes from a Secret. The live webhook configuration contains the same bundle, so that the
-/// user needs no permission to read Secrets.
+/// Returns the CA bundle of a variable that comes from a Secret. The live webhook configuration
+/// contains the same bundle, so that the user needs no permission to read Secrets.
 async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<Option<String>> {
     let configuration = match variable.name.as_str() {
         OPERATOR_CA_CRT => WebhookConfiguration::OperatorValidating,

@@ -27,7 +27,8 @@ const WORKLOAD_KINDS: [&str; 6] = [
     "StatefulSet",
 ];
 
-/// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the comment says otherwise.
+/// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the
+/// comment says otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
     /// The `SriovOperatorConfig` named `default`.
@@ -55,7 +56,8 @@ impl Part {
     pub(crate) const POLICIES: Self = Self::Own(ResourceKind::NodePolicy);
     pub(crate) const POOLS: Self = Self::Own(ResourceKind::PoolConfig);
 
-    /// Returns the parts that a check of objects of these kinds needs. The user may have no permission to read other parts.
+    /// Returns the parts that a check of objects of these kinds needs. The user may have no
+    /// permission to read other parts.
     pub(crate) fn for_kinds(kinds: &BTreeSet<&str>) -> Vec<Self> {
         let has = |kind: ResourceKind| kinds.contains(kind.as_str());
         let has_policy = has(ResourceKind::NodePolicy);
@@ -66,7 +68,8 @@ impl Part {
             Self::POLICIES,
         ];
         for kind in ResourceKind::ALL {
-            // The node states also depend on the config and the pools. The pools also limit the drains that a change of the config causes.
+            // The node states also depend on the config and the pools. The pools also limit the
+            // drains that a change of the config causes.
             let has_effect = match kind {
                 ResourceKind::OperatorConfig => has_policy || has(ResourceKind::PoolConfig),
                 ResourceKind::PoolConfig => has_policy || has(ResourceKind::OperatorConfig),
@@ -75,7 +78,8 @@ impl Part {
             if kind != ResourceKind::NodePolicy && has(kind) {
                 parts.push(Self::Everywhere(kind));
             } else if has_effect {
-                // A pod of the operator may read only these, and those of other namespaces have no effect.
+                // A pod of the operator may read only these, and those of other namespaces have no
+                // effect.
                 parts.push(Self::Own(kind));
             }
         }
@@ -137,7 +141,8 @@ impl Part {
         }
     }
 
-    /// Adds the kind to an object of the part. The items of a list have a kind only if they are custom resources.
+    /// Adds the kind to an object of the part. The items of a list have a kind only if they are
+    /// custom resources.
     pub(super) fn with_kind(self, mut object: Value) -> Value {
         if object["kind"].is_null() {
             object["kind"] = self.kind().into();
@@ -161,7 +166,8 @@ impl Part {
         }
     }
 
-    /// Returns true if the part only makes a report more exact, so that the user needs no permission for it.
+    /// Returns true if the part only makes a report more exact, so that the user needs no
+    /// permission for it.
     pub(super) fn is_optional(self) -> bool {
         matches!(
             self,

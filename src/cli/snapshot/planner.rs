@@ -1,4 +1,5 @@
-//! Computes the future states of nodes, with the functions that the controller of the node policies uses.
+//! Computes the future states of nodes, with the functions that the controller of the node policies
+//! uses.
 
 use super::cluster_state::ClusterState;
 use crate::{
@@ -29,7 +30,8 @@ impl<'a> NodeStatePlanner<'a> {
         }
     }
 
-    /// Returns the future state of a node, and why its RDMA mode does not change. `None` if no config daemon runs there.
+    /// Returns the future state of a node, and why its RDMA mode does not change. `None` if no
+    /// config daemon runs there.
     pub(crate) fn plan(&self, node: &str) -> Option<(NodePlan, Option<String>)> {
         let selected = self.selected(node)?;
         let stored = self.state.node_state_spec(node);
@@ -44,7 +46,8 @@ impl<'a> NodeStatePlanner<'a> {
         }
     }
 
-    /// Returns the mode that a node with this spec should have. The driver counts as deployed, unless the operator says otherwise.
+    /// Returns the mode that a node with this spec should have. The driver counts as deployed,
+    /// unless the operator says otherwise.
     pub(crate) fn mode(&self, name: &str, spec: &SriovNetworkNodeStateSpec) -> Option<ModeChoice> {
         let node = self.state.nodes.get(name)?;
         let state = self.state.node_state(name)?;
@@ -61,7 +64,8 @@ impl<'a> NodeStatePlanner<'a> {
         }))
     }
 
-    /// Returns the mode to which a node with this spec moves, if the move has not begun and needs a drain. A node without VFs needs none.
+    /// Returns the mode to which a node with this spec moves, if the move has not begun and needs a
+    /// drain. A node without VFs needs none.
     pub(crate) fn pending_move(
         &self,
         name: &str,

@@ -15,7 +15,8 @@ use crate::{
 
 const EXTENSION: &str = "the cluster outgrows the ConfigMap device-plugin-config, so each device plugin restarts once to mount further ConfigMaps. Afterwards, you cannot return to a release before 0.3.0";
 
-/// Reads the volume of the device plugin. An unknown volume counts as that of the built-in template.
+/// Reads the volume of the device plugin. An unknown volume counts as that of the built-in
+/// template.
 pub(crate) async fn read_volume(cluster: &ConnectedCluster) -> PluginVolume {
     let plugin = FactReader::new(cluster)
         .get_own::<DaemonSet>(DEVICE_PLUGIN)

@@ -26,7 +26,8 @@ impl Polling {
 
     /// Waits until the next read. Returns false if the time limit has expired.
     ///
-    /// The pause grows with the time of the last read, so that the command does not keep the API server of a large cluster busy.
+    /// The pause grows with the time of the last read, so that the command does not keep the API
+    /// server of a large cluster busy.
     pub(crate) async fn pause(&mut self) -> bool {
         let mut pause = (self.read_started.elapsed() * 4).clamp(MIN_PAUSE, MAX_PAUSE);
         if !self.limit.is_zero() {

@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use crate::k8s::call::CallError;
 
-/// A part of the cluster, or the reason why it is unknown. An absent part is `None`, or an empty list.
+/// A part of the cluster, or the reason why it is unknown. An absent part is `None`, or an empty
+/// list.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum Readable<T> {
@@ -136,7 +137,8 @@ impl<T> Readable<T> {
         }
     }
 
-    /// Returns the reason why the part cannot be read, unless the user lacks a permission or the CRD is missing.
+    /// Returns the reason why the part cannot be read, unless the user lacks a permission or the
+    /// CRD is missing.
     pub(crate) fn failure(&self) -> Option<&str> {
         match self {
             Self::Unreadable {

@@ -1,6 +1,8 @@
-//! The reader of a running cluster. It gives each part as read, absent or unknown, and remembers why a part is unknown.
+//! The reader of a running cluster. It gives each part as read, absent or unknown, and remembers
+//! why a part is unknown.
 //!
-//! A malformed object is unknown too. A loop continues with the other objects, and a list as a whole is unknown.
+//! A malformed object is unknown too. A loop continues with the other objects, and a list as a
+//! whole is unknown.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -60,7 +62,8 @@ impl<'a> FactReader<'a> {
         }
     }
 
-    /// Reads the parts that a command uses several times. All uses then see the same objects, so that a report does not mix moments.
+    /// Reads the parts that a command uses several times. All uses then see the same objects, so
+    /// that a report does not mix moments.
     pub(crate) async fn keeping(cluster: &'a ConnectedCluster, parts: &[Part]) -> Self {
         let mut reader = Self::new(cluster);
         let kept = parts.iter().map(async |it| (*it, reader.fetch(*it).await));
@@ -81,7 +84,8 @@ impl<'a> FactReader<'a> {
         }
     }
 
-    /// Returns the answer to a request that needs a permission such as `list nodes`. A kind without a CRD is not remembered.
+    /// Returns the answer to a request that needs a permission such as `list nodes`. A kind without
+    /// a CRD is not remembered.
     pub(crate) fn answer<T>(&self, permission: &str, result: Result<T, CallError>) -> Readable<T> {
         let part = Readable::with_permission(permission, result);
         if let Some(reason) = part.reason()
@@ -110,7 +114,8 @@ impl<'a> FactReader<'a> {
         self.get(&self.cluster.collection::<K>(), name).await
     }
 
-    /// Returns all objects of a collection. If untrusted users can create them, `T` must keep only a small part of each.
+    /// Returns all objects of a collection. If untrusted users can create them, `T` must keep only
+    /// a small part of each.
     pub(crate) async fn list<T: DeserializeOwned>(&self, all: &Collection) -> Readable<Vec<T>> {
         let mut objects = Vec::new();
         let add = |object: &RawObject| objects.push(self.decode(all, object));
@@ -152,8 +157,9 @@ impl<'a> FactReader<'a> {
         self.pages(all, Some(LIST_TIMEOUT), add).await
     }
 
-    /// Passes the wanted objects of a collection to `add`, with their names. `is_wanted` is much faster than decoding an object. Only
-    /// each page has a time limit, because the collection can contain all pods of a large cluster.
+    /// Passes the wanted objects of a collection to `add`, with their names. `is_wanted` is much
+    /// faster than decoding an object. Only each page has a time limit, because the collection can
+    /// contain all pods of a large cluster.
     pub(crate) async fn scan<T: DeserializeOwned>(
         &self,
         all: &Collection,
@@ -184,7 +190,8 @@ impl<'a> FactReader<'a> {
         self.all(part).await.map(|mut objects| objects.pop())
     }
 
-    /// Passes each object of these parts to `add`, with its kind. Stops at an unknown part, unless that part is optional.
+    /// Passes each object of these parts to `add`, with its kind. Stops at an unknown part, unless
+    /// that part is optional.
     pub(crate) async fn for_each_of(
         &self,
         parts: &[Part],

@@ -110,7 +110,8 @@ impl ResourceCheck<'_> {
     }
 }
 
-/// Returns a custom resource with the defaults of the API server and of the webhook. Other objects stay as they are.
+/// Returns a custom resource with the defaults of the API server and of the webhook. Other objects
+/// stay as they are.
 pub(crate) fn with_defaults(object: &Value) -> Value {
     let mut object = object.clone();
     if let Some(kind) = object["kind"].as_str().and_then(ResourceKind::parse) {

@@ -1,8 +1,8 @@
-//! Validates custom resources against the schema of their CRD, for `sriov-operator check`, which may have no API server. Supports only
-//! the keywords that the CRDs use.
+//! Validates custom resources against the schema of their CRD, for `sriov-operator check`, which
+//! may have no API server. Supports only the keywords that the CRDs use.
 //!
-//! Before the API server calls the webhooks, it removes null fields, sets the defaults of the schema, and denies what the schema does
-//! not allow. It drops unknown fields.
+//! Before the API server calls the webhooks, it removes null fields, sets the defaults of the
+//! schema, and denies what the schema does not allow. It drops unknown fields.
 
 use std::{collections::HashMap, sync::LazyLock};
 
@@ -66,7 +66,8 @@ impl Schema {
         errors
     }
 
-    /// Returns the paths of unknown fields. kubectl denies them by default, and other clients lose them.
+    /// Returns the paths of unknown fields. kubectl denies them by default, and other clients lose
+    /// them.
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         self.prune(&mut object.clone())
             .into_iter()

@@ -1,4 +1,5 @@
-//! Computes the object that `kubectl apply --server-side` stores, from the owners of its fields in `managedFields`.
+//! Computes the object that `kubectl apply --server-side` stores, from the owners of its fields in
+//! `managedFields`.
 
 use serde_json::{Value, json};
 
@@ -19,7 +20,8 @@ pub(super) fn last_applied(stored: &Value) -> Value {
     serde_json::from_str(text.unwrap_or_default()).unwrap_or_default()
 }
 
-/// Returns the object after a field manager has applied a file. Adds the reasons why the API server denies the request to `errors`.
+/// Returns the object after a field manager has applied a file. Adds the reasons why the API server
+/// denies the request to `errors`.
 pub(super) fn merge(
     stored: Option<&Value>,
     file: &Value,
@@ -85,7 +87,8 @@ pub(super) fn merge(
         let entries = foreign.into_iter().cloned().chain([own]);
         metadata.insert("managedFields".to_owned(), entries.collect());
     }
-    // The annotation of a client-side apply stays, and the API server keeps it current for kubectl. Invalid annotations stay invalid.
+    // The annotation of a client-side apply stays, and the API server keeps it current for kubectl.
+    // Invalid annotations stay invalid.
     let is_valid = matches!(
         after["metadata"]["annotations"],
         Value::Null | Value::Object(_)
@@ -106,7 +109,8 @@ pub(super) fn merge(
     after
 }
 
-/// Returns true for an entry of a client-side apply. kubectl moves its fields to the field manager of a server-side apply.
+/// Returns true for an entry of a client-side apply. kubectl moves its fields to the field manager
+/// of a server-side apply.
 fn is_client_side(entry: &Value) -> bool {
     let annotations = &entry["fieldsV1"]["f:metadata"]["f:annotations"];
     entry["operation"] == "Update" && annotations.get(format!("f:{LAST_APPLIED}")).is_some()
@@ -130,7 +134,8 @@ fn field_set(value: &Value) -> Value {
     )
 }
 
-/// Returns a file whose labels and annotations contain no null. The API server stores an empty text for a missing value.
+/// Returns a file whose labels and annotations contain no null. The API server stores an empty text
+/// for a missing value.
 fn without_null_metadata(file: &Value) -> Value {
     let mut file = file.clone();
     if let Some(Value::Object(metadata)) = file.get_mut("metadata") {
@@ -149,8 +154,8 @@ fn without_null_metadata(file: &Value) -> Value {
     file
 }
 
-/// Returns an error for each null that stays, because a server-side apply does not remove it. `completed` has the defaults of the schema,
-/// and lacks the known fields that are null.
+/// Returns an error for each null that stays, because a server-side apply does not remove it.
+/// `completed` has the defaults of the schema, and lacks the known fields that are null.
 pub(super) fn null_errors(path: &str, given: &Value, completed: &Value) -> Vec<FieldError> {
     let fields = given.as_object().into_iter().flatten();
     let errors = fields.flat_map(|(name, value)| {

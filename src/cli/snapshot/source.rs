@@ -1,4 +1,5 @@
-//! The flags that name the cluster for `check` and `plan`: a dump or a running cluster, and the settings of its operator.
+//! The flags that name the cluster for `check` and `plan`: a dump or a running cluster, and the
+//! settings of its operator.
 
 use std::{collections::BTreeSet, path::PathBuf};
 
@@ -23,12 +24,14 @@ use crate::{
 /// The cluster that objects are compared with.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SourceArgs {
-    /// Use a dump instead of a cluster: the output of `kubectl get -A -o yaml` for nodes, configmaps, sriovoperatorconfigs,
-    /// sriovnetworknodestates, sriovnetworknodepolicies, sriovnetworkpoolconfigs and network-attachment-definitions. A support bundle
-    /// also works. You can repeat the flag.
+    /// Use a dump instead of a cluster: the output of `kubectl get -A -o yaml` for nodes,
+    /// configmaps, sriovoperatorconfigs, sriovnetworknodestates, sriovnetworknodepolicies,
+    /// sriovnetworkpoolconfigs and network-attachment-definitions. A support bundle also works. You
+    /// can repeat the flag.
     #[arg(long, value_name = "FILE")]
     cluster_state: Vec<PathBuf>,
-    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
+    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the
+    /// operator, or openshift.io.
     #[arg(long, env, hide_env_values = true, value_name = "PREFIX")]
     resource_prefix: Option<String>,
     /// Accept NICs that are not in the ConfigMap supported-nic-ids.
@@ -49,7 +52,8 @@ impl SourceArgs {
         GivenSettings(prefix.chain(dev_mode).collect())
     }
 
-    /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`, the documents show its namespace.
+    /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`,
+    /// the documents show its namespace.
     pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
         let namespace = self
             .cluster
@@ -59,7 +63,8 @@ impl SourceArgs {
         operator_settings::assume(namespace, &self.given_settings())
     }
 
-    /// Returns the state of the cluster in the dump, for applying these documents. `None` if no dump is given.
+    /// Returns the state of the cluster in the dump, for applying these documents. `None` if no
+    /// dump is given.
     pub(crate) fn read_dump(&self, documents: &[Document]) -> Result<Option<ClusterState>> {
         if self.cluster_state.is_empty() {
             return Ok(None);
@@ -77,7 +82,8 @@ impl SourceArgs {
     }
 }
 
-/// Fails if a dump has no nodes, because each policy would be denied. Adds a note if it has no node states.
+/// Fails if a dump has no nodes, because each policy would be denied. Adds a note if it has no node
+/// states.
 pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
     if state.cluster.nodes().is_empty() {
         let cause = state.ignored.first().map_or(
@@ -95,7 +101,8 @@ pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
     Ok(())
 }
 
-/// Returns the namespace of the objects that work only in the namespace of the operator, so that a wrong default denies none of them.
+/// Returns the namespace of the objects that work only in the namespace of the operator, so that a
+/// wrong default denies none of them.
 fn guess_namespace(documents: &[Document]) -> &str {
     let signs: [fn(&Value) -> bool; 5] = [
         |it| it["kind"] == "SriovNetworkNodeState",

@@ -1,4 +1,5 @@
-//! Turns YAML into JSON values as kubectl does: the scalars are those of YAML 1.1, and the last of two equal keys wins.
+//! Turns YAML into JSON values as kubectl does: the scalars are those of YAML 1.1, and the last of
+//! two equal keys wins.
 
 use std::collections::{HashMap, HashSet};
 
@@ -51,7 +52,8 @@ struct Reader<'a> {
     warnings: Vec<String>,
 }
 
-/// Parses the documents of a text that follows `skipped` lines. An error names the line, but does not quote it.
+/// Parses the documents of a text that follows `skipped` lines. An error names the line, but does
+/// not quote it.
 pub(super) fn parse(
     text: &str,
     skipped: usize,
@@ -83,7 +85,8 @@ pub(super) fn parse(
     Ok(documents)
 }
 
-/// Returns the texts between the lines `---`, each with the number of lines before it. kubectl parses each of them alone.
+/// Returns the texts between the lines `---`, each with the number of lines before it. kubectl
+/// parses each of them alone.
 fn split(text: &str, skipped: usize) -> Result<Vec<(usize, &str)>> {
     let mut parts = Vec::new();
     let mut before = skipped;

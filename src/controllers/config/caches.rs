@@ -19,7 +19,8 @@ use crate::{
     settings::ClusterType,
 };
 
-/// The pause before the operator writes its conditions again. A running upstream operator overwrites them after each write.
+/// The pause before the operator writes its conditions again. A running upstream operator
+/// overwrites them after each write.
 const CONDITIONS_PAUSE: Duration = Duration::from_secs(5);
 
 /// A version of the `SriovOperatorConfig` named `default`.
@@ -32,7 +33,8 @@ pub(crate) enum ConfigGoal {
     Unknown,
     /// Deploy the components that this config enables.
     Deploy(CachedConfig),
-    /// Delete all objects, and then remove the finalizer of the config that is being deleted, if there is one.
+    /// Delete all objects, and then remove the finalizer of the config that is being deleted, if
+    /// there is one.
     Remove(Option<CachedConfig>),
 }
 
@@ -92,7 +94,8 @@ impl ConfigCaches {
                 if change.has_changed(|config| (identity(&config.metadata), &config.spec)) {
                     add_all(queue);
                 } else if change.has_changed(conditions) {
-                    // Others can change the conditions, such as the upstream operator until its pod stops.
+                    // Others can change the conditions, such as the upstream operator until its pod
+                    // stops.
                     queue.add_after(ConfigKey::Status, CONDITIONS_PAUSE);
                 }
             }),

@@ -1,6 +1,8 @@
-//! Writes the certificate Secrets in self-signed mode, and gives them to the issuer of another mode.
+//! Writes the certificate Secrets in self-signed mode, and gives them to the issuer of another
+//! mode.
 //!
-//! The result says which `caBundle` each webhook needs. [`super::webhooks`] registers the webhooks with it.
+//! The result says which `caBundle` each webhook needs. [`super::webhooks`] registers the webhooks
+//! with it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,7 +28,8 @@ use crate::{
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 
-/// The pause until the next attempt while another issuer has not replaced a certificate. A watch usually triggers it earlier.
+/// The pause until the next attempt while another issuer has not replaced a certificate. A watch
+/// usually triggers it earlier.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reconciles the certificate Secrets.
@@ -35,7 +38,8 @@ pub(crate) struct CertificateReconciler {
     mode: CertificateMode,
     /// The Services of the operator webhook and of the injector.
     endpoints: [TlsEndpoint; 2],
-    /// The metrics exporter. It serves no webhook, but in self-signed mode the operator issues its certificate.
+    /// The metrics exporter. It serves no webhook, but in self-signed mode the operator issues its
+    /// certificate.
     exporter: TlsEndpoint,
     serving: Arc<ServingStore>,
     metrics: Arc<Metrics>,
@@ -46,8 +50,8 @@ pub(crate) struct CertificateReconciler {
 pub(crate) enum CaBundle {
     /// The operator, with this bundle. The bundle is empty if the CA Secret cannot be read.
     Own(Bundle),
-    /// Another issuer: cert-manager or OpenShift's service CA. The bundle contains the CAs of cert-manager that verify a certificate
-    /// in use.
+    /// Another issuer: cert-manager or OpenShift's service CA. The bundle contains the CAs of
+    /// cert-manager that verify a certificate in use.
     Others(Bundle),
 }
 
@@ -105,7 +109,8 @@ impl CertificateReconciler {
         needed
     }
 
-    /// Returns the Secrets of enabled webhooks whose certificates cannot be used, each with the reason.
+    /// Returns the Secrets of enabled webhooks whose certificates cannot be used, each with the
+    /// reason.
     pub(crate) fn unusable(&self, config: &SriovOperatorConfigSpec) -> Vec<String> {
         let unusable = self
             .needed(config)
@@ -253,7 +258,8 @@ impl CertificateReconciler {
         }
     }
 
-    /// Returns the components for which OpenShift's service CA cannot issue, because another Secret has the same name.
+    /// Returns the components for which OpenShift's service CA cannot issue, because another Secret
+    /// has the same name.
     async fn blocked_by_secrets(
         &self,
         input: SecretInput<'_>,
@@ -274,7 +280,8 @@ impl CertificateReconciler {
                 WebhookConfiguration::OF_INJECTOR,
             ),
         ] {
-            // Blocking helps only while a configuration lacks the annotation, because the service CA replaces the bundle of the others.
+            // Blocking helps only while a configuration lacks the annotation, because the service
+            // CA replaces the bundle of the others.
             let mut live = configurations.iter().filter_map(|one| published.get(*one));
             if !live.any(|one| !one.asks_service_ca) {
                 continue;

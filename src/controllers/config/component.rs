@@ -1,4 +1,5 @@
-//! Deploys one component: renders its objects, applies them in order, and deletes those that it no longer has.
+//! Deploys one component: renders its objects, applies them in order, and deletes those that it no
+//! longer has.
 
 use std::sync::Arc;
 
@@ -37,8 +38,8 @@ pub(crate) struct ComponentDeployer {
 }
 
 impl ComponentDeployer {
-    /// Brings a component to the desired state. Returns `None` if a webhook has to wait for its certificates, which trigger another
-    /// reconcile.
+    /// Brings a component to the desired state. Returns `None` if a webhook has to wait for its
+    /// certificates, which trigger another reconcile.
     pub(crate) async fn deploy(
         &self,
         config: &SriovOperatorConfig,
@@ -160,7 +161,8 @@ impl ComponentDeployer {
         }
     }
 
-    /// Applies the objects of an enabled component, and deletes those that it no longer has. Returns true if it has created an object.
+    /// Applies the objects of an enabled component, and deletes those that it no longer has.
+    /// Returns true if it has created an object.
     async fn apply_all(
         &self,
         config: &SriovOperatorConfig,
@@ -251,7 +253,8 @@ impl ComponentDeployer {
                 metrics.drift_repairs.with([component.name()]).inc();
                 self.events.record_repair(config, reference, &repair);
             }
-            // The component works without these objects, which for example the Prometheus operator would use.
+            // The component works without these objects, which for example the Prometheus operator
+            // would use.
             Err(error @ Error::UnknownKind(_)) => {
                 report.add_warning(format!("{component}: {error}"));
             }

@@ -1,4 +1,5 @@
-//! Reconciles the keys while there is a config: checks the installation, issues the certificates, and deploys the components.
+//! Reconciles the keys while there is a config: checks the installation, issues the certificates,
+//! and deploys the components.
 
 use std::{sync::Arc, time::Duration};
 
@@ -20,11 +21,13 @@ use crate::{
     },
 };
 
-/// The time for which the operator waits for the first lists before the condition `Ready` names those that are missing.
+/// The time for which the operator waits for the first lists before the condition `Ready` names
+/// those that are missing.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ConfigController {
-    /// Reconciles a key while there is a config. Returns `None` if the key has to wait for another one, which triggers it.
+    /// Reconciles a key while there is a config. Returns `None` if the key has to wait for another
+    /// one, which triggers it.
     pub(super) async fn deploy(
         &self,
         key: ConfigKey,
@@ -126,7 +129,8 @@ impl ConfigController {
                 .is_empty()
     }
 
-    /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook components.
+    /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook
+    /// components.
     async fn issue(&self, config: &SriovOperatorConfig) -> KeyReport {
         let mut report = KeyReport::default();
         let features = config.spec.features();

@@ -64,8 +64,8 @@ impl ConfigEvents {
         }
     }
 
-    /// Records that a component was enabled or disabled. `has_changed` says if this reconcile created or deleted objects, because
-    /// a new leader does not know the state before.
+    /// Records that a component was enabled or disabled. `has_changed` says if this reconcile
+    /// created or deleted objects, because a new leader does not know the state before.
     pub(crate) fn record_component(
         &self,
         config: &SriovOperatorConfig,

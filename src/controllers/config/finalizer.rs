@@ -17,7 +17,8 @@ pub(crate) fn is_present(config: &SriovOperatorConfig) -> bool {
         .any(|finalizer| finalizer == OPERATOR_CONFIG_FINALIZER)
 }
 
-/// Adds or removes the operator's finalizer, and returns the JSON text of the changed config. Fails as outdated if the config has changed.
+/// Adds or removes the operator's finalizer, and returns the JSON text of the changed config. Fails
+/// as outdated if the config has changed.
 pub(crate) async fn change(
     client: &Client,
     config: &SriovOperatorConfig,

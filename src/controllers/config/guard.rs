@@ -40,7 +40,8 @@ pub(super) enum InstallationVerdict {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct SearchCause {
     config_uid: Option<String>,
-    /// The number of webhook configurations. This and the next fields are set only without a config.
+    /// The number of webhook configurations. This and the next fields are set only without a
+    /// config.
     webhooks: usize,
     has_labeled_nodes: bool,
     has_node_states: bool,

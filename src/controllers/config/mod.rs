@@ -1,4 +1,5 @@
-//! The controller of the `SriovOperatorConfig` named `default`: deploys the components that the config enables.
+//! The controller of the `SriovOperatorConfig` named `default`: deploys the components that the
+//! config enables.
 //!
 //! ```text
 //! key            reconcile                                                     triggers
@@ -8,11 +9,11 @@
 //! Status         writes the conditions from the last report of each key
 //! ```
 //!
-//! Each key is reconciled on its own, so that a slow or failing component delays no other one. A reconcile without a change sends no
-//! request, because the caches show the live objects.
+//! Each key is reconciled on its own, so that a slow or failing component delays no other one. A
+//! reconcile without a change sends no request, because the caches show the live objects.
 //!
-//! When the config is deleted, each key deletes what it created: first the components, then the certificates. `Config` comes last. It
-//! releases the nodes and removes the finalizer.
+//! When the config is deleted, each key deletes what it created: first the components, then the
+//! certificates. `Config` comes last. It releases the nodes and removes the finalizer.
 
 mod caches;
 mod certificates;
@@ -67,7 +68,8 @@ use crate::{
     settings::{ComponentSettings, Settings},
 };
 
-/// The time for which the operator waits for the reports of all keys before the condition `Ready` names those that are missing.
+/// The time for which the operator waits for the reports of all keys before the condition `Ready`
+/// names those that are missing.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The controller for one leadership.
@@ -273,7 +275,8 @@ fn watched_objects(settings: &Settings) -> Vec<ObjectRef> {
         .collect()
 }
 
-/// Returns the owner reference of the Secrets. Unlike that of other objects, it does not block the deletion of the config.
+/// Returns the owner reference of the Secrets. Unlike that of other objects, it does not block the
+/// deletion of the config.
 fn owner_of_secrets(config: &SriovOperatorConfig) -> OwnerReference {
     config.controller_owner_ref(&()).unwrap_or_default()
 }

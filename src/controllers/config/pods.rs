@@ -1,8 +1,9 @@
 //! Explains why pods of the components are not ready, for the condition `Ready`.
 //!
-//! A cache shows the pods of the components. If a pod does not say why it does not start, for example because a Secret is missing,
-//! the operator reads the Events of that pod. If a DaemonSet lacks pods, for example because of Pod Security, the operator reads the Events
-//! of the DaemonSet. For healthy pods, it sends no request.
+//! A cache shows the pods of the components. If a pod does not say why it does not start, for
+//! example because a Secret is missing, the operator reads the Events of that pod. If a DaemonSet
+//! lacks pods, for example because of Pod Security, the operator reads the Events of the DaemonSet.
+//! For healthy pods, it sends no request.
 
 use std::{
     cell::Cell,
@@ -42,16 +43,19 @@ use crate::{
     rules::{drain::REBOOT_REQUIRED, model::NodeSummary, render::Component},
 };
 
-/// The time for which the operator waits after a change, since many pods can change at the same time.
+/// The time for which the operator waits after a change, since many pods can change at the same
+/// time.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// The pause before the operator reads the Events of a pod again, while the cause of its failure is unknown.
+/// The pause before the operator reads the Events of a pod again, while the cause of its failure is
+/// unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
 /// The time in which Kubernetes replaces a pod. Until then, a warning can be about an earlier pod.
 const CREATION_TIME: Duration = Duration::from_secs(5);
 /// The field selectors for the Events about a pod, and about pods that a DaemonSet cannot create.
 const POD_EVENTS: &str = "involvedObject.kind=Pod";
 const DENIED_PODS: &str = "involvedObject.kind=DaemonSet,reason=FailedCreate";
-/// The number of Events that are read about one object. A pod has few different warnings, but its node can create many.
+/// The number of Events that are read about one object. A pod has few different warnings, but its
+/// node can create many.
 const MAX_EVENTS: usize = 20;
 /// The number of Events in memory at the same time. The text of one Event can have 8 MB.
 const EVENTS_PER_PAGE: u32 = 2;
@@ -140,15 +144,16 @@ impl ComponentPods {
         self.cache.health().wait_filled().await;
     }
 
-    /// Returns which components have pods that are not ready. If the condition `Ready` is True for this generation of the config,
-    /// each pod has some time to become ready.
+    /// Returns which components have pods that are not ready. If the condition `Ready` is True for
+    /// this generation of the config, each pod has some time to become ready.
     pub(crate) async fn check(&self, was_ready: bool, now: Timestamp) -> PodFindings {
         let rebooting: BTreeSet<Box<str>> = self
             .nodes
             .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED))
             .into_iter()
             .collect();
-        // The conditions of the node state show if a reboot or the start of a device plugin takes too long.
+        // The conditions of the node state show if a reboot or the start of a device plugin takes
+        // too long.
         let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
             pod.node.as_ref().is_some_and(|node| {
                 health.is_starting() && rebooting.contains(node)
@@ -253,7 +258,8 @@ impl ComponentPods {
         }
     }
 
-    /// Returns the message of the last Event that warns about an object, unless it is before `since`.
+    /// Returns the message of the last Event that warns about an object, unless it is before
+    /// `since`.
     async fn last_warning(
         &self,
         fields: &str,

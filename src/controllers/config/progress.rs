@@ -28,8 +28,8 @@ pub(crate) struct ConfigProgress {
     pub(crate) has_seen_config: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,
-    /// The certificates with which the webhook configurations can be registered. None before the first reconcile of
-    /// [`ConfigKey::Certificates`].
+    /// The certificates with which the webhook configurations can be registered. None before the
+    /// first reconcile of [`ConfigKey::Certificates`].
     pub(crate) issued: Option<Arc<IssuedCertificates>>,
     /// The last report of each key, and the generation that it is about.
     reports: BTreeMap<ConfigKey, (ConfigGeneration, KeyReport)>,
@@ -73,7 +73,8 @@ impl ConfigProgress {
         self.deleted.remove(&key);
     }
 
-    /// Forgets the checks and the certificates of a deleted config, so that the next config starts like a new installation.
+    /// Forgets the checks and the certificates of a deleted config, so that the next config starts
+    /// like a new installation.
     pub(crate) fn forget_config(&mut self) {
         self.accepted_config = None;
         self.issued = None;
@@ -101,10 +102,11 @@ impl ConfigProgress {
         before != Some(report)
     }
 
-    /// Merges the reports about this generation of the config. Also returns the keys that have none yet, and for how long the
-    /// generation is known.
+    /// Merges the reports about this generation of the config. Also returns the keys that have none
+    /// yet, and for how long the generation is known.
     ///
-    /// If the config itself cannot be reconciled, the other keys do nothing, so only its own report counts.
+    /// If the config itself cannot be reconciled, the other keys do nothing, so only its own report
+    /// counts.
     pub(crate) fn summarize(
         &mut self,
         config: &SriovOperatorConfig,

@@ -1,5 +1,5 @@
-//! Reconciles the keys while the config is being deleted: deletes the components, then the certificates, releases
-//! the nodes, and removes the finalizer last.
+//! Reconciles the keys while the config is being deleted: deletes the components, then the
+//! certificates, releases the nodes, and removes the finalizer last.
 
 use std::time::Duration;
 
@@ -27,7 +27,8 @@ const STOP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const LEFT_TERMINATING: &str = "the SriovOperatorConfig was already terminating when this operator started, and is now deleted; to use the operator, create the config again: apply your manifests again, or run helm upgrade";
 
 impl ConfigController {
-    /// Deletes what a key has created. Returns `None` if it has to wait for another key, which triggers it.
+    /// Deletes what a key has created. Returns `None` if it has to wait for another key, which
+    /// triggers it.
     pub(super) async fn remove(
         &self,
         key: ConfigKey,
@@ -85,7 +86,8 @@ impl ConfigController {
         Ok(Some(report))
     }
 
-    /// Releases the nodes if they belong to this installation. Returns true if the finalizer can go.
+    /// Releases the nodes if they belong to this installation. Returns true if the finalizer can
+    /// go.
     async fn release_nodes(
         &self,
         config: Option<&Cached<SriovOperatorConfig>>,

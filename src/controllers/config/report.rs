@@ -14,7 +14,8 @@ pub(crate) enum ConfigReadiness {
     Ready,
     /// The platform does not support the config.
     Unsupported(String),
-    /// Nothing has failed. A webhook changes its backend as soon as every API server knows the new CA bundle.
+    /// Nothing has failed. A webhook changes its backend as soon as every API server knows the new
+    /// CA bundle.
     Settling(String),
     /// Something failed, and the operator tries it again.
     Failed(String),
@@ -69,7 +70,8 @@ impl KeyReport {
         self.requeue_within(retry_in);
     }
 
-    /// Adds an object that another field manager keeps breaking. The operator repairs it again after `retry_in`.
+    /// Adds an object that another field manager keeps breaking. The operator repairs it again
+    /// after `retry_in`.
     pub(crate) fn add_conflict(
         &mut self,
         subject: impl Display,

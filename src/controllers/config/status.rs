@@ -1,6 +1,8 @@
-//! Writes the conditions of the config: `Ready`, and `Degraded` if something works but needs attention.
+//! Writes the conditions of the config: `Ready`, and `Degraded` if something works but needs
+//! attention.
 //!
-//! Reason and message stay the same as long as the cause does, so that an idle operator writes nothing.
+//! Reason and message stay the same as long as the cause does, so that an idle operator writes
+//! nothing.
 
 use std::sync::Arc;
 

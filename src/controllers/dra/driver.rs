@@ -47,7 +47,8 @@ impl DraController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Returns true if pods can request devices by the name of a resource. Fails without the CRDs of the driver.
+    /// Returns true if pods can request devices by the name of a resource. Fails without the CRDs
+    /// of the driver.
     async fn has_features(&self, config: &SriovOperatorConfig) -> Result<bool, Error> {
         let prefix = &self.settings.components.resource_prefix;
         self.attributes

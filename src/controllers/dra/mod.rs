@@ -1,5 +1,6 @@
-//! The controller of the DRA driver. It writes the driver and its objects for the nodes that have this mode, and records in each Node
-//! what the driver offers. It runs only if the driver has an image, because the operator otherwise lacks the rights.
+//! The controller of the DRA driver. It writes the driver and its objects for the nodes that have
+//! this mode, and records in each Node what the driver offers. It runs only if the driver has an
+//! image, because the operator otherwise lacks the rights.
 //!
 //! ```text
 //! config, DaemonSet of the device plugin -> DaemonSet of the driver
@@ -73,7 +74,8 @@ pub(crate) struct DraController {
     classes: DriverObjects,
     attributes: DriverObjects,
     policies: DriverObjects,
-    /// The fingerprint of the inputs with which the `SriovResourcePolicy` of each node was compared last.
+    /// The fingerprint of the inputs with which the `SriovResourcePolicy` of each node was compared
+    /// last.
     compared: Mutex<HashMap<Box<str>, u64>>,
 }
 

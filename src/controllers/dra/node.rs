@@ -40,7 +40,8 @@ impl DraController {
         ) else {
             return Ok(());
         };
-        // Until a new spec is applied, the VFs belong to their former resources. A config daemon that starts reports no NICs.
+        // Until a new spec is applied, the VFs belong to their former resources. A config daemon
+        // that starts reports no NICs.
         let is_due = state.report == DaemonReport::Applied
             || state.drain_progress() == Some(DRAIN_COMPLETE)
             || !self.policies.has(name);

@@ -1,4 +1,5 @@
-//! Watches and writes the objects of one kind. The kinds of components do not fit, because the names of these objects are not fixed.
+//! Watches and writes the objects of one kind. The kinds of components do not fit, because the
+//! names of these objects are not fixed.
 
 use kube::{
     Api, Resource,
@@ -108,7 +109,8 @@ impl DriverObjects {
         Ok(())
     }
 
-    /// Adopts the fields of a restore, so that the next apply can remove them. Returns false if the `written` object has none.
+    /// Adopts the fields of a restore, so that the next apply can remove them. Returns false if the
+    /// `written` object has none.
     async fn adopt_copy(&self, object: &Value, written: &str) -> Result<bool, Error> {
         let live: DynamicObject =
             serde_json::from_str(written).map_err(|error| undecodable(self.kind.kind, error))?;
@@ -195,7 +197,8 @@ fn decode(text: &str) -> Result<Value, serde_json::Error> {
     Ok(json!({ "metadata": Value::from_iter(metadata), "spec": object["spec"] }))
 }
 
-/// Returns true if `live` has the metadata and the spec of `wanted`. The API server can have added defaults.
+/// Returns true if `live` has the metadata and the spec of `wanted`. The API server can have added
+/// defaults.
 fn contains(live: &Value, wanted: &Value) -> bool {
     fn has(live: &Value, wanted: &Value) -> bool {
         match (live, wanted) {

@@ -64,7 +64,8 @@ impl DraController {
         let settings = self
             .cluster
             .read(|cluster| ClassSettings::of_resource(cluster, resource));
-        // While the policies are deleted or differ, the class stays as it is. The nodes report a difference.
+        // While the policies are deleted or differ, the class stays as it is. The nodes report a
+        // difference.
         match settings {
             Ok(Some(settings)) => {
                 self.classes

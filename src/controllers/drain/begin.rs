@@ -1,4 +1,5 @@
-//! Begins the drain of a node, unless a hold, a reboot loop or the budget of its pool makes it wait.
+//! Begins the drain of a node, unless a hold, a reboot loop or the budget of its pool makes it
+//! wait.
 
 use std::time::Duration;
 
@@ -92,7 +93,8 @@ impl DrainController {
                     .record_step(name, state, Reason::DrainStarted, note);
                 Ok(ReconcileOutcome::Done)
             }
-            // An earlier attempt may have written the node state. The node counts as draining until the cache shows the result.
+            // An earlier attempt may have written the node state. The node counts as draining until
+            // the cache shows the result.
             Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
             Err(error) => {
                 self.caches.release_slot(name);

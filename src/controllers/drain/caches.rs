@@ -1,4 +1,5 @@
-//! The caches that the controller reads, the drain budget that it computes from them, and the keys that a change affects.
+//! The caches that the controller reads, the drain budget that it computes from them, and the keys
+//! that a change affects.
 
 use std::{
     collections::BTreeSet,
@@ -113,12 +114,14 @@ impl DrainCaches {
         })
     }
 
-    /// Calls `read` with the locked drain budget. Keep `read` short, because all changes of nodes wait for the lock.
+    /// Calls `read` with the locked drain budget. Keep `read` short, because all changes of nodes
+    /// wait for the lock.
     pub(crate) fn budget<R>(&self, read: impl FnOnce(&mut DrainBudget) -> R) -> R {
         read(&mut self.budget.lock())
     }
 
-    /// Returns the hold that delays the drain of a node, and the next time at which a hold can change by itself.
+    /// Returns the hold that delays the drain of a node, and the next time at which a hold can
+    /// change by itself.
     pub(crate) fn hold(
         &self,
         node: &str,
@@ -149,7 +152,8 @@ impl DrainCaches {
             && (self.had_config.load(Ordering::Relaxed) || node.allocation().step.is_some())
     }
 
-    /// Records that the drain of a node cannot begin. The node needs neither a share of the drain budget nor a paused MachineConfigPool.
+    /// Records that the drain of a node cannot begin. The node needs neither a share of the drain
+    /// budget nor a paused MachineConfigPool.
     pub(crate) fn record_held(&self, node: &str) {
         self.release_slot(node);
         if self.held.lock().insert(node.into()) {
@@ -166,7 +170,8 @@ impl DrainCaches {
         }
     }
 
-    /// Records that the node does not need to drain now, and reconciles the nodes that may drain instead.
+    /// Records that the node does not need to drain now, and reconciles the nodes that may drain
+    /// instead.
     pub(crate) fn release_slot(&self, node: &str) {
         let next = self.budget(|budget| budget.release_slot(node));
         add_nodes(&self.queue, &next);
@@ -271,7 +276,8 @@ fn on_state(
         let pools = &state.origin.selected_by.pools;
         add_nodes(queue, &budget.lock().set_kept_pools(name, pools));
     }
-    // Each change counts, because the conditions also show the decisions of the controller of policies.
+    // Each change counts, because the conditions also show the decisions of the controller of
+    // policies.
     queue.add(DrainKey::Node(name.clone()));
 }
 

@@ -1,5 +1,6 @@
-//! The conditions of the config about nodes: `Draining`, and `NodesStalled` if config daemons make no progress. Pure.
-//! The operator adds a condition when it is True for the first time. The controller of the config writes the other conditions.
+//! The conditions of the config about nodes: `Draining`, and `NodesStalled` if config daemons make
+//! no progress. Pure. The operator adds a condition when it is True for the first time. The
+//! controller of the config writes the other conditions.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,8 @@ pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
     conditions.any(|condition| condition.type_ == DRAINING && condition.reason == DRAIN_BLOCKED)
 }
 
-/// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by node.
+/// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by
+/// node.
 pub(crate) fn changed_conditions(
     config: &SriovOperatorConfig,
     is_draining: bool,
@@ -62,7 +64,8 @@ pub(crate) fn changed_conditions(
     } else {
         condition(NODES_STALLED, true, NO_PROGRESS, &stalled.message())
     };
-    // One write contains both, because the API server removes the conditions that a field manager leaves out.
+    // One write contains both, because the API server removes the conditions that a field manager
+    // leaves out.
     let conditions: Vec<Condition> = [draining, stalled].into_iter().flatten().collect();
     let is_changed = conditions.iter().any(|after| !before.contains(after));
     is_changed.then_some(conditions)

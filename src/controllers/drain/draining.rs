@@ -1,4 +1,5 @@
-//! Continues a drain that has begun: pauses the MachineConfigPool, cordons the node, and evicts its pods until none is left.
+//! Continues a drain that has begun: pauses the MachineConfigPool, cordons the node, and evicts its
+//! pods until none is left.
 
 use std::time::Duration;
 
@@ -47,7 +48,8 @@ impl DrainController {
             waits = outcome;
         }
         let pause = self.machine_pools.pause(name, node).await?;
-        // The time limit does not count the time for which the node waits for its MachineConfigPool.
+        // The time limit does not count the time for which the node waits for its
+        // MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;

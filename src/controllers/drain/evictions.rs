@@ -1,7 +1,7 @@
 //! Evicts the pods of one node and waits until they have stopped.
 //!
-//! The operator watches the pods of a node only while it drains the node. It stores no progress: after a restart, it lists the pods
-//! again and evicts those that are left.
+//! The operator watches the pods of a node only while it drains the node. It stores no progress:
+//! after a restart, it lists the pods again and evicts those that are left.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, hash_map::Entry},
@@ -37,10 +37,11 @@ use crate::{
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
-/// The time in which one reconcile starts reads of DaemonSets and claims. The pods of a user can name any number of them, and the time
-/// limit of the drain applies only between two reconciles.
+/// The time in which one reconcile starts reads of DaemonSets and claims. The pods of a user can
+/// name any number of them, and the time limit of the drain applies only between two reconciles.
 const READ_TIME: Duration = Duration::from_secs(1);
-/// The time in which one reconcile starts evictions. A user can create many pods that the API server needs seconds to evict.
+/// The time in which one reconcile starts evictions. A user can create many pods that the API
+/// server needs seconds to evict.
 const EVICTION_TIME: Duration = Duration::from_secs(5);
 /// The number of evictions of one node that run at the same time.
 const PARALLEL: usize = 8;
@@ -82,7 +83,8 @@ pub(crate) struct Evictions {
     denials: BTreeMap<Box<str>, String>,
     /// True for an existing DaemonSet, by namespace and name.
     daemon_sets: HashMap<(Box<str>, Box<str>), bool>,
-    /// True for a claim with a VF, by the uid of the pod and the name of the claim. The devices of a claim stay while its pod runs.
+    /// True for a claim with a VF, by the uid of the pod and the name of the claim. The devices of
+    /// a claim stay while its pod runs.
     claims: HashMap<(Box<str>, Box<str>), bool>,
     started: Instant,
     /// The time that the drain had lasted at `started`, for example under another leader.
@@ -91,7 +93,8 @@ pub(crate) struct Evictions {
 }
 
 impl Evictions {
-    /// Starts to watch the pods of a node. The node must be cordoned, so that the first list contains all pods to evict.
+    /// Starts to watch the pods of a node. The node must be cordoned, so that the first list
+    /// contains all pods to evict.
     pub(crate) fn start(
         client: &Client,
         namespace: &str,
@@ -189,7 +192,8 @@ impl Evictions {
         is_replica.then(|| self.replicas.get(&pod.uid).copied().unwrap_or(unknown))
     }
 
-    /// Evicts the pods whose turn it is, and returns the progress. `exceeded` is set if the drain has exceeded its time limit.
+    /// Evicts the pods whose turn it is, and returns the progress. `exceeded` is set if the drain
+    /// has exceeded its time limit.
     pub(crate) async fn advance(
         &mut self,
         calls: &PodCalls,
@@ -206,7 +210,8 @@ impl Evictions {
         let mut listed = self.pods.list();
         let uids: BTreeSet<&str> = listed.iter().map(|pod| &*pod.uid).collect();
         self.claims.retain(|(uid, _), _| uids.contains(&**uid));
-        // A read that fails slowly would otherwise use up the time of the same pods in each reconcile.
+        // A read that fails slowly would otherwise use up the time of the same pods in each
+        // reconcile.
         listed.sort_by_key(|pod| self.denials.contains_key(&pod.uid));
         for pod in listed {
             match self.must_leave(calls, &pod, request, read_until).await {
@@ -241,8 +246,8 @@ impl Evictions {
         self.progress(&pods, exceeded.is_some())
     }
 
-    /// Returns the progress before the first list has ended. A slow list counts like a pod that does not stop, because a user can cause
-    /// it with many large pods.
+    /// Returns the progress before the first list has ended. A slow list counts like a pod that
+    /// does not stop, because a user can cause it with many large pods.
     fn progress_of_list(&self) -> EvictionProgress {
         let reason = match self.pods.health().error() {
             Some(error) => error.to_string(),
@@ -417,7 +422,8 @@ mod tests {
         },
     };
 
-    /// Everybody who can create a pod can write an owner reference. One pod must not stop the drain of a node.
+    /// Everybody who can create a pod can write an owner reference. One pod must not stop the drain
+    /// of a node.
     #[tokio::test(start_paused = true)]
     async fn a_pod_whose_daemon_set_cannot_be_read_delays_no_other_pod() {
         let api = FakeApi::default();
@@ -583,8 +589,8 @@ mod tests {
         }
     }
 
-    /// A replica ended while the API server deleted a pod for it. In a cluster without a kubelet, the pod stayed forever, and
-    /// the drain of its node never ended.
+    /// A replica ended while the API server deleted a pod for it. In a cluster without a kubelet,
+    /// the pod stayed forever, and the drain of its node never ended.
     #[tokio::test(start_paused = true)]
     async fn an_interrupted_deletion_is_completed() {
         let api = FakeApi::default();

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// The time for which the controller collects changes before it writes the conditions of the config.
+/// The time for which the controller collects changes before it writes the conditions of the
+/// config.
 pub(super) const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,6 +1,8 @@
-//! Pauses the MachineConfigPool of a node during its drain on OpenShift, and resumes the pool after the last drain.
+//! Pauses the MachineConfigPool of a node during its drain on OpenShift, and resumes the pool after
+//! the last drain.
 //!
-//! The operator reads the pools from the API server and not from a cache, because the pool must be paused before the first eviction.
+//! The operator reads the pools from the API server and not from a cache, because the pool must be
+//! paused before the first eviction.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -44,7 +46,8 @@ pub(crate) struct MachinePools {
     caches: Arc<DrainCaches>,
     writer: Arc<DrainWriter>,
     delays: NodeDelays,
-    /// Locked while a pool is read and written, so that nodes of one pool do not disturb each other.
+    /// Locked while a pool is read and written, so that nodes of one pool do not disturb each
+    /// other.
     turn: tokio::sync::Mutex<()>,
     /// The pool of each MachineConfig, which never changes.
     pools: Mutex<HashMap<Box<str>, Box<str>>>,
@@ -86,7 +89,8 @@ impl MachinePools {
             Ok(pool) => pool,
             Err(reason) => return Ok(PoolPause::Unknown(reason)),
         };
-        // Add the node before the pool is read, so that every later change of the pool triggers a reconcile of the node.
+        // Add the node before the pool is read, so that every later change of the pool triggers a
+        // reconcile of the node.
         openshift.waiting.lock().insert(name.into());
         let _turn = self.turn.lock().await;
         let live = match self.writer.read_pool(&pool).await {
@@ -104,7 +108,8 @@ impl MachinePools {
         match pause::step_before_drain(live.view()) {
             PauseStep::Go => {}
             PauseStep::Pause => self.writer.pause_pool(&pool, &live, true).await?,
-            // The update does not end while a node of the pool is cordoned, so a wait after the cordon would be a deadlock.
+            // The update does not end while a node of the pool is cordoned, so a wait after the
+            // cordon would be a deadlock.
             PauseStep::Wait if node.is_cordoned_by_operator() => {}
             PauseStep::Wait if live.view().paused => {
                 return Ok(PoolPause::Blocked(format!(
@@ -125,7 +130,8 @@ impl MachinePools {
         Ok(PoolPause::Paused)
     }
 
-    /// Resumes each pool that the operator paused, unless the config daemon of one of its nodes has a request.
+    /// Resumes each pool that the operator paused, unless the config daemon of one of its nodes has
+    /// a request.
     pub(crate) async fn resume(&self) -> Result<(), Error> {
         let Some(openshift) = self.openshift() else {
             return Ok(());
@@ -143,8 +149,8 @@ impl MachinePools {
         Ok(())
     }
 
-    /// Returns whether a node of the pool drains, or waits only for other nodes. A later drain pauses the pool again. A pool with an
-    /// invalid selector stays paused.
+    /// Returns whether a node of the pool drains, or waits only for other nodes. A later drain
+    /// pauses the pool again. A pool with an invalid selector stays paused.
     fn has_requests(&self, pool: &MachinePool) -> bool {
         let Some(selector) = selector_of(pool) else {
             return true;

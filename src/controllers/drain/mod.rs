@@ -1,4 +1,5 @@
-//! The controller of drains. It drains nodes for their config daemons, as many at the same time as the pools allow.
+//! The controller of drains. It drains nodes for their config daemons, as many at the same time as
+//! the pools allow.
 //!
 //! ```text
 //! Nodes, node states, pools -> caches -> budget
@@ -6,13 +7,16 @@
 //! pods of a draining node -> evictions
 //! ```
 //!
-//! The progress of a drain is in annotations (see [`crate::rules::drain`]), so that another replica can continue it. A reconcile never waits
-//! for a pod: it sends the evictions and ends, and the watch of the pods triggers the next reconcile. The config daemons decide if nodes
-//! drain at all (`disableDrain`), because they request the drains.
+//! The progress of a drain is in annotations (see [`crate::rules::drain`]), so that another replica
+//! can continue it. A reconcile never waits for a pod: it sends the evictions and ends, and the
+//! watch of the pods triggers the next reconcile. The config daemons decide if nodes drain at all
+//! (`disableDrain`), because they request the drains.
 //!
-//! An administrator can hold a rollout. Then no drain begins, and a drain that has cordoned its node continues.
+//! An administrator can hold a rollout. Then no drain begins, and a drain that has cordoned its
+//! node continues.
 //!
-//! A config daemon that makes no progress delays the drains of other nodes. So this controller also reports such nodes.
+//! A config daemon that makes no progress delays the drains of other nodes. So this controller also
+//! reports such nodes.
 
 mod begin;
 mod caches;
@@ -92,7 +96,8 @@ pub struct DrainController {
     /// The step in which this leader has last seen each drained node that moves.
     move_steps: Mutex<HashMap<Box<str>, NodeAllocation>>,
     component_pods: Cache<ComponentPod>,
-    /// The fingerprint of the versions of a waiting pod and its node state for which the operator has decided, by the uid of the pod.
+    /// The fingerprint of the versions of a waiting pod and its node state for which the operator
+    /// has decided, by the uid of the pod.
     decided_pods: Mutex<HashMap<Box<str>, u64>>,
     progress_timeout: Duration,
     new_leader: NewLeader,
@@ -126,7 +131,8 @@ impl Controller for DrainController {
                 }
             }
         }));
-        // The policies name the resources whose pods a drain evicts. A change can also outdate a request.
+        // The policies name the resources whose pods a drain evicts. A change can also outdate a
+        // request.
         inputs.watch(context.caches.policies(), |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add_after(DrainKey::Held, BATCH_DELAY);

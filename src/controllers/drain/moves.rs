@@ -24,7 +24,8 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// The same, if a user has to do something.
 const BLOCKED_PAUSE: Duration = Duration::from_secs(10);
 
-/// Returns true if the move of a node can go on, because the node is drained and its config daemon does not use the drain.
+/// Returns true if the move of a node can go on, because the node is drained and its config daemon
+/// does not use the drain.
 pub(super) fn can_move(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     node.allocation().step.is_some()
         && node.daemon_request() == Some(IDLE)
@@ -58,7 +59,8 @@ impl DrainController {
         };
         let is_new_step =
             self.move_steps.lock().insert(name.into(), allocation) != Some(allocation);
-        // Pods can have come since the drain. Those that come back again and again must not be evicted without end.
+        // Pods can have come since the drain. Those that come back again and again must not be
+        // evicted without end.
         if allocation.step == Some(MoveStep::Drain)
             && pods.can_evict
             && (is_new_step || !node.is_cordoned())

@@ -1,7 +1,8 @@
-//! Ends drains whose cause has gone, because a config daemon does not always end them (see `rules::node::config_daemon`).
+//! Ends drains whose cause has gone, because a config daemon does not always end them (see
+//! `rules::node::config_daemon`).
 //!
-//! The operator never decides that a node is configured. It only makes the config daemon compare the node again. It sends no request
-//! until the node has stayed the same for some minutes.
+//! The operator never decides that a node is configured. It only makes the config daemon compare
+//! the node again. It sends no request until the node has stayed the same for some minutes.
 
 use std::time::Duration;
 
@@ -102,7 +103,8 @@ impl DrainController {
             DrainCause::Possible => {
                 is_drained && history.stable_since.elapsed() >= self.progress_timeout
             }
-            // If the config daemon has repeated a canceled request, it knows a cause that the node state does not show.
+            // If the config daemon has repeated a canceled request, it knows a cause that the node
+            // state does not show.
             DrainCause::Gone => {
                 is_drained || read.annotations().get(DRAIN_CANCELED) != Some(&generation)
             }
@@ -114,7 +116,8 @@ impl DrainController {
         let Some((since, pod)) = pod.and_then(|pod| Some((running_since(&pod)?, pod))) else {
             return Ok(());
         };
-        // A config daemon that started during the drain applies the spec by itself. So each drain has at most one restart.
+        // A config daemon that started during the drain applies the spec by itself. So each drain
+        // has at most one restart.
         if since <= state.drain_started().unwrap_or(history.seen) {
             self.pod_calls.restart(&pod).await?;
             let note = format!(
@@ -137,8 +140,8 @@ impl DrainController {
     }
 }
 
-/// Returns true if a node drains or is drained, and its config daemon can answer. The operator cannot see all causes of a reboot, so it
-/// cancels only the evictions of pods with VFs.
+/// Returns true if a node drains or is drained, and its config daemon can answer. The operator
+/// cannot see all causes of a reboot, so it cancels only the evictions of pods with VFs.
 fn can_be_needless(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     let request = node.daemon_request();
     let progress = state.drain_progress();

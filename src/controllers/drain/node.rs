@@ -72,7 +72,8 @@ impl DrainController {
                 desired,
             } => {
                 self.stop(name);
-                // A new Node has no request. Its config daemon would wait without end for the one in the node state of the old Node.
+                // A new Node has no request. Its config daemon would wait without end for the one
+                // in the node state of the old Node.
                 let desired = desired || wanted && state.drain_request(None).is_some();
                 if current || desired {
                     let written = self.writer.initialize_state(name, state, current, desired);
@@ -86,7 +87,8 @@ impl DrainController {
                 self.stop(name);
                 self.writer.end_cordon(name, &node, cordon).await?;
                 self.machine_pools.resume().await?;
-                // This is the last write, so that another replica repeats the others if they are missing.
+                // This is the last write, so that another replica repeats the others if they are
+                // missing.
                 if report {
                     self.writer.end_drain(name, &node, state).await?;
                     let note = "the drain of the node has ended";

@@ -1,4 +1,5 @@
-//! The requests of a drain about single pods: evictions, deletions, annotations, and the reads of their DaemonSets and claims.
+//! The requests of a drain about single pods: evictions, deletions, annotations, and the reads of
+//! their DaemonSets and claims.
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
@@ -42,7 +43,8 @@ impl PodCalls {
         }
     }
 
-    /// Evicts the pod, and no other pod with the same name. An error says why the API server denied the eviction.
+    /// Evicts the pod, and no other pod with the same name. An error says why the API server denied
+    /// the eviction.
     pub(super) async fn evict(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
         let DrainedPod {
             namespace, name, ..
@@ -66,7 +68,8 @@ impl PodCalls {
         ignore_missing_pod(self.slots.call("evict", object, evicted).await)
     }
 
-    /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to stop.
+    /// Deletes the pod although a disruption budget may protect it. The pod has its grace period to
+    /// stop.
     pub(super) async fn delete(&self, pod: &Cached<DrainedPod>) -> Result<(), String> {
         ignore_missing_pod(self.delete_pod(&pod.namespace, &pod.name, &pod.uid).await)
     }

@@ -5,7 +5,8 @@ use crate::{
     rules::rollout::{status::NodePhase, stored::WrittenState},
 };
 
-/// Returns why a node must not drain for a reboot: another node with one of its policies or its RDMA mode is in a loop.
+/// Returns why a node must not drain for a reboot: another node with one of its policies or its
+/// RDMA mode is in a loop.
 pub(super) fn find_loop(table: &NodeTable, node: &str, own: &WrittenState) -> Option<String> {
     let (other, _) = table.failed().into_iter().find(|(name, other)| {
         let theirs = &other.state.written;

@@ -1,6 +1,8 @@
-//! Describes the nodes whose config daemon fails or makes no progress, because the other nodes of their pool wait for them.
+//! Describes the nodes whose config daemon fails or makes no progress, because the other nodes of
+//! their pool wait for them.
 //!
-//! The operator reads the pod of such a config daemon, because the pod may say why it does not run. Otherwise, it sends no request.
+//! The operator reads the pod of such a config daemon, because the pod may say why it does not run.
+//! Otherwise, it sends no request.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -119,7 +121,8 @@ impl StalledNodeFinder {
             .retain(|known, _| stalled.iter().any(|(name, ..)| name == known));
         for (name, StateWithVerdict { state, verdict }) in stalled {
             let failure = match verdict.phase {
-                // The error comes and goes with each attempt, and each change would be another Event.
+                // The error comes and goes with each attempt, and each change would be another
+                // Event.
                 phase @ NodePhase::Failing => phase.text(),
                 _ => &verdict.text,
             };
@@ -180,7 +183,8 @@ impl StalledNodeFinder {
 
     /// Reads the pod of the config daemon on a node, or the one that waits for this node.
     pub(super) async fn pod(&self, node: &str) -> Result<Option<Pod>, Error> {
-        // A compromised node can make its pods very large. It cannot change the pods without a node.
+        // A compromised node can make its pods very large. It cannot change the pods without a
+        // node.
         let placed = self.pods.clone().with_field("spec.nodeName", node);
         let unplaced = self.pods.clone().with_field("spec.nodeName", "");
         for pods in [placed.only_first(1, 1), unplaced] {

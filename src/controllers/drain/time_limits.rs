@@ -34,7 +34,8 @@ impl DrainController {
         })
     }
 
-    /// Uncordons a node that could not be drained in time, so that other nodes of the pool can drain.
+    /// Uncordons a node that could not be drained in time, so that other nodes of the pool can
+    /// drain.
     pub(super) async fn give_up(
         &self,
         name: &str,
@@ -72,7 +73,8 @@ impl DrainController {
         Some(left)
     }
 
-    /// Records the invalid annotations of a pool, and reconciles the nodes that its time limit can affect.
+    /// Records the invalid annotations of a pool, and reconciles the nodes that its time limit can
+    /// affect.
     pub(super) fn reconcile_pool(&self, name: &str) {
         let affected = self.caches.states.find_names(|state| {
             protocol::is_draining_or_drained(state.drain_progress())

@@ -1,7 +1,8 @@
 //! Lets a new pod of the device plugin start on a node that waits for its drain.
 //!
-//! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this while it waits for a drain or for its
-//! node state, so the node would offer no VFs until a pause ends.
+//! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this
+//! while it waits for a drain or for its node state, so the node would offer no VFs until a pause
+//! ends.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -69,7 +70,8 @@ impl DrainController {
         )
     }
 
-    /// Returns true if a node has a device plugin, and its config daemon waits for a drain or for its node state.
+    /// Returns true if a node has a device plugin, and its config daemon waits for a drain or for
+    /// its node state.
     fn is_waiting(&self, name: &str) -> bool {
         let Some(node) = self.caches.nodes.get("", name) else {
             return false;
@@ -89,8 +91,9 @@ impl DrainController {
         matches!(label, Some(PLUGIN_ENABLED | PLUGIN_DRA)) && (waits || self.needs_driver(name))
     }
 
-    /// Returns true if the config daemon would not let the DRA driver start, although the kubelet needs it to end pods with claims. This
-    /// happens during a drain, and after the last policy of an externally managed NIC.
+    /// Returns true if the config daemon would not let the DRA driver start, although the kubelet
+    /// needs it to end pods with claims. This happens during a drain, and after the last policy of
+    /// an externally managed NIC.
     fn needs_driver(&self, name: &str) -> bool {
         let node = self.caches.nodes.get("", name);
         let state = self.caches.states.get(&self.namespace, name);

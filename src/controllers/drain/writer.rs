@@ -1,7 +1,7 @@
 //! Writes Nodes, node states, MachineConfigPools and the conditions of the config.
 //!
-//! A write applies only to the version that the operator read, so that one of two writers wins and the other one reconciles again.
-//! The caches have a write as soon as the API server has answered.
+//! A write applies only to the version that the operator read, so that one of two writers wins and
+//! the other one reconciles again. The caches have a write as soon as the API server has answered.
 
 use std::{sync::Arc, time::Duration};
 
@@ -34,8 +34,8 @@ use crate::{
     },
 };
 
-/// The time limit for the API server to write the start of a drain. It is shorter than the default of `--leader-settle-time`, so
-/// that the next leader sees the drain.
+/// The time limit for the API server to write the start of a drain. It is shorter than the default
+/// of `--leader-settle-time`, so that the next leader sees the drain.
 const START_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The field manager of the conditions. The controller of the config writes its own conditions.
@@ -108,8 +108,8 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
-    /// Records the start of a drain. The request has a short timeout, so that the API server cannot apply it after another replica has
-    /// become the leader.
+    /// Records the start of a drain. The request has a short timeout, so that the API server cannot
+    /// apply it after another replica has become the leader.
     pub(crate) async fn start_drain(
         &self,
         name: &str,
@@ -152,7 +152,8 @@ impl DrainWriter {
             .await
     }
 
-    /// Records the pool that a node has left during its drain, so that the next leader also counts the node there.
+    /// Records the pool that a node has left during its drain, so that the next leader also counts
+    /// the node there.
     pub(crate) async fn record_left_pool(
         &self,
         name: &str,
@@ -203,7 +204,8 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
-    /// Records that the operator has given up the drain, so that the request of the config daemon waits again.
+    /// Records that the operator has given up the drain, so that the request of the config daemon
+    /// waits again.
     pub(crate) async fn give_up_drain(
         &self,
         name: &str,
@@ -235,7 +237,8 @@ impl DrainWriter {
         self.patch_state(name, state, without_drain(node)).await
     }
 
-    /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the request if it needs the drain.
+    /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the
+    /// request if it needs the drain.
     pub(crate) async fn cancel_request(
         &self,
         name: &str,

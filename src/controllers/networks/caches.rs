@@ -22,7 +22,8 @@ use crate::{
     },
 };
 
-/// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its owner annotation.
+/// For each network, the namespaces that have a `NetworkAttachmentDefinition` with its name and its
+/// owner annotation.
 type MarkedNamespaces = Arc<Mutex<BTreeMap<NetworkRef, BTreeSet<String>>>>;
 
 /// The caches of the controller.
@@ -102,7 +103,8 @@ impl NetworkCaches {
             .get(&network.namespace, &network.name)
     }
 
-    /// Returns the namespaces that have a `NetworkAttachmentDefinition` with the name and the owner annotation of the network.
+    /// Returns the namespaces that have a `NetworkAttachmentDefinition` with the name and the owner
+    /// annotation of the network.
     pub(crate) fn marked_namespaces(&self, network: &NetworkRef) -> Vec<String> {
         let marked = self.marked.lock();
         marked.get(network).into_iter().flatten().cloned().collect()
@@ -127,7 +129,8 @@ fn named(networks: &[Cache<StoredNetwork>; 3], namespace: &str, name: &str) -> V
         .collect()
 }
 
-/// Returns the networks that are in a namespace, or that name it as their target or their last target.
+/// Returns the networks that are in a namespace, or that name it as their target or their last
+/// target.
 fn related_to(networks: &[Cache<StoredNetwork>; 3], namespace: &str) -> Vec<NetworkRef> {
     find_networks(networks, |key, object| {
         *key.namespace == *namespace
@@ -151,7 +154,8 @@ fn find_networks(
     found
 }
 
-/// Updates the index of marked `NetworkAttachmentDefinition`s. Returns the networks that the old and the new annotation name.
+/// Updates the index of marked `NetworkAttachmentDefinition`s. Returns the networks that the old
+/// and the new annotation name.
 fn update_marked(
     marked: &mut BTreeMap<NetworkRef, BTreeSet<String>>,
     change: &CacheChange<'_, StoredNad>,

@@ -7,8 +7,9 @@ use crate::rules::network::NetworkRef;
 pub enum NetworkKey {
     /// A network, and its `NetworkAttachmentDefinition`s in the namespaces that it names.
     Network(NetworkRef),
-    /// A `NetworkAttachmentDefinition` of a network in any other namespace. A user can forge such an object for any network, and
-    /// make its deletion slow or impossible. With its own key, the object delays no network.
+    /// A `NetworkAttachmentDefinition` of a network in any other namespace. A user can forge such
+    /// an object for any network, and make its deletion slow or impossible. With its own key, the
+    /// object delays no network.
     Leftover {
         network: NetworkRef,
         namespace: String,

@@ -1,12 +1,14 @@
-//! The controller of networks: gives each `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork` its `NetworkAttachmentDefinition`.
+//! The controller of networks: gives each `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork` its
+//! `NetworkAttachmentDefinition`.
 //!
 //! ```text
 //! networks, NetworkAttachmentDefinitions, namespaces -> caches -> plan (pure) -> writer
 //! ```
 //!
-//! Only networks in the operator's namespace can have a `NetworkAttachmentDefinition` in another namespace. The controller
-//! changes and deletes a `NetworkAttachmentDefinition` only if it belongs to the network, see `StoredNad::owner`.
-//! It does not write an object that has the wanted content already.
+//! Only networks in the operator's namespace can have a `NetworkAttachmentDefinition` in another
+//! namespace. The controller changes and deletes a `NetworkAttachmentDefinition` only if it belongs
+//! to the network, see `StoredNad::owner`. It does not write an object that has the wanted content
+//! already.
 
 mod caches;
 mod key;
@@ -45,7 +47,8 @@ pub struct NetworkController {
     caches: NetworkCaches,
     writer: NetworkWriter,
     queue: Queue<NetworkKey>,
-    /// The turns of the networks in the operator's namespace, by the namespace of their `NetworkAttachmentDefinition`.
+    /// The turns of the networks in the operator's namespace, by the namespace of their
+    /// `NetworkAttachmentDefinition`.
     admin_turns: NamespaceTurns,
     /// The turns of the objects that users can create.
     user_turns: NamespaceTurns,
@@ -141,7 +144,8 @@ impl NetworkController {
         self.apply(network, &object, plan).await
     }
 
-    /// Deletes a leftover. If the cache lacks the network, the API server has to confirm that the network does not exist.
+    /// Deletes a leftover. If the cache lacks the network, the API server has to confirm that the
+    /// network does not exist.
     async fn delete_leftover(
         &self,
         network: &NetworkRef,
@@ -246,7 +250,8 @@ impl NetworkController {
                     .record_deletion(&stale.namespace, &network.name, &stale.uid);
             }
             if deleted.is_ok() {
-                // If the network returns to this namespace, the missing object does not count as drift.
+                // If the network returns to this namespace, the missing object does not count as
+                // drift.
                 self.drift.forget(network);
                 info!(%network, namespace = stale.namespace, "deleted the NetworkAttachmentDefinition");
             }
@@ -255,8 +260,8 @@ impl NetworkController {
         result
     }
 
-    /// Creates or changes the `NetworkAttachmentDefinition`. If another field manager keeps changing it, returns the condition
-    /// of the network, and when to repair it.
+    /// Creates or changes the `NetworkAttachmentDefinition`. If another field manager keeps
+    /// changing it, returns the condition of the network, and when to repair it.
     async fn write_nad(
         &self,
         network: &NetworkRef,

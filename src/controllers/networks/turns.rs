@@ -1,12 +1,13 @@
-//! Divides the reconciles between the namespaces. A user can store objects that the API server needs many seconds to write, and
-//! these must not delay the networks of other namespaces.
+//! Divides the reconciles between the namespaces. A user can store objects that the API server
+//! needs many seconds to write, and these must not delay the networks of other namespaces.
 
 use std::{collections::HashMap, sync::Arc};
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-/// Limits the reconciles that run at the same time, in total and in each namespace. The namespaces take turns.
+/// Limits the reconciles that run at the same time, in total and in each namespace. The namespaces
+/// take turns.
 pub(super) struct NamespaceTurns {
     total: Semaphore,
     per_namespace: usize,
@@ -26,7 +27,8 @@ impl NamespaceTurns {
         }
     }
 
-    /// Runs a reconcile in the turn of a namespace. The reconcile is created only then, so that waiting needs little memory.
+    /// Runs a reconcile in the turn of a namespace. The reconcile is created only then, so that
+    /// waiting needs little memory.
     pub(super) async fn run<F: Future>(
         &self,
         namespace: &str,

@@ -1,4 +1,5 @@
-//! The requests of the controller. Each change only applies to the version or the uid that was read.
+//! The requests of the controller. Each change only applies to the version or the uid that was
+//! read.
 
 use kube::{
     Api, Client,
@@ -37,7 +38,8 @@ impl NetworkWriter {
         Self { client }
     }
 
-    /// Creates the `NetworkAttachmentDefinition`. Fails if another network has just created one with this name.
+    /// Creates the `NetworkAttachmentDefinition`. Fails if another network has just created one
+    /// with this name.
     pub(crate) async fn create(&self, wanted: &WantedNad) -> Result<DynamicObject, Error> {
         let object = described(&wanted.namespace, &wanted.network.name);
         let body: DynamicObject =
@@ -46,8 +48,8 @@ impl NetworkWriter {
         call("create", &object, api.create(&post_params(), &body)).await
     }
 
-    /// Changes the `NetworkAttachmentDefinition`. First, it adopts fields of both operators if necessary, so that the apply removes
-    /// those that are not wanted.
+    /// Changes the `NetworkAttachmentDefinition`. First, it adopts fields of both operators if
+    /// necessary, so that the apply removes those that are not wanted.
     pub(crate) async fn change(
         &self,
         wanted: &WantedNad,
@@ -68,8 +70,8 @@ impl NetworkWriter {
         call("apply", &object, api.patch(name, &params, &patch)).await
     }
 
-    /// Adopts the fields that this operator or the upstream operator wrote without server-side apply, and those of a restore. Returns
-    /// the new version.
+    /// Adopts the fields that this operator or the upstream operator wrote without server-side
+    /// apply, and those of a restore. Returns the new version.
     async fn adopt(
         &self,
         api: &Api<DynamicObject>,
@@ -101,7 +103,8 @@ impl NetworkWriter {
         call("delete", &object, delete(&api, name, &params)).await
     }
 
-    /// Returns whether the API server says that the network does not exist. An unknown kind is an error.
+    /// Returns whether the API server says that the network does not exist. An unknown kind is an
+    /// error.
     pub(crate) async fn is_deleted(&self, network: &NetworkRef) -> Result<bool, Error> {
         let api = self.networks(network);
         let read = call("read", network, api.get_metadata(&network.name)).await;
@@ -125,7 +128,8 @@ impl NetworkWriter {
             .await
     }
 
-    /// Sets or removes the annotation that names the namespace of the `NetworkAttachmentDefinition`.
+    /// Sets or removes the annotation that names the namespace of the
+    /// `NetworkAttachmentDefinition`.
     pub(crate) async fn set_last_namespace(
         &self,
         network: &NetworkRef,

@@ -1,6 +1,7 @@
 //! The keys that a change of an object or of a verdict affects.
 //!
-//! A change of a Node or a node state wakes its node unless the changed part is known not to matter. A needless reconcile sends no request.
+//! A change of a Node or a node state wakes its node unless the changed part is known not to
+//! matter. A needless reconcile sends no request.
 
 use std::sync::Arc;
 
@@ -99,7 +100,8 @@ fn nodes_of<'a>(
     })
 }
 
-/// Returns a value that changes with each field of the spec, because a list of the fields that matter would miss one.
+/// Returns a value that changes with each field of the spec, because a list of the fields that
+/// matter would miss one.
 fn spec_version(config: &SriovOperatorConfig) -> impl PartialEq + use<'_> {
     let metadata = &config.metadata;
     (

@@ -1,7 +1,8 @@
 //! Remembers the deleted node states of nodes that still exist.
 //!
-//! The config daemon applies the spec of a new node state at once. If the spec was empty, the config daemon would drain the node and
-//! delete its virtual functions. So the operator needs the NICs before the config daemon reports them again.
+//! The config daemon applies the spec of a new node state at once. If the spec was empty, the
+//! config daemon would drain the node and delete its virtual functions. So the operator needs the
+//! NICs before the config daemon reports them again.
 
 use std::{collections::HashMap, sync::Arc};
 

@@ -1,4 +1,5 @@
-//! The keys of the controller, and a queue that tells the tracker of the rollout which nodes wait for a reconcile.
+//! The keys of the controller, and a queue that tells the tracker of the rollout which nodes wait
+//! for a reconcile.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
-//! The controller of node policies. It writes the `SriovNetworkNodeState` of each node, the node's key in the `ConfigMap`
-//! `device-plugin-config`, and the label `sriovnetwork.openshift.io/device-plugin` of the Node.
+//! The controller of node policies. It writes the `SriovNetworkNodeState` of each node, the node's
+//! key in the `ConfigMap` `device-plugin-config`, and the label
+//! `sriovnetwork.openshift.io/device-plugin` of the Node.
 //!
 //! ```text
 //! nodes, node states, policies, pools, config, ConfigMap -> keys: one per node -> placement -> node_state::plan
@@ -7,16 +8,19 @@
 //!                                  node state, label, key in the ConfigMap, pod of the device plugin
 //! ```
 //!
-//! [`crate::rules::node_state`] decides the desired state of a node. This controller writes the objects that differ. If a node needs a device
-//! plugin, the controller writes the ConfigMap first and the node state last. The reason is that the config daemon restarts the device plugin
-//! after a change of the node state. Otherwise, the order is the reverse.
+//! [`crate::rules::node_state`] decides the desired state of a node. This controller writes the
+//! objects that differ. If a node needs a device plugin, the controller writes the ConfigMap first
+//! and the node state last. The reason is that the config daemon restarts the device plugin after a
+//! change of the node state. Otherwise, the order is the reverse.
 //!
-//! `rules::rollout::change` names the next change of a node, or its wait for something that is missing.
-//! If annotations can hold a node, its change waits until [`crate::rules::rollout::hold`] allows it.
+//! `rules::rollout::change` names the next change of a node, or its wait for something that is
+//! missing. If annotations can hold a node, its change waits until [`crate::rules::rollout::hold`]
+//! allows it.
 //!
-//! If somebody deletes the state of an existing node, the operator creates it again with the former spec. If a held change makes the
-//! former spec unknown, the node has no node state until the hold ends. Meanwhile, its config daemon changes nothing.
-//! A leader that has not seen the deletion does not know the NICs, and treats the node as a new one.
+//! If somebody deletes the state of an existing node, the operator creates it again with the former
+//! spec. If a held change makes the former spec unknown, the node has no node state until the hold
+//! ends. Meanwhile, its config daemon changes nothing. A leader that has not seen the deletion does
+//! not know the NICs, and treats the node as a new one.
 
 mod changes;
 mod crds;
@@ -280,7 +284,8 @@ impl PolicyController {
         nodes
     }
 
-    /// Adds a key for each node, node state and policy. Records errors in the node selectors of the config and the pools.
+    /// Adds a key for each node, node state and policy. Records errors in the node selectors of the
+    /// config and the pools.
     async fn reconcile_all(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         self.plugin.caches.wait_until_complete().await?;
         let nodes = self.node_names();

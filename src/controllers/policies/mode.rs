@@ -1,5 +1,6 @@
-//! Chooses between the device plugin and the DRA driver for a node, begins its move, and writes the label that starts one of them.
-//! The controller of drains takes the other steps of [`crate::rules::rollout::moves`].
+//! Chooses between the device plugin and the DRA driver for a node, begins its move, and writes the
+//! label that starts one of them. The controller of drains takes the other steps of
+//! [`crate::rules::rollout::moves`].
 
 use serde_json::{Value, json};
 
@@ -105,7 +106,8 @@ impl PolicyController {
             .await
     }
 
-    /// Removes the mode and the move of a retired node, because the driver and its classes stay while a node has this mode.
+    /// Removes the mode and the move of a retired node, because the driver and its classes stay
+    /// while a node has this mode.
     pub(super) async fn forget_allocation(&self, name: &str) -> Result<(), NodeWriteError> {
         let plain = NodeAllocation::default();
         match self.nodes.get("", name) {
@@ -129,7 +131,8 @@ impl PolicyController {
         Ok(self.patcher.patch(name, node, patch).await?)
     }
 
-    /// Sets the label that starts the program of the node. `is_enabled` is true if the node should have VFs.
+    /// Sets the label that starts the program of the node. `is_enabled` is true if the node should
+    /// have VFs.
     pub(super) async fn write_label(
         &self,
         name: &str,

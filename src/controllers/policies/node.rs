@@ -27,7 +27,8 @@ use crate::{
 };
 
 impl PolicyController {
-    /// Returns the desired state of a node. `is_report_unconfirmed` is true if the spec must not follow the report yet.
+    /// Returns the desired state of a node. `is_report_unconfirmed` is true if the spec must not
+    /// follow the report yet.
     async fn plan_node(
         &self,
         name: &str,
@@ -35,7 +36,8 @@ impl PolicyController {
         selected: &SelectedNode,
         is_report_unconfirmed: bool,
     ) -> Result<NodePlan, NodeWriteError> {
-        // If NICs are missing, the plan keeps a part of the stored spec, which the cache does not contain.
+        // If NICs are missing, the plan keeps a part of the stored spec, which the cache does not
+        // contain.
         let stored = match state {
             Some(state)
                 if state.written.configures && (is_report_unconfirmed || state.nics.is_empty()) =>
@@ -191,7 +193,8 @@ impl PolicyController {
         }
     }
 
-    /// Returns why the spec differs. If another field manager keeps changing the spec, the error is the time until the next repair.
+    /// Returns why the spec differs. If another field manager keeps changing the spec, the error is
+    /// the time until the next repair.
     fn find_write_cause(
         &self,
         node: &str,

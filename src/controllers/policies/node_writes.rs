@@ -158,7 +158,8 @@ impl PolicyController {
         let has_settings = known.is_some_and(|known| known.written.has_settings())
             || self.is_serving(name, selected.label.as_deref());
         if state.is_none() && has_settings {
-            // Without a node state, the config daemon changes nothing. With an empty one, it deletes the virtual functions.
+            // Without a node state, the config daemon changes nothing. With an empty one, it
+            // deletes the virtual functions.
             return Ok(ReconcileOutcome::Done);
         }
         let owner = Some(selected.owner.clone());
@@ -182,7 +183,8 @@ impl PolicyController {
             }
         }
         let is_enabled = state.is_some_and(|state| state.written.configures);
-        // Without its key, a device plugin does not start. The policies describe the held change, so the key comes from the spec.
+        // Without its key, a device plugin does not start. The policies describe the held change,
+        // so the key comes from the spec.
         if is_enabled
             && state.is_some_and(|state| self.plugin.has_lost_key(name, &state.written.resources))
             && let Some(spec) = self.writer.read_spec(name).await?
@@ -215,7 +217,8 @@ impl PolicyController {
         }
     }
 
-    /// Records the resources that a new spec lacks. This comes before the spec, because the spec can cause a drain.
+    /// Records the resources that a new spec lacks. This comes before the spec, because the spec
+    /// can cause a drain.
     async fn retire_resources(
         &self,
         name: &str,

@@ -96,7 +96,8 @@ impl PolicyController {
         match reason {
             NoSnapshot::Changed => Ok(self.queue.postpone(name, BATCH_DELAY)),
             NoSnapshot::InvalidSelector => Ok(ReconcileOutcome::Done),
-            // The labels can be those of another installation. The finalizer of the config removes ours.
+            // The labels can be those of another installation. The finalizer of the config removes
+            // ours.
             NoSnapshot::NoConfig => {
                 self.drift.forget(&name.into());
                 self.deleted_states.forget(name);

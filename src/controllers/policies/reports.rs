@@ -1,4 +1,5 @@
-//! Remembers the reports of the nodes, so that one incomplete report changes no spec. A new leader waits the whole time again.
+//! Remembers the reports of the nodes, so that one incomplete report changes no spec. A new leader
+//! waits the whole time again.
 
 use tokio::time::Instant;
 
@@ -25,8 +26,8 @@ impl PolicyController {
             return None;
         }
         let is_down = self.nodes.get("", name).is_some_and(|node| node.is_down);
-        // A config daemon does not look at the NICs again before its attempt ends. Failed attempts can be the effect of the kept
-        // settings, and each one renews the report.
+        // A config daemon does not look at the NICs again before its attempt ends. Failed attempts
+        // can be the effect of the kept settings, and each one renews the report.
         let is_retrying = self.is_retrying(name);
         let is_busy = state.is_in_progress && !is_retrying;
         // A canary that has lost a NIC must not pass with a spec that lacks it.
@@ -55,7 +56,8 @@ impl PolicyController {
         })
     }
 
-    /// Returns true if the report of a node lacks nothing, so that the policies and the report alone decide about its spec.
+    /// Returns true if the report of a node lacks nothing, so that the policies and the report
+    /// alone decide about its spec.
     pub(super) fn is_report_complete(&self, name: &str, state: &NodeStateSummary) -> bool {
         let reports = self.reports.lock();
         let has_lost_names = reports

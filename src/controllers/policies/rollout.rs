@@ -1,4 +1,5 @@
-//! Decides which of the waiting nodes may change. One reconcile decides about all nodes, so that thousands of held nodes cost no requests.
+//! Decides which of the waiting nodes may change. One reconcile decides about all nodes, so that
+//! thousands of held nodes cost no requests.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -167,7 +168,8 @@ impl PolicyController {
     ) -> Result<Option<Error>, NodeWriteError> {
         let mut denial = None;
         for (node, change) in &decisions.marks {
-            // The reconcile of a released node writes the node state at the same time, with a new mark.
+            // The reconcile of a released node writes the node state at the same time, with a new
+            // mark.
             if let Some(HoldDecision::Release { .. }) = decisions.nodes.get(node) {
                 continue;
             }
@@ -354,7 +356,8 @@ impl PolicyController {
         self.record_holders(&holders);
     }
 
-    /// Records an Event for each pool, or the config, when its rollout begins to wait and when it continues.
+    /// Records an Event for each pool, or the config, when its rollout begins to wait and when it
+    /// continues.
     fn record_holders(&self, holders: &BTreeMap<HoldSource, (usize, &Hold)>) {
         let reasons: BTreeMap<HoldSource, HoldReason> = holders
             .iter()

@@ -1,9 +1,10 @@
-//! Cleans up nodes that are deleted or do not run the config daemon. The operator removes the label and the key in the ConfigMap at once,
-//! and the node state after some time, because the node may come back. A node state with
-//! settings stays as long as its Node.
+//! Cleans up nodes that are deleted or do not run the config daemon. The operator removes the label
+//! and the key in the ConfigMap at once, and the node state after some time, because the node may
+//! come back. A node state with settings stays as long as its Node.
 //!
-//! A label of a Node can change for some minutes, for example while a driver container starts after a reboot. So the config daemon of a
-//! node that exists is first *away*: its drain lasts, and other nodes wait for it as a canary. Afterwards it is *gone*.
+//! A label of a Node can change for some minutes, for example while a driver container starts after
+//! a reboot. So the config daemon of a node that exists is first *away*: its drain lasts, and other
+//! nodes wait for it as a canary. Afterwards it is *gone*.
 
 use std::time::Duration;
 
@@ -28,7 +29,8 @@ const MAX_AWAY: Duration = Duration::from_secs(1800);
 enum StaleStep {
     /// Delete it.
     Delete,
-    /// Record that it is kept until the first time, and that its config daemon is away until the second one.
+    /// Record that it is kept until the first time, and that its config daemon is away until the
+    /// second one.
     Keep(Timestamp, Option<Timestamp>),
     /// Wait for this time.
     Wait(Duration),
@@ -65,7 +67,8 @@ fn step_by_time(
     let keep_until = time(state.written.keep_until.as_deref());
     let away_until = time(state.written.away_until.as_deref());
     let is_new_or_away = keep_until.is_none() || state.is_daemon_away();
-    // No config daemon can return while its node is down, for example during the reboot for which it was drained.
+    // No config daemon can return while its node is down, for example during the reboot for which
+    // it was drained.
     if is_new_or_away && state.is_awaited() && node.is_some_and(|node| node.is_down) {
         let left = keep_until
             .min(away_until)
@@ -127,7 +130,8 @@ impl PolicyController {
         let node = node.as_ref().map(|node| &node.body);
         match next_step(state, node, time::now(), self.stale_after) {
             StaleStep::Delete => {
-                // Without VFs, no pod can have a claim. Otherwise, the annotations keep the device plugin away if the node returns.
+                // Without VFs, no pod can have a claim. Otherwise, the annotations keep the device
+                // plugin away if the node returns.
                 if !state.has_vfs() {
                     self.forget_allocation(name).await?;
                 }

@@ -76,7 +76,8 @@ impl WaitTimes {
         times.listed_at = times.listed_at.max(Some(began));
     }
 
-    /// Forgets a node without a config daemon. Its waits begin again when the config daemon returns.
+    /// Forgets a node without a config daemon. Its waits begin again when the config daemon
+    /// returns.
     pub(super) fn forget(&self, node: &str) {
         let mut times = self.0.lock();
         times.awaiting_edits.remove(node);

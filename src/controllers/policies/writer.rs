@@ -69,7 +69,8 @@ impl NodeWriter {
         }
     }
 
-    /// Reads the spec of a node state from the API server. Does not decode the status, which the node writes.
+    /// Reads the spec of a node state from the API server. Does not decode the status, which the
+    /// node writes.
     pub(crate) async fn read_spec(
         &self,
         node: &str,
@@ -89,8 +90,8 @@ impl NodeWriter {
         Ok(state.map(|state| state.spec))
     }
 
-    /// Passes the node state of one node, or all node states, to `read`. Skips those that cannot be decoded, because each node writes
-    /// its own status.
+    /// Passes the node state of one node, or all node states, to `read`. Skips those that cannot be
+    /// decoded, because each node writes its own status.
     pub(crate) async fn read_states(
         &self,
         only: Option<&str>,
@@ -112,7 +113,8 @@ impl NodeWriter {
         listed.await.map(drop)
     }
 
-    /// Creates a node state, or changes it to `spec`. `written` describes the result. Returns the node state if the operator wrote it.
+    /// Creates a node state, or changes it to `spec`. `written` describes the result. Returns the
+    /// node state if the operator wrote it.
     pub(crate) async fn write_state(
         &self,
         node: &str,
@@ -133,7 +135,8 @@ impl NodeWriter {
         Ok(Some(cached(metadata, body)))
     }
 
-    /// Changes the metadata of a node state, and its spec if `spec` is given. Returns the node state if the operator wrote it.
+    /// Changes the metadata of a node state, and its spec if `spec` is given. Returns the node
+    /// state if the operator wrote it.
     pub(crate) async fn change_state(
         &self,
         node: &str,
@@ -204,7 +207,8 @@ impl NodeWriter {
         Ok(created.metadata)
     }
 
-    /// Sets the time until which the state of a node is kept, and the time until which its config daemon counts as away.
+    /// Sets the time until which the state of a node is kept, and the time until which its config
+    /// daemon counts as away.
     pub(crate) async fn keep_state_until(
         &self,
         node: &str,
@@ -246,7 +250,8 @@ impl NodeWriter {
         self.slots.call("delete", state_of(node), request).await
     }
 
-    /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which read the new configuration.
+    /// Deletes the pods of the device plugin on a node. The `DaemonSet` creates new pods, which
+    /// read the new configuration.
     pub(crate) async fn restart_plugin(&self, node: &str) -> Result<(), Error> {
         for (name, uid) in self.list_plugins(node).await? {
             info!(node, pod = &*name, "restarting the device plugin");
@@ -261,7 +266,8 @@ impl NodeWriter {
         Ok(())
     }
 
-    /// Returns the name and the uid of each pod of the device plugin on a node, except those that are being deleted.
+    /// Returns the name and the uid of each pod of the device plugin on a node, except those that
+    /// are being deleted.
     async fn list_plugins(&self, node: &str) -> Result<Vec<(Box<str>, Box<str>)>, Error> {
         // A compromised node can collect many large pods.
         let all = Collection::new(self.pods.resource_url())

@@ -1,10 +1,12 @@
-//! Pools with OVS hardware offload: on OpenShift, each MachineConfigPool that a pool names gets a MachineConfig.
+//! Pools with OVS hardware offload: on OpenShift, each MachineConfigPool that a pool names gets a
+//! MachineConfig.
 //!
 //! ```text
 //! pools, MachineConfigPools, MachineConfigs -> caches -> plan (pure) -> writer
 //! ```
 //!
-//! There are few of these objects, and one can depend on all others. So each reconcile looks at all of them.
+//! There are few of these objects, and one can depend on all others. So each reconcile looks at all
+//! of them.
 
 mod writer;
 
@@ -245,8 +247,8 @@ impl PoolController {
         Ok(outcome)
     }
 
-    /// Applies the MachineConfig of a MachineConfigPool, and returns the repair if the object had drifted. The inner error says why
-    /// the operator does not write the object.
+    /// Applies the MachineConfig of a MachineConfigPool, and returns the repair if the object had
+    /// drifted. The inner error says why the operator does not write the object.
     async fn enable_offload(
         &self,
         machine_pool: &String,
@@ -283,7 +285,8 @@ impl PoolController {
         Ok(Ok((cause == WriteCause::Drifted).then_some(repair)))
     }
 
-    /// Returns the MachineConfigs for hardware offload that the operator manages, and whether each of them is current.
+    /// Returns the MachineConfigs for hardware offload that the operator manages, and whether each
+    /// of them is current.
     async fn managed_configs(
         &self,
         openshift: &OpenShift,

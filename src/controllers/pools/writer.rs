@@ -70,7 +70,8 @@ impl PoolWriter {
         call("delete", described(name), delete(&api, name, &params)).await
     }
 
-    /// Adds or removes the finalizer of a pool. Returns its JSON text, unless there is nothing to do or it does not exist.
+    /// Adds or removes the finalizer of a pool. Returns its JSON text, unless there is nothing to
+    /// do or it does not exist.
     pub(crate) async fn change_finalizer(
         &self,
         name: &str,

@@ -1,11 +1,13 @@
-//! The controller of the metrics of resources. It exports how many VFs the nodes offer, and how many the pods hold.
+//! The controller of the metrics of resources. It exports how many VFs the nodes offer, and how
+//! many the pods hold.
 //!
 //! ```text
 //! policies, Nodes -> capacity of each resource -+-> gauges
 //! pods -> PodWatch: VFs by pod -> use ----------'
 //! ```
 //!
-//! The use needs a watch of all pods, so it has a feature gate. The controller writes nothing to the cluster.
+//! The use needs a watch of all pods, so it has a feature gate. The controller writes nothing to
+//! the cluster.
 
 mod pod_watch;
 mod series;
@@ -108,7 +110,8 @@ impl Controller for ResourceMetricsController {
 }
 
 impl ResourceMetricsController {
-    /// Starts or stops the watch of the pods, and returns the use of the resources. The use is empty while it is unknown.
+    /// Starts or stops the watch of the pods, and returns the use of the resources. The use is
+    /// empty while it is unknown.
     fn find_use(&self, resources: &VfTotals) -> (VfTotals, ReconcileOutcome) {
         let config = self.config.current();
         let features = config.map(|config| config.spec.features());

@@ -1,4 +1,5 @@
-//! Watches the pods of all namespaces, and keeps only the number of their VFs. A `Cache` would keep the name and the uid of each pod.
+//! Watches the pods of all namespaces, and keeps only the number of their VFs. A `Cache` would keep
+//! the name and the uid of each pod.
 
 use std::{collections::HashSet, sync::Arc};
 
@@ -52,7 +53,8 @@ impl PodWatch {
         }
     }
 
-    /// Returns the held VFs of these resources. Returns `None` before the first list has ended, and while the API server is silent.
+    /// Returns the held VFs of these resources. Returns `None` before the first list has ended, and
+    /// while the API server is silent.
     pub(super) fn totals<'a>(
         &self,
         resources: impl IntoIterator<Item = &'a String>,
@@ -66,7 +68,8 @@ struct PodStore {
     prefix: String,
     health: WatchHealth,
     held: Mutex<HeldVfs>,
-    /// The pods of the running list. They replace `held` at its end, so that the totals are never incomplete.
+    /// The pods of the running list. They replace `held` at its end, so that the totals are never
+    /// incomplete.
     listed: Mutex<HeldVfs>,
     on_change: Box<dyn Fn() + Send + Sync>,
 }

@@ -5,7 +5,8 @@ use prometheus_client::metrics::gauge::Gauge;
 
 use crate::{observe::metrics::LabeledMetric, rules::model::vf_totals::VfTotals};
 
-/// The time series of a gauge. They disappear when this is dropped, so that only the leader exports them.
+/// The time series of a gauge. They disappear when this is dropped, so that only the leader exports
+/// them.
 pub(super) struct ResourceSeries {
     gauge: LabeledMetric<Gauge, 1>,
     exported: Mutex<VfTotals>,
@@ -19,7 +20,8 @@ impl ResourceSeries {
         }
     }
 
-    /// Sets the values, and removes the series of other resources. A scrape at the same time misses no series that stays.
+    /// Sets the values, and removes the series of other resources. A scrape at the same time misses
+    /// no series that stays.
     pub(super) fn replace(&self, totals: VfTotals) {
         for (resource, count) in &totals {
             self.gauge.with([resource.clone()]).set(*count);

@@ -1,5 +1,5 @@
-//! The controller of the status. It writes the conditions of node states, policies and pools, and counts the nodes of policies and
-//! pools.
+//! The controller of the status. It writes the conditions of node states, policies and pools, and
+//! counts the nodes of policies and pools.
 //!
 //! ```text
 //! NodeTable: verdict by node -------------------------+-> conditions of the node state --+
@@ -7,11 +7,11 @@
 //!                                                         selects: counts, conditions
 //! ```
 //!
-//! [`crate::rules::rollout::status`] has the rules. Each object is written at most once a second, because a change waits for that time before
-//! its reconcile.
+//! [`crate::rules::rollout::status`] has the rules. Each object is written at most once a second,
+//! because a change waits for that time before its reconcile.
 //!
-//! A policy is ready only after the controller of node policies has compared the node states with this version of the policy. So this
-//! controller asks for the nodes that are pending there.
+//! A policy is ready only after the controller of node policies has compared the node states with
+//! this version of the policy. So this controller asks for the nodes that are pending there.
 
 mod selected;
 mod writer;
@@ -47,10 +47,11 @@ use crate::{
 
 /// The time for which the controller collects the changes of an object before it writes the status.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// The interval at which a node checks if the backlog of specs has ended. Thousands of nodes can wait, so each check counts.
+/// The interval at which a node checks if the backlog of specs has ended. Thousands of nodes can
+/// wait, so each check counts.
 const BACKLOG_CHECK: Duration = Duration::from_secs(3);
-/// A new leader changes no conditions for this time after `--leader-settle-time`, because it does not know yet which nodes are held
-/// and which drains are blocked.
+/// A new leader changes no conditions for this time after `--leader-settle-time`, because it does
+/// not know yet which nodes are held and which drains are blocked.
 const SETTLE_MARGIN: Duration = Duration::from_secs(2);
 
 /// The object whose status a reconcile writes.
@@ -71,7 +72,8 @@ pub struct RolloutStatusController {
     states: Cache<NodeStateSummary>,
     table: Arc<NodeTable>,
     _reader: TableReader,
-    /// The node states that lose their conditions. The config daemon of version 1.5 replaces the whole status every 30 seconds.
+    /// The node states that lose their conditions. The config daemon of version 1.5 replaces the
+    /// whole status every 30 seconds.
     lost: Arc<Mutex<Repairs<Box<str>>>>,
     selecting: SelectingObjects,
     delays: NodeDelays,
@@ -229,13 +231,15 @@ impl RolloutStatusController {
         Ok(done)
     }
 
-    /// Returns how long new conditions of a node state wait. `answer_in` is the time that the config daemon has to answer its spec.
+    /// Returns how long new conditions of a node state wait. `answer_in` is the time that the
+    /// config daemon has to answer its spec.
     fn write_pause(&self, name: &str, answer_in: Option<Duration>) -> Option<Duration> {
         let now = Instant::now().into_std();
         if let Err(conflict) = self.lost.lock().check_repair(&name.into(), now) {
             return Some(conflict.retry_in);
         }
-        // The specs come first, because a write of conditions costs the API server as much as a write of a spec.
+        // The specs come first, because a write of conditions costs the API server as much as a
+        // write of a spec.
         if self.delays.read(RolloutTracker::has_backlog) {
             return Some(BACKLOG_CHECK);
         }
@@ -303,7 +307,8 @@ impl SelectingObjects {
         }
     }
 
-    /// Adds the policies that may wait for nodes. Their status also depends on other policies, and on nodes without a node state.
+    /// Adds the policies that may wait for nodes. Their status also depends on other policies, and
+    /// on nodes without a node state.
     fn add_waiting(&self, queue: &Queue<StatusKey>) {
         self.policies.read(|policies| {
             for (key, policy) in policies {

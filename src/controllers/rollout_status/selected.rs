@@ -27,7 +27,8 @@ use crate::{
 
 /// The time for which a status waits for pending nodes. After this time, they count as progressing.
 const PENDING_LIMIT: Duration = Duration::from_secs(2);
-/// The time for which a status waits for pending nodes under a new leader, which first compares all nodes.
+/// The time for which a status waits for pending nodes under a new leader, which first compares all
+/// nodes.
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// The interval at which the controller asks for pending nodes.
 const PENDING_CHECK: Duration = Duration::from_millis(250);
@@ -98,7 +99,8 @@ impl RolloutStatusController {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };
-        // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their progress.
+        // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their
+        // progress.
         let Some(nodes) = &pool.nodes else {
             if !pool.status.conditions.is_empty() {
                 // The pool had a node selector before.
@@ -158,7 +160,8 @@ impl RolloutStatusController {
         }
     }
 
-    /// Returns the nodes that keep a policy or a pool while they wait for something that is missing.
+    /// Returns the nodes that keep a policy or a pool while they wait for something that is
+    /// missing.
     fn kept_nodes(&self, has_object: impl Fn(&SelectedBy) -> bool) -> Vec<Box<str>> {
         let mut names = self.delays.read(RolloutTracker::with_absence);
         names.retain(|name| {
@@ -168,7 +171,8 @@ impl RolloutStatusController {
         names
     }
 
-    /// Collects the progress of the nodes that run the config daemon. `policy` is `None` for a pool.
+    /// Collects the progress of the nodes that run the config daemon. `policy` is `None` for a
+    /// pool.
     fn selection(
         &self,
         policy: Option<&ParsedPolicy>,
@@ -177,7 +181,8 @@ impl RolloutStatusController {
     ) -> StatusSelection {
         names.sort_unstable();
         names.dedup();
-        // A released node is pending before its hold ends, and a new hold begins before the node is no longer pending.
+        // A released node is pending before its hold ends, and a new hold begins before the node is
+        // no longer pending.
         let facts: Vec<_> = names
             .iter()
             .map(|name| (self.delays.get_with_pending(name), self.table.get(name)))
@@ -213,7 +218,8 @@ impl RolloutStatusController {
         }
     }
 
-    /// Writes the status of a policy or a pool if it differs. Returns the new version of the object and its status.
+    /// Writes the status of a policy or a pool if it differs. Returns the new version of the object
+    /// and its status.
     async fn write<T>(
         &self,
         key: &StatusKey,
@@ -266,7 +272,8 @@ impl RolloutStatusController {
         Some(format!("SriovOperatorConfig {error}"))
     }
 
-    /// Returns true if the status waits for pending nodes. Most of them need no change, and the status should not change meanwhile.
+    /// Returns true if the status waits for pending nodes. Most of them need no change, and the
+    /// status should not change meanwhile.
     fn is_waiting(&self, key: &StatusKey, has_pending: bool) -> bool {
         let mut since = self.pending_since.lock();
         if !has_pending {

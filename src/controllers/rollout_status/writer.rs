@@ -1,4 +1,5 @@
-//! Writes the status of node states, policies and pools by server-side apply, and reads the Events about reboots.
+//! Writes the status of node states, policies and pools by server-side apply, and reads the Events
+//! about reboots.
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
@@ -25,7 +26,8 @@ use crate::{
 /// The number of writes that run at the same time. The specs of node states are more urgent.
 const CONCURRENT_WRITES: usize = 2;
 
-/// The most Events that are read about one node, and the number in memory at the same time. A compromised node can create large ones.
+/// The most Events that are read about one node, and the number in memory at the same time. A
+/// compromised node can create large ones.
 const MAX_EVENTS: usize = 40;
 const EVENTS_PER_PAGE: u32 = 4;
 
@@ -45,7 +47,8 @@ impl RolloutStatusWriter {
         }
     }
 
-    /// Returns the last time and the count of each Event that the config daemon of a node has recorded before a reboot.
+    /// Returns the last time and the count of each Event that the config daemon of a node has
+    /// recorded before a reboot.
     pub(super) async fn read_reboot_events(
         &self,
         node: &str,
@@ -69,8 +72,9 @@ impl RolloutStatusWriter {
 
     /// Applies the status of an object, and returns the new version of the object.
     ///
-    /// The write applies only to the version that the operator read, because another field manager may have written a condition
-    /// since. Then the result is `None`, and the watch triggers the next reconcile.
+    /// The write applies only to the version that the operator read, because another field manager
+    /// may have written a condition since. Then the result is `None`, and the watch triggers the
+    /// next reconcile.
     pub(super) async fn apply<T>(
         &self,
         kind: &Kind,

@@ -27,11 +27,13 @@ use crate::k8s::{
 /// The result of an apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApplyOutcome {
-    /// Nothing was sent, because the object was as rendered or the repair of a harmless change has to wait.
+    /// Nothing was sent, because the object was as rendered or the repair of a harmless change has
+    /// to wait.
     Unchanged,
     /// The object was created.
     Created,
-    /// The object has a new rendering, or the operator applied it for the first time since it became the leader.
+    /// The object has a new rendering, or the operator applied it for the first time since it
+    /// became the leader.
     Applied,
     /// Somebody had changed or deleted the object.
     Repaired(RepairReason),
@@ -72,7 +74,8 @@ pub struct Applier {
     calls: ApplierCalls,
     installation: Mutex<Installation>,
     known: Arc<KnownObjects>,
-    /// Each change of an object has its own pause, so that a contested field delays no other repair.
+    /// Each change of an object has its own pause, so that a contested field delays no other
+    /// repair.
     repairs: Mutex<BTreeMap<ObjectRef, Repairs<Damage>>>,
     _deployed: Vec<Subscription>,
     /// The subscriptions to objects of others that have the names of the operator's objects.
@@ -86,7 +89,8 @@ impl Applier {
         Self::with(client, namespace, known, Vec::new())
     }
 
-    /// Creates an applier that watches `objects`, and calls `on_change` if one of them needs a reconcile.
+    /// Creates an applier that watches `objects`, and calls `on_change` if one of them needs a
+    /// reconcile.
     pub fn watching(
         client: Client,
         namespace: &str,
@@ -118,7 +122,8 @@ impl Applier {
         }
     }
 
-    /// Sets the uid of the `SriovOperatorConfig`. Owner references contain it, so the applier reads all objects again after a new uid.
+    /// Sets the uid of the `SriovOperatorConfig`. Owner references contain it, so the applier reads
+    /// all objects again after a new uid.
     pub fn set_config_uid(&self, uid: &str) {
         let mut installation = self.installation.lock();
         if installation.config_uid.as_deref() != Some(uid) {
@@ -132,7 +137,8 @@ impl Applier {
         self.known.forget_all();
     }
 
-    /// Calls `on_change` whenever the API server begins to know the kind of an object. Runs until it is dropped.
+    /// Calls `on_change` whenever the API server begins to know the kind of an object. Runs until
+    /// it is dropped.
     pub async fn follow_kinds(&self) {
         self.known.follow_kinds().await;
     }
@@ -149,7 +155,8 @@ impl Applier {
         self.apply_to(rendering, None).await
     }
 
-    /// Like [`Self::apply`], but fails with a conflict if the live object does not have this `resourceVersion`.
+    /// Like [`Self::apply`], but fails with a conflict if the live object does not have this
+    /// `resourceVersion`.
     pub async fn apply_to(
         &self,
         rendering: &Value,
@@ -157,7 +164,8 @@ impl Applier {
     ) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
         let mut applied = ApplyOutcome::Unchanged;
-        // Somebody can change the object before the answer arrives. The next apply is a repair, and repairs are limited.
+        // Somebody can change the object before the answer arrives. The next apply is a repair, and
+        // repairs are limited.
         while let Some(write) = self.next_write(&object, rendering)? {
             applied = self.apply_once(&object, rendering, version, write).await?;
         }
@@ -205,8 +213,8 @@ impl Applier {
         Ok(self.record_apply(object, rendering, &answer, live.as_ref(), write))
     }
 
-    /// Creates an object if it does not exist. Later, this only applies the metadata, because the rest belongs to the users. An
-    /// object of others is used as it is.
+    /// Creates an object if it does not exist. Later, this only applies the metadata, because the
+    /// rest belongs to the users. An object of others is used as it is.
     pub async fn create_once(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
         let metadata = metadata_of(rendering);
@@ -240,7 +248,8 @@ impl Applier {
                 .await?;
         } else {
             let mut rendering = rendering.clone();
-            // The apply below adds the owners. The field manager of the creation would keep them forever.
+            // The apply below adds the owners. The field manager of the creation would keep them
+            // forever.
             if let Some(metadata) = rendering["metadata"].as_object_mut() {
                 metadata.remove("ownerReferences");
             }
@@ -268,7 +277,8 @@ impl Applier {
         Ok(())
     }
 
-    /// Returns the write that an object needs now. Fails if the write cannot succeed, or if the repair of a broken object has to wait.
+    /// Returns the write that an object needs now. Fails if the write cannot succeed, or if the
+    /// repair of a broken object has to wait.
     fn next_write(&self, object: &ObjectRef, rendering: &Value) -> Result<Option<Write>, Error> {
         if self.known.is_current(object, rendering) {
             return Ok(None);
@@ -295,8 +305,9 @@ impl Applier {
         }
     }
 
-    /// Returns the conflict about a harmless change that another field manager keeps making. It lasts for the whole pause after a
-    /// repair, so that it does not end with each repair. The object needs another apply after the pause.
+    /// Returns the conflict about a harmless change that another field manager keeps making. It
+    /// lasts for the whole pause after a repair, so that it does not end with each repair. The
+    /// object needs another apply after the pause.
     pub(crate) fn harmless_conflict(&self, object: &ObjectRef) -> Option<FieldManagerConflict> {
         let repairs = self.repairs.lock();
         let paused = repairs.get(object)?.paused(Instant::now().into_std());
@@ -333,7 +344,8 @@ impl Applier {
         applied
     }
 
-    /// Returns the owner of a live object. Remembers an owner other than the operator until the object changes.
+    /// Returns the owner of a live object. Remembers an owner other than the operator until the
+    /// object changes.
     fn owner_of(&self, object: &ObjectRef, live: &DynamicObject) -> ObjectOwner {
         let owner = self.installation.lock().owner_of(live);
         if owner != ObjectOwner::Operator {

@@ -58,7 +58,8 @@ impl ApplierCalls {
         adopted.map(drop)
     }
 
-    /// Checks that the rendered content is allowed without the fields that others have added. Changes nothing.
+    /// Checks that the rendered content is allowed without the fields that others have added.
+    /// Changes nothing.
     pub(super) async fn check(&self, object: &ObjectRef, rendering: &Value) -> Result<(), Error> {
         let operations: Value = rendering
             .as_object()

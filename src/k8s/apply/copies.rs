@@ -1,7 +1,8 @@
 //! Adopts the fields of an object that a restore has created from a copy. Pure.
 //!
-//! The field manager of the restore owns all fields of such an object. An apply would only share them. So the operator could never
-//! remove a field again, and the reference to the former owner would stay beside the new one.
+//! The field manager of the restore owns all fields of such an object. An apply would only share
+//! them. So the operator could never remove a field again, and the reference to the former owner
+//! would stay beside the new one.
 
 use json_patch::Patch;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry, ObjectMeta};
@@ -14,8 +15,8 @@ use super::{
 };
 use crate::api::{MANAGED_BY_LABEL, UPSTREAM_FIELD_MANAGER};
 
-/// The label or annotation by which the operator recognizes an object. Another field manager that has written the same value has
-/// created a copy.
+/// The label or annotation by which the operator recognizes an object. Another field manager that
+/// has written the same value has created a copy.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Mark {
     map: &'static str,
@@ -45,7 +46,8 @@ impl Mark {
     }
 }
 
-/// Like [`adoption`], and also adopts the fields of a copy that the operator is responsible for with this rendering.
+/// Like [`adoption`], and also adopts the fields of a copy that the operator is responsible for
+/// with this rendering.
 pub(crate) fn adoption_with_copies(
     metadata: &ObjectMeta,
     fields: AdoptedFields,
@@ -102,7 +104,8 @@ fn adopt_copies(
     Some(kept)
 }
 
-/// Returns whether the operator adopts a field of a copy. It adopts all of the spec, because the copy can be from another rendering.
+/// Returns whether the operator adopts a field of a copy. It adopts all of the spec, because the
+/// copy can be from another rendering.
 fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
     let part = |element: &str, whole: &Value| FieldSetElement::parse(element)?.part(whole).cloned();
     let rendered = &rendering["metadata"];
@@ -119,8 +122,8 @@ fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
         ["f:metadata", map, key] => part(map, rendered)
             .and_then(|map| part(key, &map))
             .is_some(),
-        // Another issuer can write the bundle, and calls would fail without it. The removal of the annotation of
-        // `kubectl rollout restart` would restart the pods.
+        // Another issuer can write the bundle, and calls would fail without it. The removal of the
+        // annotation of `kubectl rollout restart` would restart the pods.
         ["f:metadata", ..] | [.., "f:caBundle" | "f:kubectl.kubernetes.io/restartedAt"] | [] => {
             false
         }
@@ -140,7 +143,8 @@ mod tests {
         json!({"apiVersion": "v1", "kind": kind, "name": "default", "uid": uid})
     }
 
-    /// Returns `managedFields` after the adoption of an object that `manager` has created with this value of the label.
+    /// Returns `managedFields` after the adoption of an object that `manager` has created with this
+    /// value of the label.
     fn adopt(manager: &str, label: &str) -> Option<Value> {
         let fields = json!({
             "f:metadata": {

@@ -1,7 +1,8 @@
-//! Tells the changes that others make to an applied object apart, and decides which of them break its component. Pure.
+//! Tells the changes that others make to an applied object apart, and decides which of them break
+//! its component. Pure.
 //!
-//! A field manager that changes or removes a field takes it out of the operator's entry in `managedFields`. So the lost fields identify
-//! a change, whatever values the other manager writes.
+//! A field manager that changes or removes a field takes it out of the operator's entry in
+//! `managedFields`. So the lost fields identify a change, whatever values the other manager writes.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,8 @@ use super::{
 };
 use crate::base::fingerprint::fingerprint;
 
-/// The fields that platforms adjust, and with whose other values a component still works. If pods fail, their status shows it.
+/// The fields that platforms adjust, and with whose other values a component still works. If pods
+/// fail, their status shows it.
 const ADJUSTABLE: [&str; 10] = [
     "f:metadata",
     "f:failurePolicy",
@@ -40,7 +42,8 @@ pub(super) struct Damage {
 }
 
 impl Damage {
-    /// Compares a live object with its state after the apply of `rendering`. `namespace` is that of the operator.
+    /// Compares a live object with its state after the apply of `rendering`. `namespace` is that of
+    /// the operator.
     pub(super) fn find(
         rendering: &Value,
         applied: &AppliedMetadata,
@@ -73,7 +76,8 @@ impl Damage {
         };
         Self {
             fields: Some(fingerprint(&lost)),
-            // Without a lost field, another process has applied unknown values with the operator's field manager.
+            // Without a lost field, another process has applied unknown values with the operator's
+            // field manager.
             is_harmless: !lost.is_empty() && lost.iter().all(|path| is_harmless(path)),
         }
     }
@@ -86,8 +90,8 @@ fn selector(webhooks: &Value, webhook: &str, field: &str) -> Option<Selector> {
     LabelSelector::deserialize(selector).ok()?.try_into().ok()
 }
 
-/// Returns whether a changed selector still selects the operator's namespace and an ordinary one, if the rendered selector does.
-/// Platforms exclude only their own namespaces and objects.
+/// Returns whether a changed selector still selects the operator's namespace and an ordinary one,
+/// if the rendered selector does. Platforms exclude only their own namespaces and objects.
 fn selects_usual_objects(rendered: &Selector, live: &Selector, namespace: &str) -> bool {
     [namespace, "default"].into_iter().all(|name| {
         let labels = BTreeMap::from([("kubernetes.io/metadata.name".to_owned(), name.to_owned())]);

@@ -1,6 +1,8 @@
-//! Writes an object as the API server stores it: with defaults, and without the empty fields that it drops. Pure.
+//! Writes an object as the API server stores it: with defaults, and without the empty fields that
+//! it drops. Pure.
 //!
-//! The tables contain the kinds and fields that the components use. A test compares them with a real API server.
+//! The tables contain the kinds and fields that the components use. A test compares them with a
+//! real API server.
 
 use serde_json::{Value, json};
 

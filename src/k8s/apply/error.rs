@@ -10,7 +10,8 @@ use crate::k8s::call::CallError;
 pub enum Error {
     #[error(transparent)]
     Unsupported(#[from] UnmanagedKind),
-    /// The API server does not know the kind, such as `ServiceMonitor` without the Prometheus operator.
+    /// The API server does not know the kind, such as `ServiceMonitor` without the Prometheus
+    /// operator.
     #[error("{0}: the API server does not know this kind")]
     UnknownKind(ObjectRef),
     /// An object with this name exists, and nothing proves that it belongs to the operator.
@@ -25,14 +26,16 @@ pub enum Error {
         /// The namespace of the other installation.
         namespace: String,
     },
-    /// The rendered object does not fit the schema of its kind. This is an error in a template, and a retry does not help.
+    /// The rendered object does not fit the schema of its kind. This is an error in a template, and
+    /// a retry does not help.
     #[error("the template of {object} is invalid: {message}")]
     Malformed {
         object: ObjectRef,
         /// The answer of the API server on one line.
         message: String,
     },
-    /// Another field manager keeps changing the object, so the operator waits before the next repair.
+    /// Another field manager keeps changing the object, so the operator waits before the next
+    /// repair.
     #[error("field manager {manager} keeps changing {object}")]
     Conflict {
         object: ObjectRef,
@@ -46,7 +49,8 @@ pub enum Error {
     Call(#[from] CallError),
 }
 
-/// The API server answers with an internal error that begins like this if an applied object does not fit its schema.
+/// The API server answers with an internal error that begins like this if an applied object does
+/// not fit its schema.
 const UNTYPED: &str = "failed to create typed patch object";
 
 impl Error {

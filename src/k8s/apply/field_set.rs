@@ -4,7 +4,8 @@
 //! {"f:spec": {"f:replicas": {}, "f:ports": {"k:{\"port\":80}": {".": {}, "f:name": {}}}, "f:command": {}}}
 //! ```
 //!
-//! The sets of a live object also show how the API server merges its lists: by the key of a `k:` element, by value, or not at all.
+//! The sets of a live object also show how the API server merges its lists: by the key of a `k:`
+//! element, by value, or not at all.
 
 use std::{borrow::Cow, collections::BTreeSet};
 
@@ -127,7 +128,8 @@ pub(super) enum ListKey {
 }
 
 impl ListKey {
-    /// Reads the key from the set of the fields in a list. `None` if an apply replaces the whole list.
+    /// Reads the key from the set of the fields in a list. `None` if an apply replaces the whole
+    /// list.
     pub(super) fn of(set: &Value) -> Option<Self> {
         let mut elements = set
             .as_object()?
@@ -153,7 +155,8 @@ impl ListKey {
     }
 }
 
-/// Returns a part of the key of an item. Of all fields in keys, only the protocol of a port has a default.
+/// Returns a part of the key of an item. Of all fields in keys, only the protocol of a port has a
+/// default.
 fn key_field<'a>(item: &'a Value, name: &str) -> Cow<'a, Value> {
     match item.get(name) {
         Some(value) => Cow::Borrowed(value),

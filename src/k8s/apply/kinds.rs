@@ -25,7 +25,8 @@ pub struct Kind {
 /// The way in which the operator watches the objects of a kind. This decides which rights it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KindWatch {
-    /// All objects of the namespace or the cluster, because the operator also reads those of the upstream operator, which lack the label.
+    /// All objects of the namespace or the cluster, because the operator also reads those of the
+    /// upstream operator, which lack the label.
     All,
     /// All objects with the operator's label.
     ByLabel,

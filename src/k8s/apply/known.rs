@@ -1,5 +1,5 @@
-//! Remembers what the last request about each object found. This result is valid until a cache shows that somebody has changed the
-//! object. So a reconcile without a change sends no request.
+//! Remembers what the last request about each object found. This result is valid until a cache
+//! shows that somebody has changed the object. So a reconcile without a change sends no request.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -125,8 +125,8 @@ impl KnownObjects {
         matches!(self.get(object), Some(KnownObject::Applied { rendering: applied, .. }) if applied == *rendering)
     }
 
-    /// Returns how somebody has changed or deleted an object that the operator had applied as rendered. With another rendering, the
-    /// operator changes the object anyway.
+    /// Returns how somebody has changed or deleted an object that the operator had applied as
+    /// rendered. With another rendering, the operator changes the object anyway.
     pub(super) fn find_damage(&self, object: &ObjectRef, rendering: &Value) -> Option<Damage> {
         let known = self.known.lock().get(object).cloned()?;
         let KnownObject::Applied {
@@ -186,7 +186,8 @@ impl KnownObjects {
         self.record(object, known, Some(answer));
     }
 
-    /// Remembers that the object belongs to others. Returns a subscription that lets the operator notice a change.
+    /// Remembers that the object belongs to others. Returns a subscription that lets the operator
+    /// notice a change.
     pub(super) fn record_of_others(
         self: &Arc<Self>,
         object: &ObjectRef,
@@ -208,7 +209,8 @@ impl KnownObjects {
         self.record(object, KnownObject::Absent, None);
     }
 
-    /// Remembers that the operator has deleted the object with this uid. The caches may still show it.
+    /// Remembers that the operator has deleted the object with this uid. The caches may still show
+    /// it.
     pub(super) fn record_deletion(&self, object: &ObjectRef, uid: &str) {
         self.record_absent(object);
         if let Some(cache) = self.cache(object, &KnownObject::Absent) {
@@ -244,8 +246,8 @@ impl KnownObjects {
         cache.is_some_and(|cache| cache.health().is_unknown_kind())
     }
 
-    /// Returns whether the cache confirms that the kind of the object is unknown. If not, another API server already knows the kind,
-    /// and a later request can succeed.
+    /// Returns whether the cache confirms that the kind of the object is unknown. If not, another
+    /// API server already knows the kind, and a later request can succeed.
     pub(super) async fn is_unknown_kind_confirmed(&self, object: &ObjectRef) -> bool {
         let Some(cache) = self
             .caches
@@ -281,7 +283,8 @@ impl KnownObjects {
     }
 }
 
-/// Returns the cache that shows an object of the operator or, if `is_of_others` is true, an object without its label.
+/// Returns the cache that shows an object of the operator or, if `is_of_others` is true, an object
+/// without its label.
 fn watch(
     reflectors: &Reflectors,
     object: &ObjectRef,

@@ -1,5 +1,5 @@
-//! The caches of the kinds that the operator deploys. The applier and all other readers share them, so that they see the same version
-//! of an object.
+//! The caches of the kinds that the operator deploys. The applier and all other readers share them,
+//! so that they see the same version of an object.
 
 use std::sync::Arc;
 
@@ -103,7 +103,8 @@ impl LiveObject {
         let (metadata, is_managed) = from_json(text).map(|MetadataOnly { metadata }| {
             (AppliedMetadata::from(&metadata), is_managed(&metadata))
         })?;
-        // An error in the content must not hide the object from the applier, which would repair it without end.
+        // An error in the content must not hide the object from the applier, which would repair it
+        // without end.
         let content = match *kind {
             Kind::CONFIG_MAP => from_json(text).ok().map(|mut map: Box<ConfigMap>| {
                 // These entries repeat each key of the data.
@@ -170,12 +171,13 @@ impl LiveObject {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct AppliedMetadata {
     pub(super) uid: Option<String>,
-    /// The fingerprint of the fields and the time of the operator's last apply. The time also changes if another process applies
-    /// other values with the same field manager.
+    /// The fingerprint of the fields and the time of the operator's last apply. The time also
+    /// changes if another process applies other values with the same field manager.
     pub(super) entry: Option<u64>,
     /// The fields of this apply that the operator still owns.
     pub(super) fields: Value,
-    /// The fingerprint of everything that can decide about the owner of the object. The status is not a part of it.
+    /// The fingerprint of everything that can decide about the owner of the object. The status is
+    /// not a part of it.
     pub(super) owner: u64,
 }
 

@@ -1,7 +1,8 @@
 //! Computes what an apply changes, without a request. Pure.
 //!
-//! The result is that of the API server: the rendered fields are laid over the live object. A field that the operator owned and no
-//! longer renders disappears, unless another field manager owns it too.
+//! The result is that of the API server: the rendered fields are laid over the live object. A field
+//! that the operator owned and no longer renders disappears, unless another field manager owns it
+//! too.
 
 use kube::api::DynamicObject;
 use serde_json::Value;
@@ -23,7 +24,8 @@ pub(super) fn after_apply(
     object
 }
 
-/// Changes an object like an apply by a field manager that owns the fields `own`. Other field managers own the fields `others`.
+/// Changes an object like an apply by a field manager that owns the fields `own`. Other field
+/// managers own the fields `others`.
 pub(crate) fn apply_fields(object: &mut Value, applied: &Value, own: &Value, others: &Value) {
     let mut all = own.clone();
     union(&mut all, Some(others.clone()));
@@ -50,12 +52,14 @@ fn overlay(live: &mut Value, rendered: &Value, owned: &Value) {
     }
 }
 
-/// Returns whether an apply replaces an object as a whole, such as a node selector. Then nobody owns a single field of it.
+/// Returns whether an apply replaces an object as a whole, such as a node selector. Then nobody
+/// owns a single field of it.
 fn is_atomic(is_empty: bool, owned: &Value) -> bool {
     !is_empty && owned.as_object().is_some_and(serde_json::Map::is_empty)
 }
 
-/// Merges a list. The items have the order of the rendering, and the items of others keep their place.
+/// Merges a list. The items have the order of the rendering, and the items of others keep their
+/// place.
 fn merge_items(live: &mut Vec<Value>, rendered: &[Value], key: &ListKey, owned: &Value) {
     let mut rest = std::mem::take(live);
     for new in rendered {

@@ -1,12 +1,15 @@
-//! Applies objects with server-side apply, and repairs what others change. It does not know what the objects mean.
+//! Applies objects with server-side apply, and repairs what others change. It does not know what
+//! the objects mean.
 //!
 //! ```text
 //! apply(rendering): same rendering as before, and the caches still show the operator's last apply -> nothing to do
 //!                   otherwise: read -> check the owner -> adopt the fields of the upstream operator -> apply
 //! ```
 //!
-//! [`Applier`] sends the requests, `known` compares their results with the caches in `live`, and `ownership` decides which objects the operator can
-//! change. `damage` tells the changes of others apart, and `copies` adopts the objects from a backup. `preview` computes what the applier would change, with read requests only.
+//! [`Applier`] sends the requests, `known` compares their results with the caches in `live`, and
+//! `ownership` decides which objects the operator can change. `damage` tells the changes of others
+//! apart, and `copies` adopts the objects from a backup. `preview` computes what the applier would
+//! change, with read requests only.
 
 mod applier;
 mod calls;

@@ -7,7 +7,8 @@ use serde_json::Value;
 use super::Kind;
 use crate::base::object::ObjectName;
 
-/// Kind and name of an object. If its kind has a namespace, the object is in the namespace of the operator.
+/// Kind and name of an object. If its kind has a namespace, the object is in the namespace of the
+/// operator.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectRef {
     pub kind: &'static Kind,

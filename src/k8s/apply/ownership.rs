@@ -5,11 +5,11 @@
 //! - the operator's label
 //! - a controller reference to the `SriovOperatorConfig`
 //! - an entry of the operator's field manager in `managedFields`
-//! - under a name that a component uses: the field manager of the upstream operator, or a `clientConfig.service` in the
-//!   operator's namespace
+//! - under a name that a component uses: the field manager of the upstream operator, or a
+//!   `clientConfig.service` in the operator's namespace
 //!
-//! Every installation writes the same proof on cluster-scoped objects. So for these, the namespace that the object names also
-//! has to be that of the operator.
+//! Every installation writes the same proof on cluster-scoped objects. So for these, the namespace
+//! that the object names also has to be that of the operator.
 
 use json_patch::Patch;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
@@ -101,8 +101,8 @@ pub fn is_controlled_by(metadata: &ObjectMeta, config_uid: &str) -> bool {
         .any(|owner| owner.controller == Some(true) && owner.uid == config_uid)
 }
 
-/// Returns the namespace of the installation that a cluster-scoped object names. The owner reference has priority, because somebody
-/// may have changed the other fields.
+/// Returns the namespace of the installation that a cluster-scoped object names. The owner
+/// reference has priority, because somebody may have changed the other fields.
 fn installation(live: &DynamicObject) -> Option<&str> {
     let metadata = &live.metadata;
     if metadata.namespace.is_some() {
@@ -149,7 +149,8 @@ fn is_written_by(entry: &ManagedFieldsEntry, manager: &str) -> bool {
     entry.manager.as_deref() == Some(manager) && entry.subresource.is_none()
 }
 
-/// Returns whether the entry only has the type of a Secret. The operator cannot release that field when another issuer gets the Secret.
+/// Returns whether the entry only has the type of a Secret. The operator cannot release that field
+/// when another issuer gets the Secret.
 fn has_only_type(entry: &ManagedFieldsEntry) -> bool {
     let fields = entry
         .fields_v1
@@ -176,13 +177,15 @@ pub(super) fn last_other_manager(metadata: &ObjectMeta) -> Option<String> {
         .and_then(|entry| entry.manager.clone())
 }
 
-/// The fields that the operator adopts before an apply, so that the apply removes those that are no longer rendered.
+/// The fields that the operator adopts before an apply, so that the apply removes those that are no
+/// longer rendered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AdoptedFields {
     None,
     /// The fields of the upstream operator, which writes whole objects.
     OfUpstream,
-    /// The fields of the upstream operator, and those that this operator wrote when it created the object.
+    /// The fields of the upstream operator, and those that this operator wrote when it created the
+    /// object.
     OfCreation,
 }
 
@@ -198,7 +201,8 @@ impl AdoptedFields {
     }
 }
 
-/// Returns the patch that adopts fields. `None` if the object has none of them. The patch fails if the object has changed.
+/// Returns the patch that adopts fields. `None` if the object has none of them. The patch fails if
+/// the object has changed.
 pub fn adoption(metadata: &ObjectMeta, fields: AdoptedFields) -> Option<Patch> {
     adopt(metadata, |entry| fields.has_entry(entry))
 }

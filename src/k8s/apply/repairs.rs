@@ -40,7 +40,8 @@ impl<K> Default for Repairs<K> {
 }
 
 impl<K: Clone + Ord> Repairs<K> {
-    /// Checks that an object can be repaired now. The error says how long the next repair has to wait.
+    /// Checks that an object can be repaired now. The error says how long the next repair has to
+    /// wait.
     pub fn check_repair(&self, object: &K, now: Instant) -> Result<(), FieldManagerConflict> {
         let Some(repaired) = self.0.get(object) else {
             return Ok(());
@@ -72,7 +73,8 @@ impl<K: Clone + Ord> Repairs<K> {
             .filter_map(move |key| Some((key, self.check_repair(key, now).err()?)))
     }
 
-    /// Counts a successful repair. `manager` is the field manager that had changed the object, if it is known.
+    /// Counts a successful repair. `manager` is the field manager that had changed the object, if
+    /// it is known.
     pub fn record_repair(&mut self, object: &K, manager: Option<String>, now: Instant) {
         self.0
             .retain(|_, repaired| now.duration_since(repaired.last) <= FORGOTTEN_AFTER);

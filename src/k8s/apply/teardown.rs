@@ -1,6 +1,8 @@
-//! Deletes what the operator deployed. The controller and `sriov-operator cleanup` use the same functions.
+//! Deletes what the operator deployed. The controller and `sriov-operator cleanup` use the same
+//! functions.
 //!
-//! The webhook configurations of a component are deleted before the backend that answers them, so that no call fails.
+//! The webhook configurations of a component are deleted before the backend that answers them, so
+//! that no call fails.
 
 use std::time::Duration;
 
@@ -8,8 +10,8 @@ use tokio::time::sleep;
 
 use super::{Applier, Error, ObjectRef};
 
-/// The time for which a webhook backend outlives its configuration. An API server calls the webhook until its watch shows the
-/// deletion, and a call without a backend fails.
+/// The time for which a webhook backend outlives its configuration. An API server calls the webhook
+/// until its watch shows the deletion, and a call without a backend fails.
 const BACKEND_OUTLIVES: Duration = Duration::from_secs(1);
 
 /// The result of a deletion.
@@ -19,13 +21,15 @@ pub(crate) struct TeardownOutcome {
     pub(crate) removed: Vec<ObjectRef>,
     /// Objects that could not be deleted.
     pub(crate) errors: Vec<Error>,
-    /// True if a webhook configuration could not be deleted. The API server then still needs its backend and its certificate.
+    /// True if a webhook configuration could not be deleted. The API server then still needs its
+    /// backend and its certificate.
     pub(crate) is_registered: bool,
 }
 
-/// Deletes those of the objects that exist and belong to the operator: webhook configurations first, then the others in
-/// reverse order. Continues with the next object after an error. But if a webhook configuration stays, the others stay too,
-/// because the API server could deny requests without an answer.
+/// Deletes those of the objects that exist and belong to the operator: webhook configurations
+/// first, then the others in reverse order. Continues with the next object after an error. But if a
+/// webhook configuration stays, the others stay too, because the API server could deny requests
+/// without an answer.
 pub(crate) async fn remove(applier: &Applier, mut objects: Vec<ObjectRef>) -> TeardownOutcome {
     objects.reverse();
     objects.sort_by_key(|object| !object.kind.is_webhook_configuration());

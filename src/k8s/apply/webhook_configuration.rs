@@ -63,7 +63,8 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
     }
 }
 
-/// Returns whether the operator owns the `caBundle` of a webhook. Another field manager owns it after a change.
+/// Returns whether the operator owns the `caBundle` of a webhook. Another field manager owns it
+/// after a change.
 fn has_own_bundle(object: &DynamicObject, webhook: &Value) -> bool {
     let key = format!("k:{}", json!({ "name": webhook }));
     applied_entry(&object.metadata)

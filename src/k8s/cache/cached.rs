@@ -20,7 +20,8 @@ impl<T: DeserializeOwned> Cached<T> {
     }
 }
 
-/// Returns the resource version in the answer to a write. Without one, returns 0, which the caches ignore.
+/// Returns the resource version in the answer to a write. Without one, returns 0, which the caches
+/// ignore.
 pub fn version_of(metadata: &ObjectMeta) -> u64 {
     let version = metadata.resource_version.as_deref().unwrap_or_default();
     version.parse().unwrap_or_default()

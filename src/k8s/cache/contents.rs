@@ -1,4 +1,5 @@
-//! The objects in a cache. The watch and the writes of this process change them, and each change notifies the subscribers.
+//! The objects in a cache. The watch and the writes of this process change them, and each change
+//! notifies the subscribers.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},

@@ -7,8 +7,8 @@
 //! pods.record_write(&answer);                                 // the next get() has this write or a newer one
 //! ```
 //!
-//! `T` is the part of an object that is used. Fields that it does not name are dropped while the object is decoded, so that
-//! `T` decides how much memory the cache takes.
+//! `T` is the part of an object that is used. Fields that it does not name are dropped while the
+//! object is decoded, so that `T` decides how much memory the cache takes.
 
 mod cached;
 mod contents;
@@ -46,7 +46,8 @@ impl<T> Clone for Cache<T> {
 }
 
 impl<T: Send + Sync + 'static> Cache<T> {
-    /// Returns an empty cache, and the task that keeps it equal to the collection. Use `Reflectors::cache` to share a cache.
+    /// Returns an empty cache, and the task that keeps it equal to the collection. Use
+    /// `Reflectors::cache` to share a cache.
     pub fn new(
         client: &Client,
         collection: Collection,
@@ -86,14 +87,16 @@ impl<T: Send + Sync + 'static> Cache<T> {
         })
     }
 
-    /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the cache wait meanwhile.
+    /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the
+    /// cache wait meanwhile.
     pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<ObjectKey, Arc<Cached<T>>>) -> R) -> R {
         read(&self.0.objects.read())
     }
 
     /// Calls `on_change` for each object that exists, and for every change from now on.
     ///
-    /// `on_change` can read this cache, which has the change already. It must neither wait nor record writes.
+    /// `on_change` can read this cache, which has the change already. It must neither wait nor
+    /// record writes.
     pub fn subscribe(
         &self,
         on_change: impl Fn(&CacheChange<'_, T>) + Send + Sync + 'static,
@@ -122,12 +125,14 @@ impl<T: Send + Sync + 'static> Cache<T> {
         drop(self.0.order.lock());
     }
 
-    /// Returns a receiver that is notified after each change. It does not say which object has changed.
+    /// Returns a receiver that is notified after each change. It does not say which object has
+    /// changed.
     pub fn changes(&self) -> watch::Receiver<()> {
         self.0.changed.subscribe()
     }
 
-    /// Calls `on_change` with an object when the first list has ended and after each change, until dropped.
+    /// Calls `on_change` with an object when the first list has ended and after each change, until
+    /// dropped.
     pub async fn follow(&self, namespace: &str, name: &str, on_change: impl Fn(Option<&T>)) {
         let mut changes = self.changes();
         self.0.health.wait_filled().await;
@@ -142,8 +147,8 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Records the object that the API server returned for a write of this process. The cache has it from now on,
-    /// unless the watch has shown it already, or a newer version.
+    /// Records the object that the API server returned for a write of this process. The cache has
+    /// it from now on, unless the watch has shown it already, or a newer version.
     pub fn record_write(&self, answer: &impl Serialize) {
         self.record_written_text(&serde_json::to_string(answer).unwrap_or_default());
     }
@@ -175,7 +180,8 @@ impl<T: Send + Sync + 'static> Cache<T> {
         }
     }
 
-    /// Records that this process has deleted the object with this uid, and that no finalizer delays the deletion.
+    /// Records that this process has deleted the object with this uid, and that no finalizer delays
+    /// the deletion.
     pub fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
         let key = ObjectKey::new(namespace, name);
         let mut order = self.0.order.lock();

@@ -15,7 +15,8 @@ pub struct CacheChange<'a, T> {
 }
 
 impl<'a, T> CacheChange<'a, T> {
-    /// Returns whether `part` of the object has changed. Use it to ignore changes that do not matter.
+    /// Returns whether `part` of the object has changed. Use it to ignore changes that do not
+    /// matter.
     pub fn has_changed<P: PartialEq>(&self, part: impl Fn(&'a T) -> P) -> bool {
         self.before.map(|object| part(object)) != self.after.map(|object| part(object))
     }

@@ -91,8 +91,8 @@ fn entries(object: &Value) -> Vec<ManagedEntry<'_>> {
     entries.collect()
 }
 
-/// Returns the object after a server-side apply. Returns `None` if the apply is not forced, and another manager owns a field with
-/// another value.
+/// Returns the object after a server-side apply. Returns `None` if the apply is not forced, and
+/// another manager owns a field with another value.
 pub(super) fn apply(
     live: &Value,
     applied: &Fields<'_>,

@@ -1,11 +1,12 @@
 //! A small API server in this process, for tests. It has what the controllers and the commands use:
 //!
 //! - lists in pages and watches, both with selectors
-//! - optimistic writes, patches, server-side apply, the subresource `status`, finalizers and evictions
+//! - optimistic writes, patches, server-side apply, the subresource `status`, finalizers and
+//!   evictions
 //! - errors on request
 //!
-//! It has no schemas, defaults or admission, and it keeps a watch open beyond its timeout. `tests/cluster/fake_api.rs` compares its
-//! answers with those of the real API server.
+//! It has no schemas, defaults or admission, and it keeps a watch open beyond its timeout.
+//! `tests/cluster/fake_api.rs` compares its answers with those of the real API server.
 
 mod answer;
 mod managed_fields;
@@ -36,7 +37,8 @@ use super::time;
 #[derive(Clone, Default)]
 pub(crate) struct FakeApi(Arc<Mutex<ServerState>>);
 
-/// Writes objects as one field manager, without a client. A write of an object that does not exist has no effect.
+/// Writes objects as one field manager, without a client. A write of an object that does not exist
+/// has no effect.
 pub(crate) struct FakeWriter<'a> {
     api: &'a FakeApi,
     manager: &'a str,
@@ -122,7 +124,8 @@ impl FakeApi {
         }
     }
 
-    /// Changes objects while no watch runs. The watches cannot continue afterwards, because their version has expired.
+    /// Changes objects while no watch runs. The watches cannot continue afterwards, because their
+    /// version has expired.
     pub(crate) fn compact(&self, change: impl FnOnce(&Self)) {
         let watchers = std::mem::take(&mut self.0.lock().watchers);
         change(self);

@@ -34,7 +34,8 @@ impl ObjectPath {
         (path, part(2))
     }
 
-    /// Returns an object of a collection. In a collection of all namespaces, `name` is `namespace/name`.
+    /// Returns an object of a collection. In a collection of all namespaces, `name` is
+    /// `namespace/name`.
     pub(super) fn new(collection: &str, name: &str) -> Self {
         let (path, _) = Self::parse(collection);
         let (namespace, name) = name.split_once('/').unwrap_or((&path.namespace, name));

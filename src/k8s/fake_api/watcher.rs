@@ -29,7 +29,8 @@ pub(super) struct Watcher {
 impl Watcher {
     /// Sends an event if the watch selects the object.
     ///
-    /// An object with the field `endsWatches` ends the watch, like an object that the API server cannot encode.
+    /// An object with the field `endsWatches` ends the watch, like an object that the API server
+    /// cannot encode.
     pub(super) fn send_change(&self, change: &ObjectChange) {
         let shows =
             |object: &Value| !object.is_null() && self.selector.is_match(&change.path, object);

@@ -19,7 +19,8 @@ pub(super) type Written = Result<Arc<Value>, Failure>;
 impl ServerState {
     pub(super) fn create(&mut self, request: &mut ApiRequest, mut object: Value) -> Written {
         if request.path.resource == "/apis/events.k8s.io/v1/events" {
-            // Both groups show the same Events, and the operator reads only those of the core group.
+            // Both groups show the same Events, and the operator reads only those of the core
+            // group.
             request.path.resource = "/api/v1/events".into();
             object["involvedObject"] = object["regarding"].clone();
             object["message"] = object["note"].clone();
@@ -76,7 +77,8 @@ impl ServerState {
         Ok(self.update(request, &live, object, Some(&applied)))
     }
 
-    /// Deletes an object. A finalizer or the grace period of a pod keeps the object, with a `deletionTimestamp`.
+    /// Deletes an object. A finalizer or the grace period of a pod keeps the object, with a
+    /// `deletionTimestamp`.
     pub(super) fn delete(&mut self, request: &ApiRequest, options: &Value) -> Written {
         let live = self.get(&request.path).ok_or(Failure::NOT_FOUND)?;
         check_preconditions(&live, &options["preconditions"])?;
@@ -126,7 +128,8 @@ impl ServerState {
         Ok(Arc::new(success()))
     }
 
-    /// Stores the result of a write, with the fields that the server sets. `applied` has the fields of an apply.
+    /// Stores the result of a write, with the fields that the server sets. `applied` has the fields
+    /// of an apply.
     pub(super) fn update(
         &mut self,
         request: &ApiRequest,
@@ -189,7 +192,8 @@ fn check_secret(live: &Value, object: &Value) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the object with its status from one source: the write for the subresource `status`, and the stored object otherwise.
+/// Returns the object with its status from one source: the write for the subresource `status`, and
+/// the stored object otherwise.
 fn keep_other_part(request: &ApiRequest, live: &Value, mut written: Value) -> Value {
     let is_custom = request.path.resource.contains(".openshift.io/");
     let (status, mut object) = match request.subresource.as_str() {

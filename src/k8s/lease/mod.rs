@@ -1,9 +1,11 @@
 //! Leader election: the replica that holds the Lease is the leader.
 //!
-//! [`Election`] decides what to do next, and [`Elector`] does it and publishes [`Leadership`]. The leader gives up at the renew
-//! deadline, even if the API server does not answer. A watch shows a released Lease at once.
+//! [`Election`] decides what to do next, and [`Elector`] does it and publishes [`Leadership`]. The
+//! leader gives up at the renew deadline, even if the API server does not answer. A watch shows a
+//! released Lease at once.
 //!
-//! `kube-lease-manager` is not sufficient, because it notices a released Lease only when the Lease expires.
+//! `kube-lease-manager` is not sufficient, because it notices a released Lease only when the Lease
+//! expires.
 
 mod election;
 #[cfg(test)]
@@ -36,7 +38,8 @@ use super::{
 };
 use crate::{base::time, settings::LeaderElection};
 
-/// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner reference.
+/// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner
+/// reference.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the Lease in the operator's namespace.
 pub const LEASE_NAME: &str = "sriov-operator";
@@ -84,8 +87,8 @@ impl Elector {
         }
     }
 
-    /// Makes this account the owner of the Lease. Kubernetes then deletes the Lease with the account. The last replica cannot do that,
-    /// because an uninstallation deletes its roles first.
+    /// Makes this account the owner of the Lease. Kubernetes then deletes the Lease with the
+    /// account. The last replica cannot do that, because an uninstallation deletes its roles first.
     #[must_use]
     pub fn owned_by(mut self, account: Option<OwnerReference>) -> Self {
         if let Some((candidate, _)) = &mut self.candidate {
@@ -153,7 +156,8 @@ impl LeaseCandidate {
                     let mut request = std::pin::pin!(self.run_step(step));
                     tokio::select! {
                         () = &mut request => {}
-                        // The request can make this replica the holder, which then has to release the Lease.
+                        // The request can make this replica the holder, which then has to release
+                        // the Lease.
                         () = shutdown.cancelled() => {
                             let end = Instant::now() + patience;
                             release_by = Some(end);
@@ -294,7 +298,8 @@ impl LeaseCandidate {
         })
     }
 
-    /// Removes this replica from the Lease, so that another one does not have to wait for its expiry.
+    /// Removes this replica from the Lease, so that another one does not have to wait for its
+    /// expiry.
     async fn release(&mut self) -> Result<(), CallError> {
         while let Some(lease) = self.election.release(time::now()) {
             let params = PostParams::default();
@@ -309,7 +314,8 @@ impl LeaseCandidate {
     }
 }
 
-/// Returns the holder of a Lease that has not expired. This compares the clock of the holder with `now`.
+/// Returns the holder of a Lease that has not expired. This compares the clock of the holder with
+/// `now`.
 pub fn current_holder(lease: &Lease, now: Timestamp) -> Option<String> {
     let spec = lease.spec.as_ref()?;
     let holder = spec

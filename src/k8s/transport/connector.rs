@@ -1,4 +1,5 @@
-//! Opens the connections to a server: directly, through a tunnel of an HTTP proxy, or through SOCKS.
+//! Opens the connections to a server: directly, through a tunnel of an HTTP proxy, or through
+//! SOCKS.
 
 use anyhow::{Context, Result};
 use base64::{Engine, prelude::BASE64_STANDARD};
@@ -26,8 +27,8 @@ use tower::{BoxError, ServiceExt, util::BoxCloneSyncService};
 use super::{identity::tls_settings, proxy::port_of};
 use crate::base::text::error_chain;
 
-/// The largest buffer of a connection, and so the largest head of a response. A connection keeps its buffer after a large response, and
-/// the default would cost 10 MiB in a large cluster.
+/// The largest buffer of a connection, and so the largest head of a response. A connection keeps
+/// its buffer after a large response, and the default would cost 10 MiB in a large cluster.
 const MAX_BUFFER: usize = 32 * 1024;
 
 /// Opens a stream to the server. The stream has TLS only if the proxy has.

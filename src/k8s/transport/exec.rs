@@ -1,6 +1,7 @@
 //! Runs the login plugin of a kubeconfig with `exec`.
 //!
-//! The arguments, the variables and the output of a plugin can contain credentials, so an error names only its program.
+//! The arguments, the variables and the output of a plugin can contain credentials, so an error
+//! names only its program.
 
 use std::process::{Command, Stdio};
 
@@ -39,7 +40,8 @@ struct Credential {
 }
 
 impl ExecLogin {
-    /// Runs the plugin of a user who has no other login. A client certificate goes into `user`, and a token into the result.
+    /// Runs the plugin of a user who has no other login. A client certificate goes into `user`, and
+    /// a token into the result.
     pub(crate) fn start(user: &mut AuthInfo) -> Result<Option<Self>> {
         let has_login = user.auth_provider.is_some()
             || user.password.is_some()

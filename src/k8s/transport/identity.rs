@@ -13,8 +13,8 @@ use rustls::{
 };
 use secrecy::ExposeSecret;
 
-/// Returns the TLS settings. rustls does not get to parse the client certificate, because it knows only X.509 v3, and
-/// `openssl x509 -req` writes v1.
+/// Returns the TLS settings. rustls does not get to parse the client certificate, because it knows
+/// only X.509 v3, and `openssl x509 -req` writes v1.
 pub(super) fn tls_settings(config: &Config) -> Result<ClientConfig> {
     // Fails only if the provider is installed already.
     let _ = default_provider().install_default();

@@ -6,7 +6,8 @@ use anyhow::{Result, anyhow};
 use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
 use secrecy::ExposeSecret;
 
-/// Reads a file. An empty text counts as absent, so that it hides neither the value of a later file nor another login.
+/// Reads a file. An empty text counts as absent, so that it hides neither the value of a later file
+/// nor another login.
 pub(crate) fn read(path: &Path) -> Result<Kubeconfig> {
     let mut config = Kubeconfig::read_from(path).map_err(without_content)?;
     drop_empty(&mut config.current_context);
@@ -47,7 +48,8 @@ pub(super) fn without_content(error: KubeconfigError) -> anyhow::Error {
     }
 }
 
-/// Uses the content of a token file that ends with a line break. kube would send this character in the header.
+/// Uses the content of a token file that ends with a line break. kube would send this character in
+/// the header.
 pub(crate) fn trim_token(user: &mut AuthInfo) {
     let file = user.token_file.as_ref();
     if user.token.is_none()

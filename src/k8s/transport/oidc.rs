@@ -1,6 +1,7 @@
 //! Refreshes the ID token of a kubeconfig with `auth-provider: oidc`.
 //!
-//! Many providers accept a refresh token only once. So the new tokens go back into the kubeconfig, or kubectl would lose its login.
+//! Many providers accept a refresh token only once. So the new tokens go back into the kubeconfig,
+//! or kubectl would lose its login.
 
 use std::{
     collections::HashMap,
@@ -113,7 +114,8 @@ fn read_provider(file: &Path, user: &str) -> Result<Provider> {
     provider_of(&mut kubeconfig::read(file)?, user).cloned()
 }
 
-/// Returns the text of a kubeconfig with new tokens. If the old ones can be replaced in place, comments and formatting stay.
+/// Returns the text of a kubeconfig with new tokens. If the old ones can be replaced in place,
+/// comments and formatting stay.
 fn with_tokens(text: &str, user: &str, tokens: &[(&str, &str)]) -> Result<String> {
     let mut wanted = Kubeconfig::from_yaml(text).map_err(without_content)?;
     let provider = provider_of(&mut wanted, user)?;
@@ -206,7 +208,8 @@ mod tests {
         assert_eq!(with_tokens(TEXT, "me", &tokens).unwrap(), expected);
         let none = [(REFRESH_TOKEN, "")];
         assert_eq!(with_tokens(TEXT, "me", &none).unwrap(), TEXT);
-        // The first has no place for the ID token, and in the second the old token is also the name.
+        // The first has no place for the ID token, and in the second the old token is also the
+        // name.
         for text in [
             TEXT.replace("        id-token: a.b.c\n", ""),
             TEXT.replace("first", "me"),

@@ -6,7 +6,8 @@ use anyhow::{Context, Result, bail};
 use http::Uri;
 use ipnet::IpNet;
 
-/// Returns the proxy for a server. `configured` is `proxy-url` of the kubeconfig, to which `NO_PROXY` does not apply.
+/// Returns the proxy for a server. `configured` is `proxy-url` of the kubeconfig, to which
+/// `NO_PROXY` does not apply.
 pub(crate) fn find_proxy(server: &Uri, configured: Option<&str>) -> Result<Option<Uri>> {
     choose(server, configured, |name| env::var(name).ok())
 }
@@ -89,7 +90,8 @@ fn is_direct(server: &Uri, exceptions: &str) -> bool {
     })
 }
 
-/// `example.com` contains itself and its subdomains. `.example.com` and `*.example.com` contain only the subdomains.
+/// `example.com` contains itself and its subdomains. `.example.com` and `*.example.com` contain
+/// only the subdomains.
 fn is_in_domain(host: &str, entry: &str) -> bool {
     let subdomains = entry.strip_prefix("*.").or(entry.strip_prefix('.'));
     let domain = subdomains.unwrap_or(entry);

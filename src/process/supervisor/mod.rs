@@ -1,7 +1,8 @@
 //! Runs the tasks of the process, and stops them in order.
 //!
-//! If a task exits unexpectedly, the process stops with an error. When the process stops, it is no longer ready, and the tasks that write
-//! stop first, so that another replica can write at once. After a delay in which the API server notices this, the other stages stop.
+//! If a task exits unexpectedly, the process stops with an error. When the process stops, it is no
+//! longer ready, and the tasks that write stop first, so that another replica can write at once.
+//! After a delay in which the API server notices this, the other stages stop.
 
 use std::{collections::HashMap, fmt, io, time::Duration};
 
@@ -24,7 +25,8 @@ pub type TaskError = Box<dyn std::error::Error + Send + Sync>;
 pub enum ShutdownStage {
     /// Tasks that write to the cluster while this replica holds the Lease.
     Writing,
-    /// The leader election. It releases the Lease, so that another replica does not wait for the later stages.
+    /// The leader election. It releases the Lease, so that another replica does not wait for the
+    /// later stages.
     Electing,
     /// The webhook listener. This stage stops after the delay.
     Serving,
@@ -44,7 +46,8 @@ impl ShutdownStage {
 /// The time limit of the shutdown.
 #[derive(Debug, Clone, Copy)]
 pub struct ShutdownTimes {
-    /// Time for which an unready process still serves, so that the endpoints of the Services can change first.
+    /// Time for which an unready process still serves, so that the endpoints of the Services can
+    /// change first.
     pub delay: Duration,
     /// Time limit of each stage.
     pub timeout: Duration,
@@ -98,7 +101,8 @@ impl Supervisor {
         }
     }
 
-    /// Returns a token that is canceled when the shutdown begins. From then on, the process is not ready, but still serves.
+    /// Returns a token that is canceled when the shutdown begins. From then on, the process is not
+    /// ready, but still serves.
     #[must_use]
     pub fn shutdown_token(&self) -> CancellationToken {
         self.leaving.clone()
@@ -117,7 +121,8 @@ impl Supervisor {
         .clone()
     }
 
-    /// Starts a task that runs until [`Self::stop_token`] of its stage is canceled. If the task exits before, the process fails.
+    /// Starts a task that runs until [`Self::stop_token`] of its stage is canceled. If the task
+    /// exits before, the process fails.
     pub fn spawn<F, E>(&mut self, name: impl Into<String>, stage: ShutdownStage, task: F)
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
@@ -131,7 +136,8 @@ impl Supervisor {
 
     /// Runs until a signal or a failure, and then stops the stages in their order.
     ///
-    /// After a second signal, this returns [`TaskFailure::Forced`] at once and aborts the running tasks.
+    /// After a second signal, this returns [`TaskFailure::Forced`] at once and aborts the running
+    /// tasks.
     pub async fn run(
         mut self,
         mut signals: mpsc::Receiver<StopSignal>,

@@ -14,14 +14,16 @@ use crate::{
     },
 };
 
-/// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods to a node.
+/// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods
+/// to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
     pub(crate) node: Box<str>,
-    /// The name of the DaemonSet that controls the pod, as the creator of the pod says. The DaemonSet may not exist.
+    /// The name of the DaemonSet that controls the pod, as the creator of the pod says. The
+    /// DaemonSet may not exist.
     pub(crate) daemon_set: Option<Box<str>>,
     pub(crate) deletion: PodDeletion,
     /// The `ResourceClaim`s that decide if the pod has VFs. Empty if the pod alone shows this.
@@ -42,9 +44,10 @@ pub(crate) enum PodDeletion {
     None,
     /// The pod stops, or a finalizer delays its end.
     Running,
-    /// The pod should not exist any more. The API server first marks a pod as deleted, and then removes it. If the client
-    /// disconnects in between, the pod stays until the kubelet or another client deletes it again. So does a pod that a server-side
-    /// apply has created with a deletion time, but without a grace period.
+    /// The pod should not exist any more. The API server first marks a pod as deleted, and then
+    /// removes it. If the client disconnects in between, the pod stays until the kubelet or another
+    /// client deletes it again. So does a pod that a server-side apply has created with a deletion
+    /// time, but without a grace period.
     Interrupted,
 }
 
@@ -95,7 +98,8 @@ impl DrainedPod {
             .flatten();
         let annotations = metadata.annotations.unwrap_or_default();
         let networks = annotations.get(NETWORK_STATUS);
-        // A search, because a parser would miss the device if another entry of the annotation is malformed.
+        // A search, because a parser would miss the device if another entry of the annotation is
+        // malformed.
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
         // A needless eviction does less harm than a pod that loses its VF.
         let has_virtual_functions = claims.len() > MAX_POD_CLAIMS
@@ -124,7 +128,8 @@ impl DrainedPod {
         }
     }
 
-    /// Returns the pod as the rules for evictions see it. `has_daemon_set` says if the DaemonSet of the pod exists.
+    /// Returns the pod as the rules for evictions see it. `has_daemon_set` says if the DaemonSet of
+    /// the pod exists.
     pub(crate) fn view(&self, has_daemon_set: bool) -> PodView {
         PodView {
             is_mirror: self.is_mirror,
@@ -134,7 +139,8 @@ impl DrainedPod {
         }
     }
 
-    /// Returns the view for the case that each claim of the pod has a VF. The claims matter only if this view changes a decision.
+    /// Returns the view for the case that each claim of the pod has a VF. The claims matter only if
+    /// this view changes a decision.
     pub(crate) fn view_with_claims(&self, has_daemon_set: bool) -> PodView {
         PodView {
             has_virtual_functions: self.has_virtual_functions || !self.claims.is_empty(),

@@ -1,12 +1,14 @@
-//! Decides how to drain nodes for their config daemons: which node may drain, the next step for a node, and which pods to evict.
+//! Decides how to drain nodes for their config daemons: which node may drain, the next step for a
+//! node, and which pods to evict.
 //!
 //! ```text
 //! Node, node state -> protocol: next step -> budget: free slot -> pause: its MachineConfigPool (OpenShift)
 //!                                         '-> pods: the pods to evict and to wait for
 //! ```
 //!
-//! The config daemon requests a drain with an annotation of the Node, and waits for an annotation of the node state. All progress is
-//! in annotations, so that the drain continues after a restart or with another leader:
+//! The config daemon requests a drain with an annotation of the Node, and waits for an annotation
+//! of the node state. All progress is in annotations, so that the drain continues after a restart
+//! or with another leader:
 //!
 //! ```text
 //! daemon   Node   state           Idle -> Drain_Required -----------------------> Idle
@@ -15,12 +17,13 @@
 //! operator Node   cordoned-by                 '- with the cordon - until it is lifted -'
 //! ```
 //!
-//! A pool can limit the time of a drain. If the operator gives up a drain, the node state returns from Draining to Idle, and
-//! `drain-given-up` says since when the node waits for the next attempt.
+//! A pool can limit the time of a drain. If the operator gives up a drain, the node state returns
+//! from Draining to Idle, and `drain-given-up` says since when the node waits for the next attempt.
 //!
-//! The operator sets `cordoned-by` in the same write that cordons a node, so that it never uncordons a node that an administrator
-//! cordoned. `drain-started` marks the drains of this operator. The upstream operator uncordons every node that it drained, and this
-//! operator ends the drains of the upstream operator in the same way.
+//! The operator sets `cordoned-by` in the same write that cordons a node, so that it never
+//! uncordons a node that an administrator cordoned. `drain-started` marks the drains of this
+//! operator. The upstream operator uncordons every node that it drained, and this operator ends the
+//! drains of the upstream operator in the same way.
 
 pub mod budget;
 pub(crate) mod drained_pod;

@@ -4,7 +4,8 @@ use super::{DRAIN_REQUIRED, IDLE, protocol::NodeView};
 use crate::rules::model::NodeSummary;
 
 impl NodeSummary {
-    /// The request of the config daemon. A node that moves between the device plugin and the DRA driver needs a drain without one.
+    /// The request of the config daemon. A node that moves between the device plugin and the DRA
+    /// driver needs a drain without one.
     pub fn drain_request(&self) -> Option<&str> {
         match self.daemon_request() {
             Some(IDLE) if self.allocation().step.is_some() => Some(DRAIN_REQUIRED),

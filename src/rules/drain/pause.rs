@@ -1,5 +1,5 @@
-//! On OpenShift, the operator pauses the MachineConfigPool of a node during the drain, so that the machine config operator does not
-//! drain another node or reboot this one.
+//! On OpenShift, the operator pauses the MachineConfigPool of a node during the drain, so that the
+//! machine config operator does not drain another node or reboot this one.
 //!
 //! The operator records each pause in the same write, and resumes only the pools that it paused.
 
@@ -46,7 +46,8 @@ pub fn step_before_drain(pool: MachinePoolView<'_>) -> PauseStep {
     }
 }
 
-/// Returns whether to resume a pool. `asking` means that the config daemon of one of its nodes still has a request.
+/// Returns whether to resume a pool. `asking` means that the config daemon of one of its nodes
+/// still has a request.
 pub fn can_resume(pool: MachinePoolView<'_>, asking: bool) -> bool {
     pool.record == Some(PAUSED) && !asking
 }

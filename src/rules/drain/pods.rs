@@ -1,13 +1,15 @@
 //! Decides which pods of a node to evict, and when the node is drained.
 //!
-//! The operator never evicts a pod of a DaemonSet, because the DaemonSet would create the pod again at once.
+//! The operator never evicts a pod of a DaemonSet, because the DaemonSet would create the pod again
+//! at once.
 
 use std::collections::BTreeSet;
 
 use super::DrainRequest;
 
-/// The number of rounds in which the operator looks for new pods, because the scheduler can still place a pod that it assigned before
-/// the cordon. After these rounds, the operator ignores pods that keep coming back.
+/// The number of rounds in which the operator looks for new pods, because the scheduler can still
+/// place a pod that it assigned before the cordon. After these rounds, the operator ignores pods
+/// that keep coming back.
 const ROUNDS: u32 = 3;
 
 /// The parts of a pod that decide about its eviction.
@@ -20,7 +22,8 @@ pub struct PodView {
     pub is_finished: bool,
     /// True if an existing DaemonSet controls the pod.
     pub has_daemon_set: bool,
-    /// True if a container or an init container requests a resource that a policy defines or defined, or if a claim has a VF.
+    /// True if a container or an init container requests a resource that a policy defines or
+    /// defined, or if a claim has a VF.
     pub has_virtual_functions: bool,
 }
 
@@ -42,7 +45,8 @@ pub struct EvictionRounds {
 }
 
 impl EvictionRounds {
-    /// Returns the pods that still have to stop. `present` contains all pods to evict. If the result is empty, the node is drained.
+    /// Returns the pods that still have to stop. `present` contains all pods to evict. If the
+    /// result is empty, the node is drained.
     pub fn remaining(&mut self, present: &BTreeSet<Box<str>>) -> &BTreeSet<Box<str>> {
         self.waiting.retain(|pod| present.contains(pod));
         if self.waiting.is_empty() && self.round < ROUNDS {

@@ -1,4 +1,5 @@
-//! The protocol between the config daemon and the operator: returns the next step for a node from its annotations.
+//! The protocol between the config daemon and the operator: returns the next step for a node from
+//! its annotations.
 
 use super::{DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, REBOOT_REQUIRED};
 
@@ -34,8 +35,8 @@ pub struct StateView<'a> {
     pub external: bool,
     /// True if this operator began the current drain.
     pub started_by_operator: bool,
-    /// True if the request does not count, because the node no longer runs the config daemon. A config daemon that is only away keeps
-    /// a drain that has begun.
+    /// True if the request does not count, because the node no longer runs the config daemon. A
+    /// config daemon that is only away keeps a drain that has begun.
     pub is_stale: bool,
 }
 
@@ -91,7 +92,8 @@ pub fn has_drain_request(wanted: Option<&str>) -> bool {
     wanted.is_some_and(|wanted| wanted != IDLE)
 }
 
-/// Returns whether the config daemon has to do the next step. Otherwise, it waits until the node is drained, or the drain has ended.
+/// Returns whether the config daemon has to do the next step. Otherwise, it waits until the node is
+/// drained, or the drain has ended.
 pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
     if has_drain_request(wanted) {
         current == Some(DRAIN_COMPLETE)

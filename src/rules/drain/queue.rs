@@ -1,4 +1,5 @@
-//! The order in which nodes will drain, for a preview. [`DrainBudget`](super::DrainBudget) decides when a node really drains.
+//! The order in which nodes will drain, for a preview. [`DrainBudget`](super::DrainBudget) decides
+//! when a node really drains.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +17,8 @@ use crate::rules::model::Nodes;
 pub struct DrainQueue<'a> {
     /// `None` for the nodes without a pool, and for nodes in several pools.
     pub pool: Option<Arc<str>>,
-    /// The number of these nodes that drain at the same time, or why none of them drains. `usize::MAX` means all nodes.
+    /// The number of these nodes that drain at the same time, or why none of them drains.
+    /// `usize::MAX` means all nodes.
     pub limit: Result<usize, DrainDenial>,
     /// The nodes in their order.
     pub nodes: Vec<&'a str>,

@@ -1,5 +1,6 @@
-//! Simulates a drain budget whose operator sees changes late, and restarts at any time. The budget must never allow more drains
-//! than the limit. The simulation keeps the real state of the cluster, and reports each change to the budget later.
+//! Simulates a drain budget whose operator sees changes late, and restarts at any time. The budget
+//! must never allow more drains than the limit. The simulation keeps the real state of the cluster,
+//! and reports each change to the budget later.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -127,8 +128,8 @@ impl World {
         if self.budget.claim(&name(node), None).is_err() {
             return;
         }
-        // The write fails if the operator has not seen the last change of the node. The node counts as draining until the operator
-        // sees this change.
+        // The write fails if the operator has not seen the last change of the node. The node counts
+        // as draining until the operator sees this change.
         if self.news.get(&node).is_some_and(|news| !news.is_empty()) {
             self.queue.insert(node);
             return;
@@ -141,7 +142,8 @@ impl World {
             }
             // The node drains already.
             Some(true) => drop(self.asking.remove(&node)),
-            // The API server has denied the write, or the node does not exist. So the operator knows that it wrote nothing.
+            // The API server has denied the write, or the node does not exist. So the operator
+            // knows that it wrote nothing.
             Some(false) | None => {
                 let enqueued = self.budget.release_slot(&name(node));
                 self.enqueue(&enqueued);

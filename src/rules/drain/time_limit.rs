@@ -1,4 +1,5 @@
-//! The time limit of a drain. The start of the drain is an annotation of the node state, so that another leader continues to count.
+//! The time limit of a drain. The start of the drain is an annotation of the node state, so that
+//! another leader continues to count.
 
 use std::{sync::Arc, time::Duration};
 
@@ -20,7 +21,8 @@ pub struct TimeLimit {
 }
 
 impl TimeLimit {
-    /// Returns the time that is left. A start in the future counts as now, because the clock of another leader can be ahead.
+    /// Returns the time that is left. A start in the future counts as now, because the clock of
+    /// another leader can be ahead.
     pub fn remaining(&self, now: Timestamp) -> Duration {
         let elapsed = span(self.since, now);
         self.timeout.after.saturating_sub(elapsed)
@@ -49,8 +51,8 @@ impl TimeLimit {
         text
     }
 
-    /// Returns why a node waits after the operator has given up its drain. It waits as long as a drain may take, so that other nodes of
-    /// the pool can drain.
+    /// Returns why a node waits after the operator has given up its drain. It waits as long as a
+    /// drain may take, so that other nodes of the pool can drain.
     pub fn given_up(&self) -> String {
         let since = self.since;
         let retry = after(since, self.timeout.after);

@@ -1,4 +1,5 @@
-//! Decides which resources of a pod are VFs. The prefix alone does not tell, because other device plugins can use it too.
+//! Decides which resources of a pod are VFs. The prefix alone does not tell, because other device
+//! plugins can use it too.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,8 @@ impl VfResources {
         }
     }
 
-    /// Returns the `stored` resources that the node has or had, and those of the policies that select the node.
+    /// Returns the `stored` resources that the node has or had, and those of the policies that
+    /// select the node.
     pub(crate) fn of_node(prefix: &str, cluster: &Cluster, node: &str, stored: &[&str]) -> Self {
         let node = cluster.nodes().get(node);
         let policies = node.into_iter().flat_map(|node| cluster.policies_of(node));
@@ -28,10 +30,12 @@ impl VfResources {
         Self::new(prefix, defined.chain(stored.iter().copied()))
     }
 
-    /// Returns true if a pod that requests this resource has a VF. `has_pci_nic` is true if Multus reports a PCI device for the pod.
+    /// Returns true if a pod that requests this resource has a VF. `has_pci_nic` is true if Multus
+    /// reports a PCI device for the pod.
     ///
-    /// A pod with a PCI device needs only the prefix or the name, because it can be older than a change of the other one. If no name is
-    /// known, the VFs come from a policy that was deleted before the operator recorded it. Then only the prefix can find their pods.
+    /// A pod with a PCI device needs only the prefix or the name, because it can be older than a
+    /// change of the other one. If no name is known, the VFs come from a policy that was deleted
+    /// before the operator recorded it. Then only the prefix can find their pods.
     pub(crate) fn is_vf(&self, resource: &str, has_pci_nic: bool) -> bool {
         let Some((prefix, name)) = resource.split_once('/') else {
             return false;

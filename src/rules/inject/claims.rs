@@ -1,6 +1,7 @@
 //! Leaves out the devices that a pod gets from its `ResourceClaim`s.
 //!
-//! A warning names only objects that the pod names, because the creator of the pod may have no permission to read a claim.
+//! A warning names only objects that the pod names, because the creator of the pod may have no
+//! permission to read a claim.
 
 use std::slice;
 

@@ -1,4 +1,5 @@
-//! The match condition of the webhook configuration, with which the API server skips pods that need no injection.
+//! The match condition of the webhook configuration, with which the API server skips pods that need
+//! no injection.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use super::{
     selection::{DEFAULT_NETWORK, NETWORKS},
 };
 
-/// Returns a CEL expression that is true for a pod with a network annotation, or with the label of a user-defined injection.
+/// Returns a CEL expression that is true for a pod with a network annotation, or with the label of
+/// a user-defined injection.
 ///
 /// The expression must not fail for any pod, because the API server would deny the pod.
 pub fn match_condition(control_switches: &ControlSwitches) -> String {

@@ -1,7 +1,8 @@
-//! The ConfigMap `nri-control-switches`: features, and annotations that the injector adds to pods with a label.
+//! The ConfigMap `nri-control-switches`: features, and annotations that the injector adds to pods
+//! with a label.
 //!
-//! The injector ignores an invalid feature or injection, and applies the others. Without a valid ConfigMap, it uses the flags and
-//! variables of the process.
+//! The injector ignores an invalid feature or injection, and applies the others. Without a valid
+//! ConfigMap, it uses the flags and variables of the process.
 
 use std::collections::BTreeMap;
 
@@ -28,9 +29,11 @@ const ANNOTATIONS: &str = "/metadata/annotations";
 pub struct ControlSwitches {
     /// If true, containers get files with their hugepages.
     pub hugepages: bool,
-    /// If true, the injector adds the devices of the networks to the devices that the containers already request.
+    /// If true, the injector adds the devices of the networks to the devices that the containers
+    /// already request.
     pub honor_existing: bool,
-    /// The annotations to add, by the label that requests them with the value `true`. Applied in the order of the labels.
+    /// The annotations to add, by the label that requests them with the value `true`. Applied in
+    /// the order of the labels.
     pub injections: BTreeMap<String, BTreeMap<String, String>>,
 }
 
@@ -43,8 +46,8 @@ pub struct LoadedControlSwitches {
 }
 
 impl LoadedControlSwitches {
-    /// Parses the text of the key [`CONFIG_KEY`], which is `None` if the ConfigMap or the key is missing. A missing feature has
-    /// the value of `start_up`.
+    /// Parses the text of the key [`CONFIG_KEY`], which is `None` if the ConfigMap or the key is
+    /// missing. A missing feature has the value of `start_up`.
     pub fn parse(text: Option<&str>, start_up: &ControlSwitches) -> Self {
         let mut loaded = Self {
             control_switches: ControlSwitches {
@@ -101,7 +104,8 @@ impl LoadedControlSwitches {
         }
     }
 
-    /// Returns the path, the key and the value of each entry of a section, which can be missing or null.
+    /// Returns the path, the key and the value of each entry of a section, which can be missing or
+    /// null.
     fn section<'s>(
         &mut self,
         name: &str,

@@ -2,8 +2,8 @@
 
 use crate::base::json_scan::Scanner;
 
-/// The most values of a part of a pod that the injector reads. A value needs up to 16 times the memory of its text, and a pod with more
-/// values hardly fits into etcd.
+/// The most values of a part of a pod that the injector reads. A value needs up to 16 times the
+/// memory of its text, and a pod with more values hardly fits into etcd.
 pub(super) const MAX_POD_VALUES: usize = 200_000;
 
 /// The members of a JSON object: their names, and the JSON texts of their values.
@@ -24,7 +24,8 @@ impl<'a> JsonObject<'a> {
         Some(Some(Self(members)))
     }
 
-    /// Returns the JSON text of a value. If a name occurs twice, the last value counts, as for the API server.
+    /// Returns the JSON text of a value. If a name occurs twice, the last value counts, as for the
+    /// API server.
     pub(super) fn get(&self, name: &str) -> Option<&'a str> {
         let mut members = self.0.iter().rev();
         members

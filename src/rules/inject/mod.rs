@@ -1,14 +1,17 @@
-//! Injects network resources into pods, as pure functions: a pod and a view of the cluster go in, and a patch comes out.
+//! Injects network resources into pods, as pure functions: a pod and a view of the cluster go in,
+//! and a patch comes out.
 //!
-//! [`decide`] reads which networks the pod attaches to, counts the devices that they need, and creates the patch that requests
-//! the devices. The caller passes the NetworkAttachmentDefinitions (NADs) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag
-//! behind, the caller lists them and calls [`decide`] again:
+//! [`decide`] reads which networks the pod attaches to, counts the devices that they need, and
+//! creates the patch that requests the devices. The caller passes the NetworkAttachmentDefinitions
+//! (NADs) and the ConfigMap `nri-control-switches`. If the watch of the NADs may lag behind, the
+//! caller lists them and calls [`decide`] again:
 //!
 //! ```text
 //! decide(pod, KnownNads::watched(..)) ── UnknownNetwork ──> list the NADs ──> decide(pod, KnownNads::listed(..))
 //! ```
 //!
-//! The webhook and `check` call `decide_with_claims`, which asks for the `ResourceClaim`s of a pod in the same way.
+//! The webhook and `check` call `decide_with_claims`, which asks for the `ResourceClaim`s of a pod
+//! in the same way.
 
 mod claims;
 mod condition;
@@ -74,7 +77,8 @@ pub enum Injection {
         errors: Vec<FieldError>,
         warnings: Vec<String>,
     },
-    /// The watch has not shown a network of the pod yet. List the NADs, and call [`decide`] again with [`KnownNads::listed`].
+    /// The watch has not shown a network of the pod yet. List the NADs, and call [`decide`] again
+    /// with [`KnownNads::listed`].
     UnknownNetwork,
     /// The patch could not be written, which is a bug.
     Bug(String),
@@ -87,9 +91,11 @@ impl From<NeededClaims> for Injection {
     }
 }
 
-/// Decides about a new pod. Multus searches a default network without a namespace in `multus_namespace`.
+/// Decides about a new pod. Multus searches a default network without a namespace in
+/// `multus_namespace`.
 ///
-/// The decision depends only on the arguments, and a patched pod needs no second patch. The claims of the pod do not count.
+/// The decision depends only on the arguments, and a patched pod needs no second patch. The claims
+/// of the pod do not count.
 pub fn decide(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
@@ -106,7 +112,8 @@ pub fn decide(
     .unwrap_or_else(Injection::from)
 }
 
-/// Decides like [`decide`], and adds no device that a claim of the pod requests. Fails only with [`KnownClaims::Unread`].
+/// Decides like [`decide`], and adds no device that a claim of the pod requests. Fails only with
+/// [`KnownClaims::Unread`].
 pub(crate) fn decide_with_claims(
     pod: &PodReview<'_>,
     nads: KnownNads<'_>,
@@ -219,7 +226,8 @@ fn injected_annotations<'s>(
     injected
 }
 
-/// Adds the devices that the attachments need to one container. Returns the new record of added devices, if there is one.
+/// Adds the devices that the attachments need to one container. Returns the new record of added
+/// devices, if there is one.
 fn inject_resources<'p>(
     spec: &PodSpecParts<'_>,
     attachments: &Attachments<'_>,
@@ -249,8 +257,8 @@ fn inject_resources<'p>(
     Ok(record)
 }
 
-/// Returns the container with this name, or the first container if no name is given. Returns `None` for a pod without containers, which
-/// the API server denies.
+/// Returns the container with this name, or the first container if no name is given. Returns `None`
+/// for a pod without containers, which the API server denies.
 fn container_for_devices<'s, 'a>(
     spec: &'s PodSpecParts<'a>,
     name: Option<&str>,

@@ -1,4 +1,5 @@
-//! The NetworkAttachmentDefinitions (NADs) of the cluster, with the annotations that the injector uses.
+//! The NetworkAttachmentDefinitions (NADs) of the cluster, with the annotations that the injector
+//! uses.
 
 use std::{borrow::Cow, collections::HashMap, fmt, sync::Arc};
 
@@ -17,7 +18,8 @@ impl fmt::Display for NadKey {
     }
 }
 
-/// The resources and the node selector that each attachment to a network needs. Clones share the texts.
+/// The resources and the node selector that each attachment to a network needs. Clones share the
+/// texts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Nad {
     resources: Arc<[Box<str>]>,
@@ -25,8 +27,9 @@ pub struct Nad {
 }
 
 impl Nad {
-    /// Reads the annotations of a NAD: the node selector, and the resource names in the annotations `resource_keys`. Ignores
-    /// empty names, also after a prefix as in `openshift.io/`, because the API server would deny the pod.
+    /// Reads the annotations of a NAD: the node selector, and the resource names in the annotations
+    /// `resource_keys`. Ignores empty names, also after a prefix as in `openshift.io/`, because the
+    /// API server would deny the pod.
     pub fn new<'a>(resource_keys: &[String], annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
         let resources = resource_keys.iter().filter_map(|key| annotation(key));
         Self {
@@ -50,8 +53,8 @@ impl Nad {
     }
 }
 
-/// Limits the length of an annotation, because every replica stores the annotations of all NADs. A shortened text ends with dots
-/// and is not a valid name, so that the API server denies the pod.
+/// Limits the length of an annotation, because every replica stores the annotations of all NADs. A
+/// shortened text ends with dots and is not a valid name, so that the API server denies the pod.
 fn shortened(annotation: &str) -> Cow<'_, str> {
     const MAX_BYTES: usize = 4096;
     shorten(annotation, MAX_BYTES)

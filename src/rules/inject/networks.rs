@@ -1,4 +1,5 @@
-//! Reads the two network annotations of a pod, and finds the resources and node labels that the networks need.
+//! Reads the two network annotations of a pod, and finds the resources and node labels that the
+//! networks need.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -16,7 +17,8 @@ use crate::base::{
 /// Ends the error about a missing default network without a namespace.
 const MULTUS_NAMESPACE_HINT: &str = " (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)";
 
-/// The most bytes of the resource names and node selectors of all attachments. Without a limit, a small pod could cost much time.
+/// The most bytes of the resource names and node selectors of all attachments. Without a limit, a
+/// small pod could cost much time.
 const MAX_ATTACHED_BYTES: usize = 32 * 1024;
 
 /// The networks that a pod selects.
@@ -70,8 +72,8 @@ impl SelectedNetworks {
         Ok((!networks.selected.is_empty() || networks.default.is_some()).then_some(networks))
     }
 
-    /// Searches all networks. Networks without a namespace are in `namespace`. A default network without a namespace is in
-    /// `multus_namespace`, because Multus searches only there.
+    /// Searches all networks. Networks without a namespace are in `namespace`. A default network
+    /// without a namespace is in `multus_namespace`, because Multus searches only there.
     pub(super) fn attach<'v>(
         &self,
         namespace: &str,
@@ -142,7 +144,8 @@ impl<'v> NetworkSearch<'v> {
         }
     }
 
-    /// Adds the resources and node labels of a network. `hint` ends the error if the network does not exist.
+    /// Adds the resources and node labels of a network. `hint` ends the error if the network does
+    /// not exist.
     fn attach(&mut self, annotation: &str, namespace: &str, name: &str, hint: &str) {
         match self.nads.find(namespace, name) {
             NadLookup::Nad(nad) => {

@@ -1,8 +1,9 @@
 //! The JSON patch (RFC 6902) of an injection.
 //!
-//! A patch sets members of maps, appends elements to lists, and creates missing maps and lists. If a patch does not apply, the
-//! API server denies the pod, whatever the failure policy is. A patch can therefore change only the parts that [`PodPart`] lists,
-//! and debug builds apply each patch before they send it.
+//! A patch sets members of maps, appends elements to lists, and creates missing maps and lists. If
+//! a patch does not apply, the API server denies the pod, whatever the failure policy is. A patch
+//! can therefore change only the parts that [`PodPart`] lists, and debug builds apply each patch
+//! before they send it.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -66,7 +67,8 @@ impl PodPart {
     }
 }
 
-/// A patch under construction. It consists of text, because a tree of operations would cost more time.
+/// A patch under construction. It consists of text, because a tree of operations would cost more
+/// time.
 #[derive(Debug, Default)]
 pub(super) struct Patch {
     /// The operations, each after a comma or bracket. All operations are `add`.
@@ -104,7 +106,8 @@ impl Patch {
         self.add(value);
     }
 
-    /// Appends `value` to a list, or creates the list. Call this only once for a missing list, because `exists` does not change.
+    /// Appends `value` to a list, or creates the list. Call this only once for a missing list,
+    /// because `exists` does not change.
     pub(super) fn push(&mut self, list: PodPart, exists: bool, value: &impl Serialize) {
         self.at(list);
         if exists {
@@ -152,7 +155,8 @@ impl Patch {
     }
 }
 
-/// Returns true if a library can apply the patch to the pod, or cannot decode the pod. This is too slow for a release build.
+/// Returns true if a library can apply the patch to the pod, or cannot decode the pod. This is too
+/// slow for a release build.
 fn can_apply(patch: &[u8], pod: &PodReview<'_>) -> bool {
     let Ok(mut pod) = serde_json::from_str::<Value>(&pod.text()) else {
         return true;

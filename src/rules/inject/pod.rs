@@ -1,6 +1,8 @@
-//! The pod of a review. The injector borrows the few parts that it needs from the text of the review.
+//! The pod of a review. The injector borrows the few parts that it needs from the text of the
+//! review.
 //!
-//! Most pods select no networks, so that the injector reads only their metadata. It reads the spec later, if it needs the spec.
+//! Most pods select no networks, so that the injector reads only their metadata. It reads the spec
+//! later, if it needs the spec.
 
 use std::borrow::Cow;
 
@@ -36,8 +38,9 @@ impl<'a> PodReview<'a> {
         Self::from_parts(namespace, given(metadata), given(spec))
     }
 
-    /// Reads the metadata of a pod, from the JSON texts of its parts. `namespace` is the namespace of the request. If it is
-    /// empty, the pod is in the namespace of its metadata, or in `default`.
+    /// Reads the metadata of a pod, from the JSON texts of its parts. `namespace` is the namespace
+    /// of the request. If it is empty, the pod is in the namespace of its metadata, or in
+    /// `default`.
     pub fn from_parts(
         namespace: &'a str,
         metadata: Option<&'a str>,

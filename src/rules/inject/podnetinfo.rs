@@ -1,5 +1,6 @@
-//! The volume `podnetinfo`, in which a container finds its networks. The downward API volume contains the labels and annotations
-//! of the pod and the hugepages of its containers. Each container gets a mount of the volume, and a variable with its own name.
+//! The volume `podnetinfo`, in which a container finds its networks. The downward API volume
+//! contains the labels and annotations of the pod and the hugepages of its containers. Each
+//! container gets a mount of the volume, and a variable with its own name.
 
 use std::borrow::Cow;
 
@@ -79,8 +80,8 @@ pub(super) struct VolumeContent {
     pub(super) hugepages: bool,
 }
 
-/// Adds the volume, its mounts and the variables, if they are missing. Does not change a container that has another volume at
-/// the path, because the container could not see the files.
+/// Adds the volume, its mounts and the variables, if they are missing. Does not change a container
+/// that has another volume at the path, because the container could not see the files.
 pub(super) fn inject(
     spec: &PodSpecParts<'_>,
     shown: VolumeContent,
@@ -146,8 +147,8 @@ enum MountState {
     Taken,
 }
 
-/// Returns whether a container has the mount. Block devices count, because their names and paths must differ from those of
-/// mounts.
+/// Returns whether a container has the mount. Block devices count, because their names and paths
+/// must differ from those of mounts.
 fn mount_state(container: &ContainerParts<'_>) -> MountState {
     let mounts = container.volume_mounts.as_deref().unwrap_or_default();
     let devices = container.volume_devices.as_deref().unwrap_or_default();
@@ -165,7 +166,8 @@ fn mount_state(container: &ContainerParts<'_>) -> MountState {
     }
 }
 
-/// Returns true if a path is equivalent to [`MOUNT_PATH`], such as `//etc/./podnetinfo`. A relative path starts at the root.
+/// Returns true if a path is equivalent to [`MOUNT_PATH`], such as `//etc/./podnetinfo`. A relative
+/// path starts at the root.
 fn is_mount_path(path: &str) -> bool {
     // Nearly all paths fail this fast check.
     if !path.contains(VOLUME) {
@@ -182,8 +184,9 @@ fn is_mount_path(path: &str) -> bool {
     parts.iter().eq(&["etc", VOLUME])
 }
 
-/// Returns the files with the hugepages of a container: its requests and limits for each page size. Returns no files if the name of the
-/// container is too long, because each file would repeat the name. The API server denies such a pod later.
+/// Returns the files with the hugepages of a container: its requests and limits for each page size.
+/// Returns no files if the name of the container is too long, because each file would repeat the
+/// name. The API server denies such a pod later.
 fn hugepages<'s>(container: &'s ContainerParts<'_>) -> Vec<VolumeItem<'s>> {
     let mut items = Vec::new();
     let Some(resources) = &container.resources else {

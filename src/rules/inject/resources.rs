@@ -1,4 +1,5 @@
-//! Calculates the devices that a pod needs for its networks, and adds the missing ones to a container.
+//! Calculates the devices that a pod needs for its networks, and adds the missing ones to a
+//! container.
 
 use std::collections::BTreeMap;
 
@@ -19,8 +20,8 @@ use crate::base::{
 /// The number of devices to add, by resource. Never zero.
 pub(super) type MissingDevices<'v> = BTreeMap<&'v str, u64>;
 
-/// Returns the devices that are missing for the `attachments`. The devices of sidecars count, because a sidecar runs as long as
-/// the containers.
+/// Returns the devices that are missing for the `attachments`. The devices of sidecars count,
+/// because a sidecar runs as long as the containers.
 pub(super) fn missing<'v>(
     spec: &PodSpecParts<'_>,
     attachments: &BTreeMap<&'v str, u64>,
@@ -39,8 +40,8 @@ pub(super) fn missing<'v>(
     Ok(additions)
 }
 
-/// Returns the devices that the `attachments` need and the `record` of earlier additions does not contain, and the new record if
-/// it changes. Devices that the user requested do not count.
+/// Returns the devices that the `attachments` need and the `record` of earlier additions does not
+/// contain, and the new record if it changes. Devices that the user requested do not count.
 pub(super) fn missing_in_record<'v>(
     record: Option<&str>,
     attachments: &BTreeMap<&'v str, u64>,
@@ -73,8 +74,8 @@ pub(super) fn missing_in_record<'v>(
     Ok((additions, record))
 }
 
-/// Adds devices to the requests and limits of a container, which must be equal for devices. If only one of them contains the
-/// resource, the other one starts with the same number.
+/// Adds devices to the requests and limits of a container, which must be equal for devices. If only
+/// one of them contains the resource, the other one starts with the same number.
 pub(super) fn add(
     additions: &MissingDevices<'_>,
     index: ContainerIndex,
@@ -153,8 +154,8 @@ impl RequestedDevices {
     }
 }
 
-/// Parses a number of devices from the JSON text of a Kubernetes quantity, such as `"3"`, `"1k"` or `2`. Fractions are an error,
-/// and the API server denies them as well.
+/// Parses a number of devices from the JSON text of a Kubernetes quantity, such as `"3"`, `"1k"` or
+/// `2`. Fractions are an error, and the API server denies them as well.
 pub(super) fn count(json: &str) -> Option<u64> {
     ParsedQuantity::from_json(json)?.count()
 }

@@ -1,4 +1,5 @@
-//! The node selectors of NetworkAttachmentDefinitions (NADs). The injector merges them into the node selector of the pod.
+//! The node selectors of NetworkAttachmentDefinitions (NADs). The injector merges them into the
+//! node selector of the pod.
 
 use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 
@@ -13,10 +14,12 @@ use crate::base::{
     text::quote,
 };
 
-/// The most items in the node selectors of all networks of a pod. The selector of one network can have more than a thousand.
+/// The most items in the node selectors of all networks of a pod. The selector of one network can
+/// have more than a thousand.
 const MAX_ITEMS: usize = 4096;
 
-/// Parses a selector such as `key=value,key`. A key without a value has an empty value. White space and empty items are ignored.
+/// Parses a selector such as `key=value,key`. A key without a value has an empty value. White space
+/// and empty items are ignored.
 fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), String>> {
     let items = text
         .split(',')
@@ -51,7 +54,8 @@ pub(super) struct RequiredNodeLabels<'v> {
 }
 
 impl<'v> RequiredNodeLabels<'v> {
-    /// Adds the node selector of a NAD. Returns an error for each item that is invalid or contradicts another NAD.
+    /// Adds the node selector of a NAD. Returns an error for each item that is invalid or
+    /// contradicts another NAD.
     pub(super) fn add(&mut self, selector: &'v str, nad: &NadKey) -> Vec<String> {
         let mut errors = Vec::new();
         for item in parse(selector) {
@@ -94,7 +98,8 @@ impl<'v> RequiredNodeLabels<'v> {
         self.required.is_empty()
     }
 
-    /// Sets the labels in the node selector of the pod. Returns a warning for each value that changes.
+    /// Sets the labels in the node selector of the pod. Returns a warning for each value that
+    /// changes.
     pub(super) fn inject(&self, spec: &PodSpecParts<'_>, patch: &mut Patch) -> Vec<String> {
         let mut warnings = Vec::new();
         let Some(own) = &spec.node_selector else {
@@ -106,7 +111,8 @@ impl<'v> RequiredNodeLabels<'v> {
             patch.create(PodPart::NodeSelector, &labels);
             return warnings;
         };
-        // Uses a map, because the pod can have many labels as well, and searches in a list would take minutes.
+        // Uses a map, because the pod can have many labels as well, and searches in a list would
+        // take minutes.
         let own: HashMap<&str, &str> = own.iter().collect();
         for (key, (value, nad)) in &self.required {
             let current = own.get(*key).copied().and_then(string);

@@ -11,9 +11,11 @@ use crate::{
     rules::model::pod_claims::{ClaimSource, PodClaim},
 };
 
-/// The most entries of `containers` and of `initContainers`. No node can run more, and each container makes the patch longer.
+/// The most entries of `containers` and of `initContainers`. No node can run more, and each
+/// container makes the patch longer.
 const MAX_CONTAINERS: usize = 1000;
-/// The most requests and limits of all running containers. The injector searches them for each resource.
+/// The most requests and limits of all running containers. The injector searches them for each
+/// resource.
 const MAX_AMOUNTS: usize = 5000;
 
 /// The parts of `spec`. Null means that a field is absent, as for the API server.
@@ -101,8 +103,9 @@ impl<'a> PodSpecParts<'a> {
         indexed("containers", &self.containers).next()
     }
 
-    /// Returns the containers that run as long as the pod: `spec.containers`, and the sidecars, which are init containers with
-    /// the restart policy `Always`. Other init containers release their devices before the containers start.
+    /// Returns the containers that run as long as the pod: `spec.containers`, and the sidecars,
+    /// which are init containers with the restart policy `Always`. Other init containers release
+    /// their devices before the containers start.
     pub(super) fn running(&self) -> impl Iterator<Item = (ContainerIndex, &ContainerParts<'a>)> {
         let sidecars = indexed("initContainers", &self.init_containers);
         let sidecars = sidecars.filter(|(_, container)| container.always_restarts);
@@ -136,7 +139,8 @@ impl fmt::Display for ContainerIndex {
 pub(super) struct ContainerParts<'a> {
     pub(super) name: Cow<'a, str>,
     always_restarts: bool,
-    /// The JSON text of the variables. It is parsed later, because few pods need it and it can be long.
+    /// The JSON text of the variables. It is parsed later, because few pods need it and it can be
+    /// long.
     pub(super) env: Option<&'a str>,
     pub(super) resources: Option<ResourceFields<'a>>,
     pub(super) volume_mounts: Option<Vec<Mount<'a>>>,

@@ -1,5 +1,6 @@
-//! The program that gives the VFs of a node to pods: the device plugin or the DRA driver. A pool chooses it, and annotations of the Node
-//! record it. They are on the Node, so that one version covers them and the label that starts the programs.
+//! The program that gives the VFs of a node to pods: the device plugin or the DRA driver. A pool
+//! chooses it, and annotations of the Node record it. They are on the Node, so that one version
+//! covers them and the label that starts the programs.
 
 use std::fmt;
 
@@ -111,8 +112,9 @@ impl NodeAllocation {
         }
     }
 
-    /// Returns the value of the label that starts one of the programs. `is_enabled` is true if the node should have VFs. The driver
-    /// runs as long as VFs exist, because the kubelet needs it to end their pods.
+    /// Returns the value of the label that starts one of the programs. `is_enabled` is true if the
+    /// node should have VFs. The driver runs as long as VFs exist, because the kubelet needs it to
+    /// end their pods.
     pub(crate) fn label(self, is_enabled: bool, has_vfs: bool) -> &'static str {
         match self.mode {
             _ if self.step == Some(MoveStep::Stop) => PLUGIN_DISABLED,

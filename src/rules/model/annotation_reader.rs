@@ -15,7 +15,8 @@ impl<'a, F: Fn(&str) -> Option<&'a str>> AnnotationReader<F> {
         Self { get, errors }
     }
 
-    /// Parses an annotation, and records the error if it is invalid. The error of `parse` names the allowed values.
+    /// Parses an annotation, and records the error if it is invalid. The error of `parse` names the
+    /// allowed values.
     pub(super) fn parse<T, E: Into<String>>(
         &mut self,
         key: &str,

@@ -16,11 +16,12 @@ fn linux_nodes() -> BTreeMap<String, String> {
     BTreeMap::from([("kubernetes.io/os".to_owned(), "linux".to_owned())])
 }
 
-/// Returns the node selector of the config daemon if the config sets none: the Linux workers, or all Linux nodes if no node has
-/// the worker label. The label is missing with kubeadm, kind and most managed clusters.
+/// Returns the node selector of the config daemon if the config sets none: the Linux workers, or
+/// all Linux nodes if no node has the worker label. The label is missing with kubeadm, kind and
+/// most managed clusters.
 ///
-/// `deployed` is the node selector of the existing DaemonSet. A default that is in use stays, so that a new worker label does not
-/// remove the config daemon from the other nodes.
+/// `deployed` is the node selector of the existing DaemonSet. A default that is in use stays, so
+/// that a new worker label does not remove the config daemon from the other nodes.
 pub fn default_daemon_nodes(
     nodes: &Nodes,
     deployed: Option<&BTreeMap<String, String>>,

@@ -22,16 +22,20 @@ pub struct DaemonSettings {
     pub disables_mellanox_plugin: bool,
     /// The feature gate `manageSoftwareBridges` is on.
     pub manages_bridges: bool,
-    /// The cluster is known to be OpenShift, where a MachineConfig sets up the services of the host.
+    /// The cluster is known to be OpenShift, where a MachineConfig sets up the services of the
+    /// host.
     pub is_openshift: bool,
-    /// The fingerprint of the other settings in the pod of the config daemon. 0 if they have their defaults.
+    /// The fingerprint of the other settings in the pod of the config daemon. 0 if they have their
+    /// defaults.
     pub daemon_pod: u64,
-    /// The fingerprint of the settings in the pod of the device plugin. 0 if they have their defaults.
+    /// The fingerprint of the settings in the pod of the device plugin. 0 if they have their
+    /// defaults.
     pub plugin_pod: u64,
 }
 
 impl DaemonSettings {
-    /// Returns true if the change from `before` to these settings replaces the pods of the config daemon.
+    /// Returns true if the change from `before` to these settings replaces the pods of the config
+    /// daemon.
     pub(crate) fn replaces_daemon(self, before: Self) -> bool {
         let pod = |it: Self| {
             let flags = [

@@ -1,5 +1,5 @@
-//! The annotations of a pool that limit the time of its drains. They are annotations and no fields, so that the upstream operator keeps
-//! them.
+//! The annotations of a pool that limit the time of its drains. They are annotations and no fields,
+//! so that the upstream operator keeps them.
 
 use std::time::Duration;
 

@@ -41,9 +41,9 @@ fn is_daemon_gone(state: &Value) -> bool {
 }
 
 impl Cluster {
-    /// Adds a node, or an object of the operator's `namespace`: a node state, a policy, a pool, the config or the ConfigMap with the
-    /// supported NICs.
-    /// Ignores other objects. Returns the objects that are ignored because they are invalid.
+    /// Adds a node, or an object of the operator's `namespace`: a node state, a policy, a pool, the
+    /// config or the ConfigMap with the supported NICs. Ignores other objects. Returns the objects
+    /// that are ignored because they are invalid.
     pub fn insert_object(&mut self, object: &Value, namespace: &str) -> Vec<IgnoredObject> {
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
         let head: ObjectHead = match decode("object", name, object) {

@@ -8,8 +8,8 @@ use crate::{
     },
 };
 
-/// The most labels and expressions. Each of them is compared with each node, and everybody who reaches the webhook can send a pool with
-/// thousands of them.
+/// The most labels and expressions. Each of them is compared with each node, and everybody who
+/// reaches the webhook can send a pool with thousands of them.
 const MAX_REQUIREMENTS: usize = 100;
 
 /// A valid label selector. It selects the objects that meet all requirements.
@@ -33,7 +33,8 @@ enum SelectorOperator {
 }
 
 impl ParsedLabelSelector {
-    /// Parses the selector at the field `path`. A missing selector selects everything. Returns an error for each invalid part.
+    /// Parses the selector at the field `path`. A missing selector selects everything. Returns an
+    /// error for each invalid part.
     pub fn parse(path: &str, selector: Option<&LabelSelector>) -> Result<Self, Vec<FieldError>> {
         let labels = selector
             .iter()
@@ -70,7 +71,8 @@ impl ParsedLabelSelector {
         self.0.iter().map(|requirement| requirement.key.as_str())
     }
 
-    /// Returns true if an object meets the requirements. `label` returns the value of a label of the object.
+    /// Returns true if an object meets the requirements. `label` returns the value of a label of
+    /// the object.
     pub fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         self.0.iter().all(|requirement| {
             let value = label(&requirement.key);
@@ -88,7 +90,8 @@ impl ParsedLabelSelector {
     }
 }
 
-/// Parses an expression, and adds an error for each invalid part. Returns `None` if the operator is unknown.
+/// Parses an expression, and adds an error for each invalid part. Returns `None` if the operator is
+/// unknown.
 fn parse_expression(
     path: &str,
     expression: &LabelSelectorRequirement,

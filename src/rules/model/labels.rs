@@ -4,13 +4,14 @@ use std::{cmp::Ordering, collections::BTreeMap, sync::Arc};
 
 use serde::{Deserialize, Deserializer};
 
-/// The labels of a node, as one text with a line `key=value` per label, sorted by key. This saves memory, because the operator keeps
-/// the labels of all nodes. Clones share the text.
+/// The labels of a node, as one text with a line `key=value` per label, sorted by key. This saves
+/// memory, because the operator keeps the labels of all nodes. Clones share the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LabelList(Arc<str>);
 
 impl LabelList {
-    /// Returns the value of a label. This is a binary search, because a kubelet can give its node a hundred thousand labels.
+    /// Returns the value of a label. This is a binary search, because a kubelet can give its node a
+    /// hundred thousand labels.
     pub fn get(&self, key: &str) -> Option<&str> {
         let mut lines = &*self.0;
         loop {

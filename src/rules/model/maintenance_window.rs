@@ -1,7 +1,8 @@
 //! Maintenance windows: weekly times in a time zone, such as `Sat,Sun 22:00-04:00 Europe/Berlin`.
 //!
-//! A window begins on its days at the first time, and ends at the second one, which can be on the next day. When the clocks change, a
-//! time that does not exist means the moment of the change, and a time that exists twice means the first one.
+//! A window begins on its days at the first time, and ends at the second one, which can be on the
+//! next day. When the clocks change, a time that does not exist means the moment of the change, and
+//! a time that exists twice means the first one.
 
 use jiff::{
     Span, Timestamp, ToSpan, Zoned,
@@ -16,7 +17,8 @@ pub const ALLOWED_VALUES: &str =
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 /// The most windows, because each of them costs time when a node changes.
 const MAX_WINDOWS: usize = 50;
-/// The number of days in which the operator searches for the next opening. A change of the clocks can remove one window.
+/// The number of days in which the operator searches for the next opening. A change of the clocks
+/// can remove one window.
 const DAYS_AHEAD: i32 = 15;
 
 /// One or more windows. The text of the user is parsed once.
@@ -58,7 +60,8 @@ impl MaintenanceWindow {
         Ok(Self(windows))
     }
 
-    /// Returns the state at `now`: open with the closing time, or closed with the next opening time.
+    /// Returns the state at `now`: open with the closing time, or closed with the next opening
+    /// time.
     pub fn state(&self, now: Timestamp) -> WindowState {
         let mut closes = None;
         let mut opens: Option<Zoned> = None;
@@ -117,7 +120,8 @@ impl WeeklyWindow {
             format!("{ALLOWED_VALUES}; the times are two different ones from 00:00 to 24:00")
         })?;
         let zone = words.next().map_or(Ok(TimeZone::UTC), |name| {
-            // With the database of the host, a command and the operator could disagree about a window.
+            // With the database of the host, a command and the operator could disagree about a
+            // window.
             TimeZoneDatabase::bundled().get(name).map_err(|_| {
                 format!(
                     "{ALLOWED_VALUES}; the time zone must have a name such as Europe/Berlin or UTC"

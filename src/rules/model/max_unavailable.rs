@@ -1,4 +1,5 @@
-//! `maxUnavailable` of a pool. Admission and the drain controller use the same parser, so that an allowed value always works.
+//! `maxUnavailable` of a pool. Admission and the drain controller use the same parser, so that an
+//! allowed value always works.
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
@@ -35,8 +36,8 @@ impl MaxUnavailable {
         parsed.ok_or_else(|| FieldError::invalid(FIELD, value, ALLOWED_VALUES))
     }
 
-    /// Returns the number of nodes for a pool of `size` nodes. A percentage is rounded down, but allows at least one node,
-    /// because the nodes of a small pool would never drain otherwise.
+    /// Returns the number of nodes for a pool of `size` nodes. A percentage is rounded down, but
+    /// allows at least one node, because the nodes of a small pool would never drain otherwise.
     pub fn node_count(self, size: usize) -> usize {
         match self {
             Self::Nodes(number) => number,

@@ -1,7 +1,8 @@
-//! The cluster as plain data for admission and the controllers: nodes, node states, policies and the supported NICs.
+//! The cluster as plain data for admission and the controllers: nodes, node states, policies and
+//! the supported NICs.
 //!
-//! An update costs in proportion to the change, and a query in proportion to its result. The caller reads the cluster and keeps
-//! this data up to date.
+//! An update costs in proportion to the change, and a query in proportion to its result. The caller
+//! reads the cluster and keeps this data up to date.
 
 pub(crate) mod allocation;
 mod annotation_reader;
@@ -69,8 +70,8 @@ const IN_PROGRESS: &str = "InProgress";
 /// The `syncStatus` of a node that the config daemon has configured.
 const SUCCEEDED: &str = "Succeeded";
 
-/// The parts of the status of a node state that admission needs. The default is the status before the first report of the config
-/// daemon.
+/// The parts of the status of a node state that admission needs. The default is the status before
+/// the first report of the config daemon.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReportedState {
@@ -135,7 +136,8 @@ impl Cluster {
         nics::retain_usable(&mut state.interfaces);
         let is_in_progress = state.is_in_progress();
         let nics = nics::sorted(state.interfaces);
-        // Nodes with similar names usually have the same NICs, and a shared list is cheap to compare.
+        // Nodes with similar names usually have the same NICs, and a shared list is cheap to
+        // compare.
         let neighbor = self.states.range::<str, _>((Unbounded, Excluded(name)));
         let equal = neighbor.map(|(_, known)| known).next_back();
         let nics = equal.filter(|it| **it == nics).cloned().unwrap_or(nics);
@@ -152,7 +154,8 @@ impl Cluster {
         }
     }
 
-    /// Returns true if the config daemon of a node has reported that there is no NIC. A daemon that starts also lists none.
+    /// Returns true if the config daemon of a node has reported that there is no NIC. A daemon that
+    /// starts also lists none.
     pub(crate) fn has_found_no_nic(&self, name: &str) -> bool {
         self.without_nics.contains(name)
     }
@@ -176,7 +179,8 @@ impl Cluster {
         self.in_progress.remove(name);
     }
 
-    /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its older version.
+    /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its
+    /// older version.
     pub fn insert_policy(&mut self, policy: &SriovNetworkNodePolicy) -> Result<(), IgnoredObject> {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let parsed = ParsedPolicy::new(policy).map(Arc::new);
@@ -215,7 +219,8 @@ impl Cluster {
         self.policies = Policies::default();
     }
 
-    /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because it selects no nodes.
+    /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because
+    /// it selects no nodes.
     pub fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
         match pool {
             Some(pool) => drop(self.pools.insert(name.into(), pool)),
@@ -252,13 +257,14 @@ impl Cluster {
         &self.nodes
     }
 
-    /// Returns the NICs of a node, sorted by PCI address. Returns `None` if there is no node state, and an empty list before the
-    /// first report of the config daemon.
+    /// Returns the NICs of a node, sorted by PCI address. Returns `None` if there is no node state,
+    /// and an empty list before the first report of the config daemon.
     pub fn nics(&self, node: &str) -> Option<&[Nic]> {
         self.states.get(node).map(AsRef::as_ref)
     }
 
-    /// Returns each node with its [`Self::nics`]. A node that follows its predecessor by name needs no search.
+    /// Returns each node with its [`Self::nics`]. A node that follows its predecessor by name needs
+    /// no search.
     pub(crate) fn with_nics<'a>(
         &'a self,
         nodes: &[&'a Node],
@@ -333,8 +339,9 @@ impl Cluster {
     }
 }
 
-/// The cluster during a validation: the stored objects, and the policies that the webhook has admitted but the caches do not
-/// show yet. An admitted policy replaces the stored policy of the same name.
+/// The cluster during a validation: the stored objects, and the policies that the webhook has
+/// admitted but the caches do not show yet. An admitted policy replaces the stored policy of the
+/// same name.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterView<'a> {
     /// The content of the caches.

@@ -33,12 +33,14 @@ fn has_management<'de, D: Deserializer<'de>>(types: D) -> Result<bool, D::Error>
 }
 
 impl NamespaceSummary {
-    /// Returns whether the namespace is being deleted. Nobody can create objects in such a namespace.
+    /// Returns whether the namespace is being deleted. Nobody can create objects in such a
+    /// namespace.
     pub fn is_terminating(&self) -> bool {
         self.metadata.deletion_timestamp.is_some()
     }
 
-    /// Returns whether OpenShift lets the pods of the namespace use the CPUs that workload partitioning reserves.
+    /// Returns whether OpenShift lets the pods of the namespace use the CPUs that workload
+    /// partitioning reserves.
     pub(crate) fn allows_reserved_cpus(&self) -> bool {
         self.metadata
             .annotations

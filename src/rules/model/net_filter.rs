@@ -33,7 +33,8 @@ pub struct NetFilter {
 }
 
 impl NetFilter {
-    /// Parses a filter. Ignores white space around the colon and at both ends. Returns `None` if the text has another format.
+    /// Parses a filter. Ignores white space around the colon and at both ends. Returns `None` if
+    /// the text has another format.
     pub fn parse(text: &str) -> Option<Self> {
         let (provider, rest) = text.trim_ascii().split_once('/')?;
         let provider = [CloudProvider::OpenStack, CloudProvider::Aws]

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use crate::rules::model::nic_selector::Nic;
 
-/// The most NICs of a node that count, and the most alternative names of a NIC. The config daemon of a compromised node could
-/// otherwise report so many that comparing them with the policies takes minutes.
+/// The most NICs of a node that count, and the most alternative names of a NIC. The config daemon
+/// of a compromised node could otherwise report so many that comparing them with the policies takes
+/// minutes.
 const MAX_NICS: usize = 256;
 const MAX_ALT_NAMES: usize = 16;
-/// The longest name or address of a NIC. Linux allows 127 bytes. Messages to users contain these texts.
+/// The longest name or address of a NIC. Linux allows 127 bytes. Messages to users contain these
+/// texts.
 const MAX_NIC_TEXT: usize = 127;
 
 /// The rules of [`retain_usable`], for messages.
@@ -45,8 +47,9 @@ fn has_short_texts(nic: &Nic) -> bool {
     texts.all(|text: &str| text.len() <= MAX_NIC_TEXT)
 }
 
-/// Returns true if a text has no special meaning in a udev rule, a path or a command. The operator copies the name and the address of
-/// a NIC into the spec of the node state, and the config daemon uses them as root without a check.
+/// Returns true if a text has no special meaning in a udev rule, a path or a command. The operator
+/// copies the name and the address of a NIC into the spec of the node state, and the config daemon
+/// uses them as root without a check.
 fn is_plain(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.:@+-".contains(&byte);
     !text.starts_with(['.', '-']) && text.bytes().all(is_allowed)

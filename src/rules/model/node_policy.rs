@@ -1,4 +1,5 @@
-//! A node policy with parsed selectors, to find the nodes, NICs and virtual functions that it selects.
+//! A node policy with parsed selectors, to find the nodes, NICs and virtual functions that it
+//! selects.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +69,8 @@ impl ParsedPolicy {
         self
     }
 
-    /// Returns true if the policy may exist before its nodes. An invalid annotation counts as missing, so that it changes no node.
+    /// Returns true if the policy may exist before its nodes. An invalid annotation counts as
+    /// missing, so that it changes no node.
     pub(crate) fn may_wait_for_nodes(&self) -> bool {
         self.wait_for_nodes == Ok(true)
     }
@@ -104,8 +106,8 @@ impl ParsedPolicy {
         &self.spec
     }
 
-    /// Returns the priority, where 0 wins. The webhook sets 99 if the user sets none. A policy that was stored without
-    /// the webhook has no priority, which means 0, as for the upstream operator.
+    /// Returns the priority, where 0 wins. The webhook sets 99 if the user sets none. A policy that
+    /// was stored without the webhook has no priority, which means 0, as for the upstream operator.
     pub fn priority(&self) -> i64 {
         self.spec.priority.unwrap_or_default()
     }
@@ -172,8 +174,8 @@ pub fn has_bridge(spec: &SriovNetworkNodePolicySpec) -> bool {
         .is_some_and(|bridge| bridge.ovs.is_some())
 }
 
-/// Returns why the software bridge of a policy cannot be created: it needs an Ethernet NIC in switchdev mode that the
-/// operator manages. Returns nothing if the policy asks for no bridge.
+/// Returns why the software bridge of a policy cannot be created: it needs an Ethernet NIC in
+/// switchdev mode that the operator manages. Returns nothing if the policy asks for no bridge.
 pub fn bridge_errors(spec: &SriovNetworkNodePolicySpec) -> Vec<FieldError> {
     let mut errors = Vec::new();
     if !has_bridge(spec) {

@@ -16,14 +16,16 @@ use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shor
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
-/// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review would search for each NIC.
+/// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review
+/// would search for each NIC.
 const MAX_PROVIDER_ID: usize = 512;
 /// The longest list of former resources that is kept, in bytes. The operator writes no longer one.
 const MAX_FORMER_RESOURCES: usize = 4096;
 /// The most taints that are kept. A kubelet can register with thousands.
 const MAX_TAINTS: usize = 32;
 
-/// The most extended resources that are kept, and their longest name. A kubelet can report thousands.
+/// The most extended resources that are kept, and their longest name. A kubelet can report
+/// thousands.
 const MAX_RESOURCES: usize = 256;
 const MAX_RESOURCE_NAME: usize = 317;
 
@@ -44,13 +46,15 @@ pub struct NodeSummary {
     pub(crate) ready_changed_at: Option<Timestamp>,
     /// The fingerprint of the boot ID.
     pub(crate) boot: Option<u64>,
-    /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the status.
+    /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the
+    /// status.
     pub(crate) devices: Option<Devices>,
     /// The first [`MAX_TAINTS`] taints.
     pub(crate) taints: Box<[NodeTaint]>,
     pub(crate) has_more_taints: bool,
     unschedulable: bool,
-    /// Boxed to save memory, because most nodes without the config daemon have none of these annotations.
+    /// Boxed to save memory, because most nodes without the config daemon have none of these
+    /// annotations.
     annotations: Option<Box<NodeAnnotations>>,
     allocation: Option<Box<AllocationAnnotations>>,
 }
@@ -226,8 +230,8 @@ fn devices(allocatable: BTreeMap<String, Value>, of_driver: &Devices) -> Devices
 }
 
 impl NodeSummary {
-    /// Returns the number of devices that the node offers of a resource, or `None` if no kubelet has reported. Without `prefix`, any
-    /// prefix matches.
+    /// Returns the number of devices that the node offers of a resource, or `None` if no kubelet
+    /// has reported. Without `prefix`, any prefix matches.
     pub(crate) fn offered(&self, prefix: Option<&str>, resource: &str) -> Option<u32> {
         let matching = self.devices.as_ref()?.iter().filter(|(name, _)| {
             name.split_once('/').is_some_and(|(own, name)| {

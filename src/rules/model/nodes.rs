@@ -1,4 +1,5 @@
-//! The nodes, with an index of their labels: a node selector costs in proportion to the nodes that have its rarest label.
+//! The nodes, with an index of their labels: a node selector costs in proportion to the nodes that
+//! have its rarest label.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -10,7 +11,8 @@ use super::{labels::LabelList, operating_system::OperatingSystem};
 
 /// A label as `key=value`, which is unambiguous because keys contain no `=`.
 ///
-/// All nodes with a label share its text, so that two labels are equal if their memory addresses are.
+/// All nodes with a label share its text, so that two labels are equal if their memory addresses
+/// are.
 type Label = Arc<str>;
 
 /// The parts of a Node that admission and the controllers need.
@@ -92,7 +94,8 @@ impl NodeSelection {
 #[derive(Default)]
 pub(crate) struct SelectionIndex {
     selections: Vec<NodeSelection>,
-    /// The positions in `selections`, by the address of the rarest label. Selections without a label have the address 0.
+    /// The positions in `selections`, by the address of the rarest label. Selections without a
+    /// label have the address 0.
     by_label: BTreeMap<usize, Vec<usize>>,
 }
 
@@ -114,7 +117,8 @@ impl SelectionIndex {
             })
     }
 
-    /// Replaces the content of `found` with the sorted numbers of the selections that select a node.
+    /// Replaces the content of `found` with the sorted numbers of the selections that select a
+    /// node.
     pub(crate) fn find(&self, node: &Node, found: &mut Vec<usize>) {
         let addresses = node.indexed.iter().map(|label| label.as_ptr().addr());
         let numbers = addresses.chain([0]).filter_map(|it| self.by_label.get(&it));
@@ -126,7 +130,8 @@ impl SelectionIndex {
 }
 
 impl Nodes {
-    /// The current and the former label of the control plane. Only on OpenShift, a kubelet can set them.
+    /// The current and the former label of the control plane. Only on OpenShift, a kubelet can set
+    /// them.
     pub const CONTROL_PLANE_LABELS: [&str; 2] = [
         "node-role.kubernetes.io/control-plane",
         "node-role.kubernetes.io/master",
@@ -210,8 +215,8 @@ impl Nodes {
         self.by_name.is_empty()
     }
 
-    /// Looks up the labels of a node selector. Returns `None` if one of the labels is on no node, because the selector then selects no
-    /// node.
+    /// Looks up the labels of a node selector. Returns `None` if one of the labels is on no node,
+    /// because the selector then selects no node.
     pub fn selection(&self, selector: &BTreeMap<String, String>) -> Option<NodeSelection> {
         let labels = selector.iter().map(|(key, value)| {
             let known = self.by_label.get_key_value(&*label_text(key, value));
@@ -257,7 +262,8 @@ pub(super) fn label_text(key: &str, value: &str) -> String {
     [key, "=", value].concat()
 }
 
-/// Counts how often a node is compared with a selector, so that tests can measure work without a clock.
+/// Counts how often a node is compared with a selector, so that tests can measure work without a
+/// clock.
 #[cfg(test)]
 pub(crate) mod work {
     use std::cell::Cell;

@@ -1,4 +1,5 @@
-//! Facts about OpenShift on which the components depend: where the control plane runs, and the TLS profile.
+//! Facts about OpenShift on which the components depend: where the control plane runs, and the TLS
+//! profile.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -13,7 +14,8 @@ use crate::settings::{
 pub struct Platform {
     /// The control plane is hosted in another cluster (Hypershift).
     pub is_hosted: bool,
-    /// The TLS options that replace those of the settings, and the parts of the profile that the operator ignores.
+    /// The TLS options that replace those of the settings, and the parts of the profile that the
+    /// operator ignores.
     pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
 }
 
@@ -21,7 +23,8 @@ pub struct Platform {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Value")]
 pub struct ApiServerConfig {
-    /// The TLS options that the cluster requires, and the parts of its profile that the operator ignores.
+    /// The TLS options that the cluster requires, and the parts of its profile that the operator
+    /// ignores.
     pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
 }
 
@@ -48,7 +51,8 @@ struct InfrastructureStatus {
 }
 
 impl Infrastructure {
-    /// The control plane is hosted in another cluster (Hypershift). Then there are no MachineConfigPools.
+    /// The control plane is hosted in another cluster (Hypershift). Then there are no
+    /// MachineConfigPools.
     pub fn is_hosted(&self) -> bool {
         self.status.control_plane_topology.as_deref() == Some("External")
     }

@@ -9,7 +9,8 @@ use crate::base::names::check_dns_subdomain;
 /// The most claims of one pod that are read. The API server has no limit.
 pub(crate) const MAX_POD_CLAIMS: usize = 32;
 
-/// An entry of `spec.resourceClaims` or `status.resourceClaimStatuses`, or `status.extendedResourceClaimStatus`.
+/// An entry of `spec.resourceClaims` or `status.resourceClaimStatuses`, or
+/// `status.extendedResourceClaimStatus`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct PodClaim {
@@ -73,7 +74,8 @@ impl PodClaims {
 }
 
 impl PodClaim {
-    /// Returns the object that the entry names. An invalid name is no object, and must not become a part of a path.
+    /// Returns the object that the entry names. An invalid name is no object, and must not become a
+    /// part of a path.
     pub(crate) fn source(&self) -> Option<ClaimSource> {
         let claim = self.claim_name().map(str::to_owned);
         let template = valid(self.resource_claim_template_name.as_deref()).map(str::to_owned);

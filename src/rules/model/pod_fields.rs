@@ -1,5 +1,5 @@
-//! The fields of a pod that decide about its devices and its eviction. Other fields are skipped, because an error in one of them would
-//! hide the pod.
+//! The fields of a pod that decide about its devices and its eviction. Other fields are skipped,
+//! because an error in one of them would hide the pod.
 
 use std::collections::BTreeMap;
 

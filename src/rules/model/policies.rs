@@ -1,4 +1,5 @@
-//! The valid policies, with an index of their node selectors: a node costs in proportion to its labels, however many policies there are.
+//! The valid policies, with an index of their node selectors: a node costs in proportion to its
+//! labels, however many policies there are.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -14,7 +15,8 @@ use super::{
 #[derive(Clone, Debug, Default)]
 pub(super) struct Policies {
     by_name: BTreeMap<Box<str>, Arc<ParsedPolicy>>,
-    /// Each policy is under one label of its node selector, or under the empty text if the selector has none.
+    /// Each policy is under one label of its node selector, or under the empty text if the selector
+    /// has none.
     by_label: HashMap<Box<str>, Vec<Arc<ParsedPolicy>>>,
     /// The names of the policies that may wait for their nodes.
     waiting: BTreeSet<Box<str>>,
@@ -23,7 +25,8 @@ pub(super) struct Policies {
 impl Policies {
     pub(super) fn insert(&mut self, name: &str, policy: Arc<ParsedPolicy>) {
         self.remove(name);
-        // The label with the fewest policies, so that one that all selectors contain does not collect them all.
+        // The label with the fewest policies, so that one that all selectors contain does not
+        // collect them all.
         let filed = |label: &String| self.by_label.get(&**label).map_or(0, Vec::len);
         let label = labels_of(&policy).min_by_key(filed).unwrap_or_default();
         let filed = self.by_label.entry(label.into()).or_default();

@@ -1,5 +1,5 @@
-//! A parsed `SriovNetworkPoolConfig`: which nodes it selects, how many of them may drain at the same time, their RDMA mode, and what
-//! holds their rollout.
+//! A parsed `SriovNetworkPoolConfig`: which nodes it selects, how many of them may drain at the
+//! same time, their RDMA mode, and what holds their rollout.
 
 use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
@@ -29,7 +29,8 @@ pub struct Pool {
 }
 
 impl Pool {
-    /// Parses a pool. Returns `None` for a pool with OVS hardware offload, because its MachineConfigPool selects the nodes.
+    /// Parses a pool. Returns `None` for a pool with OVS hardware offload, because its
+    /// MachineConfigPool selects the nodes.
     pub fn new(name: &str, spec: &SriovNetworkPoolConfigSpec) -> Option<Self> {
         if spec.offload_pool().is_some() {
             return None;
@@ -59,8 +60,8 @@ impl Pool {
         &self.name
     }
 
-    /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A pool with an invalid selector
-    /// selects no node.
+    /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A
+    /// pool with an invalid selector selects no node.
     pub fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
         self.selector
             .as_ref()
@@ -89,8 +90,9 @@ impl Pool {
             .filter(|node| self.is_match(|key| node.label(key)))
     }
 
-    /// Returns how many nodes may drain at the same time, or the error of an invalid value. `usize::MAX` means all nodes. `size`
-    /// counts the nodes of the pool, which only a percentage needs.
+    /// Returns how many nodes may drain at the same time, or the error of an invalid value.
+    /// `usize::MAX` means all nodes. `size` counts the nodes of the pool, which only a percentage
+    /// needs.
     pub fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &FieldError> {
         match &self.max_unavailable {
             Ok(None) => Ok(usize::MAX),
@@ -109,8 +111,9 @@ impl Pool {
         self.rdma_mode.as_deref()
     }
 
-    /// Returns true if the pool can hold the changes of nodes. A pool that allows no drain also holds them if its selector is invalid,
-    /// because its nodes would drain as nodes without a pool.
+    /// Returns true if the pool can hold the changes of nodes. A pool that allows no drain also
+    /// holds them if its selector is invalid, because its nodes would drain as nodes without a
+    /// pool.
     pub fn can_hold(&self) -> bool {
         // With 100 nodes, only 0 and 0% allow no drain.
         let allows_no_drain = || self.drain_limit(|| 100).is_ok_and(|limit| limit == 0);
@@ -123,7 +126,8 @@ impl Pool {
     }
 }
 
-/// Returns the indexes of the pools that select a node. `label` returns the value of a label of the node.
+/// Returns the indexes of the pools that select a node. `label` returns the value of a label of the
+/// node.
 pub fn selecting_pools<'l>(
     pools: &[impl Borrow<Pool>],
     label: impl Fn(&str) -> Option<&'l str>,
@@ -133,8 +137,9 @@ pub fn selecting_pools<'l>(
     selecting.map(|(index, _)| index).collect()
 }
 
-/// Returns how many of the `drained` nodes drain at the same time, or `usize::MAX` for all of them. Returns `None` if the nodes have
-/// different limits, if they may not drain, or if the answer takes too long. `nodes` contains all nodes of the cluster.
+/// Returns how many of the `drained` nodes drain at the same time, or `usize::MAX` for all of them.
+/// Returns `None` if the nodes have different limits, if they may not drain, or if the answer takes
+/// too long. `nodes` contains all nodes of the cluster.
 pub fn common_drain_limit(pools: &[&Pool], nodes: &Nodes, drained: &[&Node]) -> Option<usize> {
     if drained.len().saturating_mul(pools.len()) > MAX_COMPARISONS {
         return None;

@@ -1,8 +1,8 @@
-//! The annotations of a pool, or of the `SriovOperatorConfig`, that hold a rollout. They are annotations and no fields, so that the
-//! upstream operator keeps them.
+//! The annotations of a pool, or of the `SriovOperatorConfig`, that hold a rollout. They are
+//! annotations and no fields, so that the upstream operator keeps them.
 //!
-//! The API server does not call the webhook if only annotations change. So the operator parses them when it reads the object, and an
-//! invalid value holds the rollout.
+//! The API server does not call the webhook if only annotations change. So the operator parses them
+//! when it reads the object, and an invalid value holds the rollout.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,4 +1,5 @@
-//! The supported NICs: the ConfigMap `supported-nic-ids`, with a line `<vendor> <PF device> <VF device>` per NIC.
+//! The supported NICs: the ConfigMap `supported-nic-ids`, with a line
+//! `<vendor> <PF device> <VF device>` per NIC.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,7 +81,8 @@ impl NicIds {
             .collect()
     }
 
-    /// Returns the device ids of the virtual functions of a physical function, of one vendor or of all vendors.
+    /// Returns the device ids of the virtual functions of a physical function, of one vendor or of
+    /// all vendors.
     pub fn vfs_of_pf<'a>(&'a self, vendor: Option<&'a str>, pf: &str) -> BTreeSet<&'a str> {
         self.devices_of(vendor)
             .flat_map(|d| &d.vfs)
@@ -89,7 +91,8 @@ impl NicIds {
             .collect()
     }
 
-    /// Returns the device ids of the physical functions of a virtual function, of one vendor or of all vendors.
+    /// Returns the device ids of the physical functions of a virtual function, of one vendor or of
+    /// all vendors.
     pub fn pfs_of_vf<'a>(&'a self, vendor: Option<&'a str>, vf: &str) -> BTreeSet<&'a str> {
         self.devices_of(vendor)
             .filter_map(|d| d.vfs.get(vf))

@@ -17,7 +17,8 @@ impl VfRange {
         (start <= end).then_some(Self { start, end })
     }
 
-    /// Returns all virtual functions of a NIC, which an entry without a range claims. Returns `None` if `num_vfs` is 0.
+    /// Returns all virtual functions of a NIC, which an entry without a range claims. Returns
+    /// `None` if `num_vfs` is 0.
     pub fn whole(num_vfs: u32) -> Option<Self> {
         let end = num_vfs.checked_sub(1)?;
         Some(Self { start: 0, end })
@@ -120,7 +121,8 @@ pub enum PfNameError {
 }
 
 impl<'a> PfName<'a> {
-    /// Parses `ens1f0` or `ens1f0#0-3`. Like the config daemon, it accepts leading zeros and a plus sign.
+    /// Parses `ens1f0` or `ens1f0#0-3`. Like the config daemon, it accepts leading zeros and a plus
+    /// sign.
     pub fn parse(text: &'a str) -> Result<Self, PfNameError> {
         let Some((name, rest)) = text.split_once('#') else {
             return if text.is_empty() {
@@ -186,8 +188,8 @@ pub struct VfClaim {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VfClaims {
     claims: Vec<VfClaim>,
-    /// For each claim, the index of the claim that ends last among this claim and those before it. With this index, a search
-    /// stays fast if a hostile policy has thousands of entries.
+    /// For each claim, the index of the claim that ends last among this claim and those before it.
+    /// With this index, a search stays fast if a hostile policy has thousands of entries.
     ends_last: Vec<usize>,
 }
 
@@ -230,7 +232,8 @@ impl VfClaims {
             .filter(move |claim| claim.range.has_overlap(range))
     }
 
-    /// Returns each claim that overlaps an earlier one, as (earlier, later). A claim occurs at most once as the later one.
+    /// Returns each claim that overlaps an earlier one, as (earlier, later). A claim occurs at most
+    /// once as the later one.
     pub fn overlaps(&self) -> impl Iterator<Item = (&VfClaim, &VfClaim)> {
         let later = self.claims.iter().skip(1).zip(0..);
         later.filter_map(|(later, before)| {

@@ -1,4 +1,5 @@
-//! The number of VFs of each resource in the whole cluster: those that nodes offer, and those that pods hold.
+//! The number of VFs of each resource in the whole cluster: those that nodes offer, and those that
+//! pods hold.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -8,7 +9,8 @@ use crate::{
     base::{fingerprint::fingerprint, names::check_resource_name},
 };
 
-/// The most resources of one pod that are counted, because a user can bind a pod with thousands of them to a node.
+/// The most resources of one pod that are counted, because a user can bind a pod with thousands of
+/// them to a node.
 const MAX_POD_RESOURCES: usize = 64;
 
 /// A number of VFs for each resource, by its name with the prefix.
@@ -37,13 +39,14 @@ pub(crate) fn capacities<'a, 'b>(
     totals
 }
 
-/// The VFs that pods hold, by the fingerprints of the pod and the resource. An entry has 20 bytes, and other pods have none.
+/// The VFs that pods hold, by the fingerprints of the pod and the resource. An entry has 20 bytes,
+/// and other pods have none.
 #[derive(Debug, Default)]
 pub(crate) struct HeldVfs(BTreeMap<(u64, u64), u32>);
 
 impl HeldVfs {
-    /// Adds a pod that this map does not contain. Counts all resources with the prefix, because a policy can define one later. Returns
-    /// true if the pod holds one.
+    /// Adds a pod that this map does not contain. Counts all resources with the prefix, because a
+    /// policy can define one later. Returns true if the pod holds one.
     pub(crate) fn add(&mut self, pod: &PodFields, prefix: &str) -> bool {
         let Some((_, held)) = pod.held_devices() else {
             return false;

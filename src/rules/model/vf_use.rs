@@ -1,7 +1,8 @@
 //! Counts the devices that nodes offer and pods hold, as the scheduler of Kubernetes 1.36 does.
 //!
-//! A device is one unit of an extended resource, such as a VF of `openshift.io/fast`. A pod holds its devices from its binding to a node
-//! until it has finished. A pod that is being deleted still holds them.
+//! A device is one unit of an extended resource, such as a VF of `openshift.io/fast`. A pod holds
+//! its devices from its binding to a node until it has finished. A pod that is being deleted still
+//! holds them.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +25,8 @@ pub(crate) const HOLDING_PODS: &str =
 pub(crate) type DeviceCounts = BTreeMap<String, i64>;
 
 impl PodFields {
-    /// Returns the node of the pod and the devices that the pod holds there, or `None` if it holds none.
+    /// Returns the node of the pod and the devices that the pod holds there, or `None` if it holds
+    /// none.
     pub(crate) fn held_devices(&self) -> Option<(&str, DeviceCounts)> {
         let node = self.holding_node()?;
         let requested = self.spec.requested();
@@ -52,7 +54,8 @@ impl PodFields {
 }
 
 impl PodSpecFields {
-    /// The sidecars run beside the containers. Each other init container runs alone, beside the sidecars that are listed before it.
+    /// The sidecars run beside the containers. Each other init container runs alone, beside the
+    /// sidecars that are listed before it.
     fn requested(&self) -> DeviceCounts {
         let mut running = DeviceCounts::new();
         let mut most = DeviceCounts::new();
@@ -135,7 +138,8 @@ fn raise(most: &mut DeviceCounts, resource: String, needed: i64) {
     *most = needed.max(*most);
 }
 
-/// Parses a number of devices. The API server writes 2000 as `2k`. The result is small enough that no sum overflows.
+/// Parses a number of devices. The API server writes 2000 as `2k`. The result is small enough that
+/// no sum overflows.
 fn count(quantity: &str) -> i64 {
     let count = ParsedQuantity::parse(quantity).and_then(ParsedQuantity::count);
     count.map_or(0, |count| u32::try_from(count).unwrap_or(u32::MAX).into())

@@ -1,4 +1,5 @@
-//! The JSON that users write into text fields of a network: checks it, and formats the whole configuration.
+//! The JSON that users write into text fields of a network: checks it, and formats the whole
+//! configuration.
 
 use std::borrow::Cow;
 
@@ -10,12 +11,14 @@ use crate::base::{
     json_scan::{MAX_VALUES, has_more_levels, has_more_values},
 };
 
-/// The maximum length of a configuration, in bytes. The API server stores no object that is much longer.
+/// The maximum length of a configuration, in bytes. The API server stores no object that is much
+/// longer.
 pub(crate) const MAX_CONFIG_BYTES: usize = 1024 * 1024;
 /// The most levels that `serde_json` decodes.
 const MAX_LEVELS: usize = 127;
 
-/// The text of a JSON object. Its members keep their order, and the texts of users keep their spelling.
+/// The text of a JSON object. Its members keep their order, and the texts of users keep their
+/// spelling.
 #[derive(Default)]
 pub(super) struct ObjectText(Vec<String>);
 
@@ -53,7 +56,8 @@ pub(crate) fn object(field: &str, text: &str) -> Result<Map<String, Value>, Fiel
     parse(text, 0).map_err(|reason| FieldError::invalid(field, text, reason))
 }
 
-/// Returns the text of a field if it contains configurations of CNI plugins: JSON objects with commas between them.
+/// Returns the text of a field if it contains configurations of CNI plugins: JSON objects with
+/// commas between them.
 ///
 /// # Errors
 /// The place of the first mistake, or the first plugin without a type.
@@ -76,8 +80,9 @@ pub(crate) fn plugins<'a>(field: &str, text: &'a str) -> Result<&'a str, FieldEr
         .map_err(|reason| FieldError::invalid(field, text, reason))
 }
 
-/// Returns the first key or text in JSON values that begins or ends with white space or an invisible character, as pasted texts do.
-/// With `anywhere`, such a character also counts in the middle.
+/// Returns the first key or text in JSON values that begins or ends with white space or an
+/// invisible character, as pasted texts do. With `anywhere`, such a character also counts in the
+/// middle.
 pub(super) fn find_blank(json: &str, anywhere: bool) -> Option<String> {
     let mut left: Vec<Value> = parse(&format!("[{json}]"), 1).ok()?;
     left.reverse();
@@ -101,7 +106,8 @@ pub(super) fn find_blank(json: &str, anywhere: bool) -> Option<String> {
     None
 }
 
-/// Returns true for white space and invisible characters. A copy from a web page has no-break spaces.
+/// Returns true for white space and invisible characters. A copy from a web page has no-break
+/// spaces.
 pub(super) fn is_blank(c: char) -> bool {
     c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
@@ -122,7 +128,8 @@ fn with_plain_blanks(json: &str) -> Cow<'_, str> {
     plain.collect::<String>().into()
 }
 
-/// Parses a text that begins with `added` characters that the user did not write. An error says where the mistake is.
+/// Parses a text that begins with `added` characters that the user did not write. An error says
+/// where the mistake is.
 fn parse<T: DeserializeOwned>(text: &str, added: usize) -> Result<T, String> {
     // The parsed values take much more memory than the text.
     if text.len() > MAX_CONFIG_BYTES {
@@ -145,9 +152,9 @@ fn parse<T: DeserializeOwned>(text: &str, added: usize) -> Result<T, String> {
     })
 }
 
-/// Formats valid JSON with one item per line and four spaces per level, like the upstream operator, so that users can read
-/// `spec.config`. Strings, numbers and the order of keys stay as they are. Returns `None` if the result is longer than
-/// [`MAX_CONFIG_BYTES`].
+/// Formats valid JSON with one item per line and four spaces per level, like the upstream operator,
+/// so that users can read `spec.config`. Strings, numbers and the order of keys stay as they are.
+/// Returns `None` if the result is longer than [`MAX_CONFIG_BYTES`].
 pub(crate) fn indented(json: &str) -> Option<String> {
     let mut out = String::with_capacity(json.len().min(MAX_CONFIG_BYTES) * 2);
     let mut depth = 0_usize;

@@ -1,5 +1,6 @@
-//! Turns a `SriovNetwork`, `SriovIBNetwork` or `OVSNetwork` into a `NetworkAttachmentDefinition`, with pure functions. Admission denies
-//! a network with the same functions that the controller uses.
+//! Turns a `SriovNetwork`, `SriovIBNetwork` or `OVSNetwork` into a `NetworkAttachmentDefinition`,
+//! with pure functions. Admission denies a network with the same functions that the controller
+//! uses.
 //!
 //! ```text
 //! spec ----> config (CNI configuration, json) -> nad (name, namespace, annotations, owner)
@@ -74,7 +75,8 @@ pub struct NetworkRef {
 }
 
 impl NetworkRef {
-    /// Parses the owner annotation of a `NetworkAttachmentDefinition`. Returns `None` if it names no network.
+    /// Parses the owner annotation of a `NetworkAttachmentDefinition`. Returns `None` if it names
+    /// no network.
     pub fn parse(owner: &str) -> Option<Self> {
         let mut parts = owner.split('/');
         let kind = parts.next()?;

@@ -53,15 +53,16 @@ pub struct WantedNad {
     pub resource: Option<String>,
     /// The CNI configuration, as JSON.
     pub config: String,
-    /// The uid of the network, if both are in one namespace, because an owner has to be in the namespace of its objects.
+    /// The uid of the network, if both are in one namespace, because an owner has to be in the
+    /// namespace of its objects.
     pub owner_uid: Option<String>,
     /// The labels and annotations that are copied from the network.
     pub metadata: PassedMetadata,
 }
 
 impl WantedNad {
-    /// Derives the `NetworkAttachmentDefinition` from the spec of a network. `spec` is null if the network has none, and `uid` is
-    /// `None` if the network is not stored.
+    /// Derives the `NetworkAttachmentDefinition` from the spec of a network. `spec` is null if the
+    /// network has none, and `uid` is `None` if the network is not stored.
     ///
     /// # Errors
     /// Every error of the spec.
@@ -118,8 +119,8 @@ impl WantedNad {
         })
     }
 
-    /// Adds the labels and annotations of the network. Drops annotations that name a resource, because they would give pods devices of
-    /// other networks.
+    /// Adds the labels and annotations of the network. Drops annotations that name a resource,
+    /// because they would give pods devices of other networks.
     #[must_use]
     pub fn with_metadata(mut self, metadata: PassedMetadata, settings: &NetworkSettings) -> Self {
         self.metadata = metadata;
@@ -161,7 +162,8 @@ impl WantedNad {
     }
 }
 
-/// Returns the fingerprint of a CNI configuration. It is the same for the same JSON in another layout.
+/// Returns the fingerprint of a CNI configuration. It is the same for the same JSON in another
+/// layout.
 pub fn config_fingerprint(config: &str) -> u64 {
     if has_more_values(config, MAX_VALUES) {
         return fingerprint(config);

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Domains of keys that have a meaning for Kubernetes, CNI plugins or this operator, or that make a tool adopt or delete an object. The
-/// `NetworkAttachmentDefinition` does not get such keys. The `ValidatingAdmissionPolicy` for networks contains the same list.
+/// Domains of keys that have a meaning for Kubernetes, CNI plugins or this operator, or that make a
+/// tool adopt or delete an object. The `NetworkAttachmentDefinition` does not get such keys. The
+/// `ValidatingAdmissionPolicy` for networks contains the same list.
 const EXCLUDED_DOMAINS: [&str; 16] = [
     "applyset.kubernetes.io",
     "argoproj.io",

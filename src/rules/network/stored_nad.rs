@@ -1,6 +1,7 @@
 //! `NetworkAttachmentDefinition`s (NADs) as the injector and the controller of networks use them.
 //!
-//! Users can create many of them, with long texts. So a NAD is cut down to what somebody compares while it is decoded.
+//! Users can create many of them, with long texts. So a NAD is cut down to what somebody compares
+//! while it is decoded.
 
 #![allow(
     clippy::zero_sized_map_values,
@@ -63,11 +64,13 @@ enum ResourceName {
     },
 }
 
-/// The fields that an operator did not write by server-side apply. An apply removes them only after their adoption.
+/// The fields that an operator did not write by server-side apply. An apply removes them only after
+/// their adoption.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum UnappliedFields {
     None,
-    /// The fields of a new object without labels and annotations of its network. Only the resource can become unwanted.
+    /// The fields of a new object without labels and annotations of its network. Only the resource
+    /// can become unwanted.
     Basic,
     Any,
 }
@@ -106,7 +109,8 @@ impl NadDifference {
 }
 
 impl StoredNad {
-    /// Decodes a `NetworkAttachmentDefinition`. `resource_keys` are the annotations that name resources for the injector.
+    /// Decodes a `NetworkAttachmentDefinition`. `resource_keys` are the annotations that name
+    /// resources for the injector.
     pub(crate) fn decode(text: &str, resource_keys: &[String]) -> Result<Self, String> {
         let NadObject { metadata, spec } =
             serde_json::from_str(text).map_err(|error| error.to_string())?;
@@ -189,10 +193,10 @@ impl StoredNad {
 
     /// Returns the owner of the object, as `network` sees it.
     ///
-    /// Everybody can write or copy the annotation, so the annotation alone proves nothing. An owner reference proves the owner,
-    /// because it contains the uid of the network. Otherwise, an operator must have written the object. In the operator's
-    /// namespace, an object without an annotation belongs to the network of its name, because older upstream operators
-    /// wrote none.
+    /// Everybody can write or copy the annotation, so the annotation alone proves nothing. An owner
+    /// reference proves the owner, because it contains the uid of the network. Otherwise, an
+    /// operator must have written the object. In the operator's namespace, an object without an
+    /// annotation belongs to the network of its name, because older upstream operators wrote none.
     pub(crate) fn owner(
         &self,
         network: &NetworkRef,
@@ -226,8 +230,8 @@ impl StoredNad {
         self.difference(wanted) == NadDifference::default()
     }
 
-    /// Returns whether the object names the network and has the wanted content, as after a restore. Then nobody loses anything if the
-    /// operator adopts it.
+    /// Returns whether the object names the network and has the wanted content, as after a restore.
+    /// Then nobody loses anything if the operator adopts it.
     pub(crate) fn is_copy_of(&self, wanted: &WantedNad) -> bool {
         self.controller.is_none()
             && self.marked_network() == Some(&wanted.network)
@@ -273,7 +277,8 @@ impl StoredNad {
     }
 }
 
-/// Returns the labels and annotations that this operator wrote for the network. Those of others do not count.
+/// Returns the labels and annotations that this operator wrote for the network. Those of others do
+/// not count.
 fn passed_metadata(
     managers: &[ManagedFields],
     labels: Option<&HashMap<String, String>>,

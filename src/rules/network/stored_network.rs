@@ -1,7 +1,7 @@
 //! The parts of a network that the controller reads or compares.
 //!
-//! Untrusted users write networks, and a decoded list can need 75 times the memory of its text. So the cache keeps lists and maps as
-//! text, and each reconcile decodes them again.
+//! Untrusted users write networks, and a decoded list can need 75 times the memory of its text. So
+//! the cache keeps lists and maps as text, and each reconcile decodes them again.
 
 use std::collections::BTreeMap;
 
@@ -113,7 +113,8 @@ impl StoredNetwork {
             .any(|name| name == NETWORK_FINALIZER)
     }
 
-    /// The namespace where its `NetworkAttachmentDefinition` was created last, according to its annotation.
+    /// The namespace where its `NetworkAttachmentDefinition` was created last, according to its
+    /// annotation.
     pub(crate) fn last_namespace(&self) -> Option<&str> {
         self.last_namespace
             .as_deref()
@@ -127,7 +128,8 @@ impl StoredNetwork {
             .filter(|namespace| !namespace.is_empty())
     }
 
-    /// Returns the namespace of the `NetworkAttachmentDefinition`, and its last one. `own` is the namespace of the network.
+    /// Returns the namespace of the `NetworkAttachmentDefinition`, and its last one. `own` is the
+    /// namespace of the network.
     pub(crate) fn named_namespaces<'a>(&'a self, own: &'a str) -> impl Iterator<Item = &'a str> {
         let target = self.network_namespace().unwrap_or(own);
         [target].into_iter().chain(self.last_namespace())

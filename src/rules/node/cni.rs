@@ -1,5 +1,6 @@
-//! The rules with which the CNI plugins check their configuration: sriov-cni v2.10.0, ib-sriov-cni v1.3.0 and ovs-cni v0.39.0. If a
-//! plugin rejects the configuration of a network, no pod of this network starts.
+//! The rules with which the CNI plugins check their configuration: sriov-cni v2.10.0, ib-sriov-cni
+//! v1.3.0 and ovs-cni v0.39.0. If a plugin rejects the configuration of a network, no pod of this
+//! network starts.
 
 use serde_json::{Map, Value};
 
@@ -11,7 +12,8 @@ use crate::{
 /// The highest VLAN id of sriov-cni. The CRD has the same limit, but older CRDs allow more.
 const MAX_VLAN: i64 = 4094;
 
-/// Returns the errors that sriov-cni finds (`LoadConf`), and those of the kernel when the plugin sets the rates.
+/// Returns the errors that sriov-cni finds (`LoadConf`), and those of the kernel when the plugin
+/// sets the rates.
 pub(crate) fn sriov_errors(spec: &SriovNetworkSpec) -> Vec<FieldError> {
     let mut errors = Vec::new();
     let vlan = spec.vlan.unwrap_or_default();
@@ -108,7 +110,8 @@ fn has_range(vlans: &Trunk) -> bool {
         .all(|id| id.is_some_and(|id| id > 0))
 }
 
-/// Returns the error that each plugin finds in `ipam`: the type names a program in the directory of the plugins.
+/// Returns the error that each plugin finds in `ipam`: the type names a program in the directory of
+/// the plugins.
 pub(crate) fn ipam_error(ipam: &Map<String, Value>) -> Option<FieldError> {
     let name = plugin_type(ipam)?;
     let is_name = name.as_str().is_some_and(|name| !name.contains('/'));

@@ -1,4 +1,5 @@
-//! The model of the programs on a node. The operator predicts and explains their behavior, and keeps all beliefs about them here.
+//! The model of the programs on a node. The operator predicts and explains their behavior, and
+//! keeps all beliefs about them here.
 
 pub(crate) mod cni;
 pub mod config_daemon;

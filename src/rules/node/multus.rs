@@ -14,8 +14,8 @@ use crate::{
     rules::model::vf_use::DeviceCounts,
 };
 
-/// The time that can pass between the config daemon's look at the VFs and its report. It also covers
-/// a small difference between the clocks of the node and the API server.
+/// The time that can pass between the config daemon's look at the VFs and its report. It also
+/// covers a small difference between the clocks of the node and the API server.
 const REPORT_DELAY: Duration = Duration::from_secs(15);
 
 /// An entry of [`NETWORK_STATUS`].
@@ -34,7 +34,8 @@ pub(crate) struct Attachment {
 pub(crate) enum VfFault {
     /// The VF was deleted, or created again on the host.
     Lost,
-    /// The VF now belongs to this resource. The kubelet counts devices for each resource, so it gives the VF to a second pod.
+    /// The VF now belongs to this resource. The kubelet counts devices for each resource, so it
+    /// gives the VF to a second pod.
     Moved(String),
 }
 
@@ -55,13 +56,14 @@ impl Attachment {
 }
 
 /// Returns true if a report shows the VFs as they were after a pod got its own. The config daemon
-/// writes no report if only VFs change, so an earlier report can show a used VF on the host forever.
+/// writes no report if only VFs change, so an earlier report can show a used VF on the host
+/// forever.
 pub(crate) fn is_report_newer(reported_at: Timestamp, attached_at: Timestamp) -> bool {
     span(attached_at, reported_at) >= REPORT_DELAY
 }
 
-/// Compares the device of a pod with a report for which [`is_report_newer`] is true. `requested` has
-/// the resources of the pod.
+/// Compares the device of a pod with a report for which [`is_report_newer`] is true. `requested`
+/// has the resources of the pod.
 pub(crate) fn find_vf_fault(
     address: &str,
     requested: &DeviceCounts,

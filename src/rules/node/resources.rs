@@ -26,7 +26,8 @@ pub(crate) fn existing_vfs(
         .collect()
 }
 
-/// Returns the resource of each existing VF of a spec without its prefix, by the PCI address of the VF.
+/// Returns the resource of each existing VF of a spec without its prefix, by the PCI address of the
+/// VF.
 pub(crate) fn resources_by_address(
     spec: &SriovNetworkNodeStateSpec,
     status: &SriovNetworkNodeStateStatus,

@@ -1,4 +1,5 @@
-//! The errors of CNI plugins with a known cause. The kubelet quotes them in the Event `FailedCreatePodSandBox`.
+//! The errors of CNI plugins with a known cause. The kubelet quotes them in the Event
+//! `FailedCreatePodSandBox`.
 
 use super::config_daemon::known_errors::KnownError;
 

@@ -10,8 +10,9 @@ use crate::{
     rules::model::{ParsedPolicy, nic_selector::Nic, node_policy::bridge_errors},
 };
 
-/// Returns the bridges of a node, by name. The weakest policy comes first. A policy without a bridge removes the bridges of weaker
-/// policies from its NICs. A policy with an invalid bridge changes nothing.
+/// Returns the bridges of a node, by name. The weakest policy comes first. A policy without a
+/// bridge removes the bridges of weaker policies from its NICs. A policy with an invalid bridge
+/// changes nothing.
 pub(crate) fn plan_bridges(nics: &[Nic], policies: &[&ParsedPolicy]) -> Bridges {
     let mut bridges = BTreeMap::new();
     for policy in policies {

@@ -1,5 +1,6 @@
-//! Compares specs of node states and configurations of device plugins, without empty fields and the order of lists. The operator does
-//! not write an equal spec, because the config daemon configures its node again after each write.
+//! Compares specs of node states and configurations of device plugins, without empty fields and the
+//! order of lists. The operator does not write an equal spec, because the config daemon configures
+//! its node again after each write.
 
 use serde_json::Value;
 
@@ -8,14 +9,16 @@ use crate::{api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint};
 /// The lists whose order does not matter.
 const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 
-/// Returns a hash that is equal for specs with the same settings. It ignores empty fields and the order of interfaces, groups and
-/// bridges. The operator keeps the hash and not the spec, which saves memory.
+/// Returns a hash that is equal for specs with the same settings. It ignores empty fields and the
+/// order of interfaces, groups and bridges. The operator keeps the hash and not the spec, which
+/// saves memory.
 pub fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
     let value = serde_json::to_value(spec).unwrap_or_default();
     fingerprint(hash_settings("", &value))
 }
 
-/// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is equal only to the same text.
+/// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is
+/// equal only to the same text.
 pub fn is_same_plugin_config(a: &str, b: &str) -> bool {
     let read = |text| serde_json::from_str::<Value>(text).ok();
     a == b
@@ -25,7 +28,8 @@ pub fn is_same_plugin_config(a: &str, b: &str) -> bool {
         }
 }
 
-/// Returns the hash of the field `key`, or `None` if it has only nulls, zeroes, false, and empty texts, lists and objects.
+/// Returns the hash of the field `key`, or `None` if it has only nulls, zeroes, false, and empty
+/// texts, lists and objects.
 fn hash_settings(key: &str, value: &Value) -> Option<u64> {
     match value {
         // A sum does not depend on the order.

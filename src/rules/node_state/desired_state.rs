@@ -9,7 +9,8 @@ use crate::{
 /// The input of [`plan`](super::plan) for one node.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeView<'a> {
-    /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is starting.
+    /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is
+    /// starting.
     pub nics: &'a [Nic],
     /// The policies that select the node, in any order.
     pub policies: &'a [&'a ParsedPolicy],
@@ -19,8 +20,8 @@ pub struct NodeView<'a> {
     pub bridges: bool,
     /// The desired RDMA mode.
     pub rdma_mode: Option<&'a str>,
-    /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not confirm. With `None`, the
-    /// plan follows the report.
+    /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not
+    /// confirm. With `None`, the plan follows the report.
     pub stored: Option<&'a SriovNetworkNodeStateSpec>,
 }
 
@@ -31,7 +32,8 @@ pub struct NodePlan {
     pub spec: SriovNetworkNodeStateSpec,
     /// The device plugin runs on the node.
     pub enabled: bool,
-    /// The resources of the device plugin. `None` means that they do not change, because NICs are not known.
+    /// The resources of the device plugin. `None` means that they do not change, because NICs are
+    /// not known.
     pub resources: Option<Vec<Resource>>,
     /// The parts of the policies that have no effect on this node.
     pub problems: Vec<PolicyProblem>,

@@ -1,8 +1,9 @@
 //! Keeps the settings of NICs that a report omits or shows in a passing state.
 //!
-//! A config daemon omits a PF whose driver, name or VFs it cannot read. After a boot, it can also report a PF before udev has renamed it,
-//! or before another tool has created its VFs. If the spec followed such a report, the config daemon would drain the node and delete the
-//! VFs as soon as the PF is back.
+//! A config daemon omits a PF whose driver, name or VFs it cannot read. After a boot, it can also
+//! report a PF before udev has renamed it, or before another tool has created its VFs. If the spec
+//! followed such a report, the config daemon would drain the node and delete the VFs as soon as the
+//! PF is back.
 
 use super::{
     comparison::hash_spec,
@@ -17,7 +18,8 @@ use crate::{
     rules::model::{ParsedPolicy, nic_selector::Nic},
 };
 
-/// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need less memory than the spec.
+/// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need
+/// less memory than the spec.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfiguredNics(Box<[ExpectedNic]>);
 
@@ -42,7 +44,8 @@ impl ConfiguredNics {
         Self(nics.collect())
     }
 
-    /// Returns true if a report lacks one of the NICs, its name or its externally managed VFs. Then a plan needs the stored spec.
+    /// Returns true if a report lacks one of the NICs, its name or its externally managed VFs. Then
+    /// a plan needs the stored spec.
     pub(crate) fn has_gaps(&self, reported: &[Nic]) -> bool {
         !self.0.iter().all(|configured| {
             reported.iter().any(|nic| {
@@ -57,8 +60,9 @@ impl ConfiguredNics {
         })
     }
 
-    /// Gives the NICs of a virtual machine the names that they have in the stored spec. Such a NIC has no name while a pod uses it, and
-    /// each new spec restarts the device plugin. The config daemon finds these NICs by their addresses.
+    /// Gives the NICs of a virtual machine the names that they have in the stored spec. Such a NIC
+    /// has no name while a pod uses it, and each new spec restarts the device plugin. The config
+    /// daemon finds these NICs by their addresses.
     pub(super) fn keep_virtual_names(
         &self,
         spec: &mut SriovNetworkNodeStateSpec,
@@ -86,7 +90,8 @@ fn is_virtual(nic: &Nic) -> bool {
 /// A report that lacks parts of the stored spec.
 pub(super) struct IncompleteReport<'a> {
     stored: &'a SriovNetworkNodeStateSpec,
-    /// The NICs to which the policies apply. An externally managed NIC has at least the VFs of the stored spec.
+    /// The NICs to which the policies apply. An externally managed NIC has at least the VFs of the
+    /// stored spec.
     pub(super) nics: Vec<Nic>,
     /// The stored settings of the other NICs.
     kept: Vec<Interface>,
@@ -106,7 +111,8 @@ impl<'a> IncompleteReport<'a> {
             nics.retain(|nic| !is_same(nic) || !is_lost_by_rename(&interface, nic, view.policies));
             match nics.iter_mut().find(|nic| is_same(nic)) {
                 Some(nic) => nic.num_vfs = nic.num_vfs.max(external_vfs(&interface)),
-                // If two NICs have exchanged their names, the config daemon would configure one by address and the other by name.
+                // If two NICs have exchanged their names, the config daemon would configure one by
+                // address and the other by name.
                 None if has_moved(&interface, view.nics) => {}
                 None => kept.push(interface),
             }

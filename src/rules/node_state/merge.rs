@@ -1,4 +1,5 @@
-//! Merges the policies that select one NIC into the settings of its physical function and its groups of virtual functions.
+//! Merges the policies that select one NIC into the settings of its physical function and its
+//! groups of virtual functions.
 
 use crate::{
     api::node_state::{Interface, VfGroup},
@@ -40,7 +41,8 @@ pub struct PolicyProblem {
     pub error: FieldError,
 }
 
-/// Merges the policies, of which the weakest comes first. Returns the NICs in the order in which the policies select them.
+/// Merges the policies, of which the weakest comes first. Returns the NICs in the order in which
+/// the policies select them.
 pub(crate) fn merge<'a>(
     nics: &'a [Nic],
     policies: &[&'a ParsedPolicy],
@@ -112,8 +114,8 @@ impl<'a> MergedNic<'a> {
         }
     }
 
-    /// Limits an externally managed NIC to the virtual functions that exist, because the config daemon fails if some are missing. Returns
-    /// `None` if none remain.
+    /// Limits an externally managed NIC to the virtual functions that exist, because the config
+    /// daemon fails if some are missing. Returns `None` if none remain.
     fn limit_to_existing(mut self) -> Option<Self> {
         if !self.externally_managed || self.num_vfs <= self.nic.num_vfs {
             return Some(self);

@@ -1,7 +1,8 @@
 //! Finds a policy that may wait for nodes, and does not fit a node that has joined.
 //!
-//! Admission allowed the policy without this node, so the rules that need NICs run here. In a conflict, the policy gives way to a policy
-//! without the annotation, whatever the priorities are. Of two policies with the annotation, the weaker one gives way.
+//! Admission allowed the policy without this node, so the rules that need NICs run here. In a
+//! conflict, the policy gives way to a policy without the annotation, whatever the priorities are.
+//! Of two policies with the annotation, the weaker one gives way.
 
 use super::merge::{PolicyProblem, merge};
 use crate::{
@@ -18,7 +19,8 @@ use crate::{
     },
 };
 
-/// Returns the strongest policy that does not fit the NICs or the other policies of a node. The weakest of the `policies` comes first.
+/// Returns the strongest policy that does not fit the NICs or the other policies of a node. The
+/// weakest of the `policies` comes first.
 pub(super) fn first_misfit(policies: &[&ParsedPolicy], nics: &[Nic]) -> Option<PolicyProblem> {
     let waiting = policies.iter().rev().filter(|it| it.may_wait_for_nodes());
     waiting.copied().find_map(|policy| {
@@ -63,7 +65,8 @@ fn vdpa_error(policy: &ParsedPolicy, nics: &[Nic]) -> Option<FieldError> {
     Some(FieldError::invalid("spec.vdpaType", vdpa_type, detail))
 }
 
-/// Compares two policies that both name a NIC. If one selects it only by vendor, device or network, the priority decides.
+/// Compares two policies that both name a NIC. If one selects it only by vendor, device or network,
+/// the priority decides.
 fn nic_conflict(policy: &ParsedPolicy, other: &ParsedPolicy, nic: &Nic) -> Option<FieldError> {
     let own = policy.nics().claimed_vfs(nic)?;
     let others = other.nics().claimed_vfs(nic)?;
@@ -111,7 +114,8 @@ fn resource_conflict(
     have_vfs([policy, other], nics).then_some(error)
 }
 
-/// Returns the field of `policy` and the cause if the resource would lose the VFs of one of the two policies.
+/// Returns the field of `policy` and the cause if the resource would lose the VFs of one of the two
+/// policies.
 pub(crate) fn filter_conflict(
     policy: &ParsedPolicy,
     other: &ParsedPolicy,
@@ -130,7 +134,8 @@ pub(crate) fn filter_conflict(
     ))
 }
 
-/// Returns the filter with which a stronger policy of the same resource removes the VFs of a weaker one.
+/// Returns the filter with which a stronger policy of the same resource removes the VFs of a weaker
+/// one.
 pub(super) fn filter_of(stronger: &ParsedPolicy, weaker: &ParsedPolicy) -> Option<DeviceFilter> {
     let is_same_resource = stronger.spec().resource_name == weaker.spec().resource_name;
     let is_offered = selector_error(stronger.spec()).is_none();
@@ -138,7 +143,8 @@ pub(super) fn filter_of(stronger: &ParsedPolicy, weaker: &ParsedPolicy) -> Optio
         .then(|| DeviceFilter::removing(stronger.spec(), weaker.spec()))?
 }
 
-/// Returns true if both policies get VFs. A policy gets none if it selects no NIC, or if the other one takes its NICs.
+/// Returns true if both policies get VFs. A policy gets none if it selects no NIC, or if the other
+/// one takes its NICs.
 pub(crate) fn have_vfs(mut policies: [&ParsedPolicy; 2], nics: &[Nic]) -> bool {
     policies.sort_by(|a, b| a.compare_strength(b));
     let merged = merge(nics, &policies, &mut Vec::new());

@@ -1,5 +1,5 @@
-//! Computes the desired state of a node: the spec of its `SriovNetworkNodeState`, the resources of its device plugin, and whether
-//! the device plugin runs on the node.
+//! Computes the desired state of a node: the spec of its `SriovNetworkNodeState`, the resources of
+//! its device plugin, and whether the device plugin runs on the node.
 //!
 //! ```text
 //! policies that select the node -> order -> merge (per NIC) -> groups of VFs -> spec.interfaces
@@ -8,26 +8,35 @@
 //! pools -> rdma -> spec.system
 //! ```
 //!
-//! Admission uses the same functions to find the NICs and virtual functions of a policy, so that the operator does what admission
-//! checked.
+//! Admission uses the same functions to find the NICs and virtual functions of a policy, so that
+//! the operator does what admission checked.
 //!
 //! # The rules
 //!
-//! - Policies apply from the weakest (priority 99) to the strongest (priority 0), and by name within one priority. A later policy
-//!   overrides an earlier one.
-//! - A PCI address identifies a NIC, whatever names the policies use. If two entries of one policy name the same virtual functions,
-//!   the first entry applies.
-//! - A policy removes the groups of weaker policies that overlap with its own groups. Other groups stay.
-//! - Policies *share* a NIC if a weaker group stays, or if they have the same priority. Then the greatest MTU and the greatest number
-//!   of virtual functions apply, and a setting that the stronger policy does not set comes from the weaker one. Otherwise, only the
-//!   settings of the stronger policy apply.
-//! - A resource contains the groups with its name. A policy without a group on a node therefore offers nothing on that node.
-//! - An externally managed NIC has only the virtual functions that exist. Without any, the node state does not contain the NIC.
-//! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that still select it.
-//! - A policy that exceeds a limit of a NIC is not applied to that node, and a resource that would stop the device plugin is left out.
-//! - The same holds for a single NIC that a report lacks, until the report has been stable for some minutes (`incomplete_report`).
-//! - A policy that may wait for nodes is not applied to a node on which admission would have denied it (`misfit`).
-//! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual functions.
+//! - Policies apply from the weakest (priority 99) to the strongest (priority 0), and by name
+//!   within one priority. A later policy overrides an earlier one.
+//! - A PCI address identifies a NIC, whatever names the policies use. If two entries of one policy
+//!   name the same virtual functions, the first entry applies.
+//! - A policy removes the groups of weaker policies that overlap with its own groups. Other groups
+//!   stay.
+//! - Policies *share* a NIC if a weaker group stays, or if they have the same priority. Then the
+//!   greatest MTU and the greatest number of virtual functions apply, and a setting that the
+//!   stronger policy does not set comes from the weaker one. Otherwise, only the settings of the
+//!   stronger policy apply.
+//! - A resource contains the groups with its name. A policy without a group on a node therefore
+//!   offers nothing on that node.
+//! - An externally managed NIC has only the virtual functions that exist. Without any, the node
+//!   state does not contain the NIC.
+//! - If the config daemon of a node lists no NIC, the node keeps the groups of the policies that
+//!   still select it.
+//! - A policy that exceeds a limit of a NIC is not applied to that node, and a resource that would
+//!   stop the device plugin is left out.
+//! - The same holds for a single NIC that a report lacks, until the report has been stable for some
+//!   minutes (`incomplete_report`).
+//! - A policy that may wait for nodes is not applied to a node on which admission would have denied
+//!   it (`misfit`).
+//! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual
+//!   functions.
 
 mod bridges;
 mod comparison;

@@ -1,4 +1,5 @@
-//! Decides when the operator believes a report that lacks something: after the report has stayed the same for some minutes.
+//! Decides when the operator believes a report that lacks something: after the report has stayed
+//! the same for some minutes.
 
 use std::{
     sync::Arc,
@@ -13,7 +14,8 @@ use crate::rules::model::nic_selector::Nic;
 pub(crate) struct NicReports {
     /// The last report that the operator believed.
     believed: Arc<[Nic]>,
-    /// The current report if it lacks something, and the time since which the config daemon could have corrected it.
+    /// The current report if it lacks something, and the time since which the config daemon could
+    /// have corrected it.
     doubted: Option<(Arc<[Nic]>, Instant)>,
 }
 
@@ -27,8 +29,9 @@ pub(crate) struct UnconfirmedReport {
 }
 
 impl NicReports {
-    /// Records the current report. Returns `None` if the spec may follow it. `is_silent` is true while the config daemon
-    /// cannot correct the report, for example because the node is down. This time does not count.
+    /// Records the current report. Returns `None` if the spec may follow it. `is_silent` is true
+    /// while the config daemon cannot correct the report, for example because the node is down.
+    /// This time does not count.
     pub(crate) fn record(
         &mut self,
         nics: &Arc<[Nic]>,
@@ -55,12 +58,14 @@ impl NicReports {
         None
     }
 
-    /// Returns true if a NIC of this report has lost its alternative names since the operator last believed a report.
+    /// Returns true if a NIC of this report has lost its alternative names since the operator last
+    /// believed a report.
     pub(crate) fn has_lost_names(&self, nics: &[Nic]) -> bool {
         self.with_lost_names(nics).is_some()
     }
 
-    /// Adds the alternative names that NICs have lost. A config daemon reports none if it fails to read them.
+    /// Adds the alternative names that NICs have lost. A config daemon reports none if it fails to
+    /// read them.
     fn with_lost_names(&self, nics: &[Nic]) -> Option<Arc<[Nic]>> {
         let lost = |nic: &Nic| {
             let earlier = self
@@ -85,7 +90,8 @@ mod tests {
 
     use super::*;
 
-    /// Records reports of a node whose spec has the NIC `a`. Each step has the minute, the NICs, and if the node is down.
+    /// Records reports of a node whose spec has the NIC `a`. Each step has the minute, the NICs,
+    /// and if the node is down.
     fn unconfirmed_reports(steps: &[(u64, &Value, bool)]) -> Vec<Option<UnconfirmedReport>> {
         let spec = serde_json::from_value(json!({"interfaces": [{"pciAddress": "a"}]})).unwrap();
         let mut reports = NicReports::default();

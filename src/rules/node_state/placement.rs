@@ -75,10 +75,11 @@ impl SelectedNode {
         self.configured.clone_from(configured);
     }
 
-    /// Computes the desired state of the node. `stored` is the spec of its node state, of which a node with an incomplete report keeps a
-    /// part.
+    /// Computes the desired state of the node. `stored` is the spec of its node state, of which a
+    /// node with an incomplete report keeps a part.
     ///
-    /// This takes long if the node reports many NICs. It uses copies of the data, so that the cluster is not locked meanwhile.
+    /// This takes long if the node reports many NICs. It uses copies of the data, so that the
+    /// cluster is not locked meanwhile.
     pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
         let mut policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
         let refused = remove_refused(&mut policies, &self.nics, self.settings);
@@ -131,8 +132,8 @@ impl SelectedNode {
     }
 }
 
-/// Returns whether the config daemon runs on the node `name`. `rdma_mode` is the mode in its node state. `deployed` is the node selector of
-/// the DaemonSet of the config daemon.
+/// Returns whether the config daemon runs on the node `name`. `rdma_mode` is the mode in its node
+/// state. `deployed` is the node selector of the DaemonSet of the config daemon.
 pub fn find_placement<'a>(
     name: &str,
     cluster: &Cluster,
@@ -182,7 +183,8 @@ pub fn find_placement<'a>(
 /// Returns the labels of the nodes that run the config daemon, if the config sets any.
 ///
 /// # Errors
-/// The selector is invalid. It would select no node, and the operator would delete every node state.
+/// The selector is invalid. It would select no node, and the operator would delete every node
+/// state.
 pub fn daemon_selector(
     config: &SriovOperatorConfig,
 ) -> Result<Option<BTreeMap<String, String>>, FieldError> {

@@ -1,8 +1,10 @@
-//! The resources that the device plugin of a node offers, in the `ConfigMap` `device-plugin-config`.
+//! The resources that the device plugin of a node offers, in the `ConfigMap`
+//! `device-plugin-config`.
 //!
-//! A resource has the selectors of its policies if the device plugin finds exactly the virtual functions of the resource with them.
-//! The upstream operator writes the same selectors, so that a migration does not restart the device plugin. Otherwise, the selectors
-//! name each NIC with its ranges.
+//! A resource has the selectors of its policies if the device plugin finds exactly the virtual
+//! functions of the resource with them. The upstream operator writes the same selectors, so that a
+//! migration does not restart the device plugin. Otherwise, the selectors name each NIC with its
+//! ranges.
 
 use serde::Serialize;
 
@@ -92,7 +94,8 @@ fn terse(resource: &Resource) -> Resource {
     resource
 }
 
-/// Returns the resources of a node, in the order of their weakest policies. Leaves out the policies that would stop the device plugin.
+/// Returns the resources of a node, in the order of their weakest policies. Leaves out the policies
+/// that would stop the device plugin.
 pub(crate) fn resources(nics: &[Nic], merged: &[MergedNic<'_>], ids: &NicIds) -> Vec<Resource> {
     let mut parts: Vec<ResourceVfs<'_>> = Vec::new();
     for merged in merged {
@@ -217,7 +220,8 @@ impl<'a> ResourceVfs<'a> {
         }
     }
 
-    /// Returns selectors that also work for a NIC without a name. In a virtual machine, the NIC itself is the device.
+    /// Returns selectors that also work for a NIC without a name. In a virtual machine, the NIC
+    /// itself is the device.
     fn address_selectors(&self, devices: &NodeDevices<'_>) -> Selectors {
         let mut selectors = Selectors {
             link_types: self.link_types(),
@@ -339,7 +343,8 @@ fn link_type(policy: &ParsedPolicy) -> Option<&'static str> {
     (spec.device_type.as_deref() != Some("vfio-pci")).then_some(selection::plugin_link_type(link))
 }
 
-/// Adds the entries that are not in the list. A policy can name one NIC by several names, which [`with_current_name`] makes equal.
+/// Adds the entries that are not in the list. A policy can name one NIC by several names, which
+/// [`with_current_name`] makes equal.
 fn add_missing(all: &mut Vec<String>, more: Vec<String>) {
     for one in more {
         if !all.contains(&one) {

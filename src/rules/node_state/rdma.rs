@@ -11,8 +11,9 @@ pub enum RdmaMode<'a> {
     Unchanged(String),
 }
 
-/// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another pool has an invalid selector,
-/// the node keeps its mode, because that pool may be meant for the node.
+/// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another
+/// pool has an invalid selector, the node keeps its mode, because that pool may be meant for the
+/// node.
 pub fn find_mode<'a, 'l>(
     pools: impl IntoIterator<Item = &'a Pool>,
     label: impl Fn(&str) -> Option<&'l str>,

@@ -1,7 +1,9 @@
-//! Finds the stored policies that do not work on a node. The webhook denies them, but it is optional, and nodes can join later.
+//! Finds the stored policies that do not work on a node. The webhook denies them, but it is
+//! optional, and nodes can join later.
 //!
-//! - A policy that exceeds a limit of a NIC is not applied to this node, because the failing config daemon would block the resources of
-//!   all policies. If the node has VFs of the policy, a hold keeps them.
+//! - A policy that exceeds a limit of a NIC is not applied to this node, because the failing config
+//!   daemon would block the resources of all policies. If the node has VFs of the policy, a hold
+//!   keeps them.
 //! - The same holds for a policy that may wait for nodes, and does not fit this one.
 //! - A policy that would stop the device plugin gets its VFs, but no resource.
 
@@ -150,11 +152,13 @@ pub(crate) fn resource_error(policy: &ParsedPolicy, prefix: &str) -> Option<Fiel
 /// The reason why a policy does not work on a node.
 pub(crate) struct PolicyFault {
     pub(crate) text: String,
-    /// True if the policy is not applied to the node. Otherwise, the node gets the VFs, but does not offer them.
+    /// True if the policy is not applied to the node. Otherwise, the node gets the VFs, but does
+    /// not offer them.
     pub(crate) is_refusal: bool,
 }
 
-/// Returns the first reason why a policy does not work on one of the nodes that it selects, for its condition.
+/// Returns the first reason why a policy does not work on one of the nodes that it selects, for its
+/// condition.
 pub(crate) fn find_fault(
     policy: &ParsedPolicy,
     nodes: &[&Node],

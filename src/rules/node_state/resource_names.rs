@@ -1,5 +1,5 @@
-//! The names of the resources that a node has or had. A pod keeps its VFs after its policy is renamed or deleted, and the next drain
-//! has to find this pod.
+//! The names of the resources that a node has or had. A pod keeps its VFs after its policy is
+//! renamed or deleted, and the next drain has to find this pod.
 
 pub(crate) use crate::api::annotations::FORMER_RESOURCES;
 use crate::{api::SriovNetworkNodeStateSpec, base::names::check_resource_name};
@@ -7,7 +7,8 @@ use crate::{api::SriovNetworkNodeStateSpec, base::names::check_resource_name};
 /// The number of former resources that a Node keeps.
 const MAX_FORMER: usize = 64;
 
-/// The resources in the spec of a node state, without their prefix. They are one text, which needs less memory than a list.
+/// The resources in the spec of a node state, without their prefix. They are one text, which needs
+/// less memory than a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResourceNames(Box<str>);
 
@@ -18,7 +19,8 @@ impl ResourceNames {
         Self(join(names, usize::MAX))
     }
 
-    /// Returns the value of [`FORMER_RESOURCES`] after `next` has replaced these resources, or `None` if it stays `former`.
+    /// Returns the value of [`FORMER_RESOURCES`] after `next` has replaced these resources, or
+    /// `None` if it stays `former`.
     pub(crate) fn retire(&self, next: &Self, former: &str) -> Option<Box<str>> {
         let is_known = |name: &str| next.with_former(former).any(|known| known == name);
         let retired: Vec<&str> = split(&self.0).filter(|name| !is_known(name)).collect();

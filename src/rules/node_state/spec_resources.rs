@@ -1,5 +1,6 @@
-//! The resources of a device plugin, computed from the spec of a node state. The operator needs them if the policies do not describe the
-//! node: while the node is held, and for a NIC that is missing in its report.
+//! The resources of a device plugin, computed from the spec of a node state. The operator needs
+//! them if the policies do not describe the node: while the node is held, and for a NIC that is
+//! missing in its report.
 
 use super::plugin::Resource;
 use crate::{
@@ -14,7 +15,8 @@ use crate::{
     },
 };
 
-/// Returns the resources of a spec, which select their VFs by PCI address. The policies add the settings that a spec does not contain.
+/// Returns the resources of a spec, which select their VFs by PCI address. The policies add the
+/// settings that a spec does not contain.
 pub(super) fn spec_resources(
     spec: &SriovNetworkNodeStateSpec,
     nics: &[Nic],

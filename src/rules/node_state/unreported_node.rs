@@ -1,5 +1,5 @@
-//! The desired state of a node that has not reported its NICs: the parts of the stored spec that belong to policies that still select
-//! the node.
+//! The desired state of a node that has not reported its NICs: the parts of the stored spec that
+//! belong to policies that still select the node.
 
 use super::desired_state::{NodePlan, NodeView};
 use crate::{
@@ -10,7 +10,8 @@ use crate::{
     rules::model::ParsedPolicy,
 };
 
-/// Computes the desired state without the NICs, because the config daemon lists none while it starts.
+/// Computes the desired state without the NICs, because the config daemon lists none while it
+/// starts.
 pub(super) fn plan(view: &NodeView<'_>, policies: &[&ParsedPolicy], system: System) -> NodePlan {
     let (interfaces, bridges) = stored_parts(view.stored, policies, view.bridges);
     let enabled = !interfaces.is_empty();
@@ -27,8 +28,8 @@ pub(super) fn plan(view: &NodeView<'_>, policies: &[&ParsedPolicy], system: Syst
     }
 }
 
-/// Returns the interfaces and bridges to keep. An interface without groups is removed, and the bridges are removed with the last
-/// interface.
+/// Returns the interfaces and bridges to keep. An interface without groups is removed, and the
+/// bridges are removed with the last interface.
 fn stored_parts(
     stored: Option<&SriovNetworkNodeStateSpec>,
     policies: &[&ParsedPolicy],
@@ -44,7 +45,8 @@ fn stored_parts(
     (interfaces, kept)
 }
 
-/// Returns the stored interfaces with the groups of these policies. Omits an interface without such a group.
+/// Returns the stored interfaces with the groups of these policies. Omits an interface without such
+/// a group.
 pub(super) fn selected_interfaces(
     stored: Option<&SriovNetworkNodeStateSpec>,
     policies: &[&ParsedPolicy],

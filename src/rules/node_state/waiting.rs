@@ -1,5 +1,5 @@
-//! Externally managed NICs whose virtual functions do not exist yet. The operator does not create them, so the NICs wait for the tool that
-//! does.
+//! Externally managed NICs whose virtual functions do not exist yet. The operator does not create
+//! them, so the NICs wait for the tool that does.
 
 use std::fmt;
 
@@ -8,7 +8,8 @@ use crate::rules::{
     node::config_daemon::NodeChange,
 };
 
-/// A NIC with fewer virtual functions than a policy needs. Displays as `interface ens1f0 has 0 of 8 virtual functions`.
+/// A NIC with fewer virtual functions than a policy needs. Displays as
+/// `interface ens1f0 has 0 of 8 virtual functions`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WaitingNic {
     /// The name of the policy.

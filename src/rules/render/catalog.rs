@@ -1,6 +1,8 @@
-//! The names of the objects that the operator deploys. They do not depend on the config and the settings.
+//! The names of the objects that the operator deploys. They do not depend on the config and the
+//! settings.
 //!
-//! The operator deletes and watches objects by these names, and its roles contain them. A test compares them with the templates.
+//! The operator deletes and watches objects by these names, and its roles contain them. A test
+//! compares them with the templates.
 
 pub use crate::base::object::ObjectName;
 
@@ -42,9 +44,10 @@ pub const INJECTOR_PATH: &str = "/mutate";
 pub const MUTATING_PATH: &str = "/mutating-custom-resource";
 pub const VALIDATING_PATH: &str = "/validating-custom-resource";
 
-/// The `ConfigMap` that the operator creates with the injector. The operator keeps it if the injector is disabled, and deletes it with the
-/// config.
+/// The `ConfigMap` that the operator creates with the injector. The operator keeps it if the
+/// injector is disabled, and deletes it with the config.
 pub const CONTROL_SWITCHES: ObjectName = object(CORE, "ConfigMap", "nri-control-switches");
 
-/// The `ConfigMap` of the device plugins. It has no template, because the controller of the node policies writes it.
+/// The `ConfigMap` of the device plugins. It has no template, because the controller of the node
+/// policies writes it.
 pub const DEVICE_PLUGIN_CONFIG: ObjectName = object(CORE, "ConfigMap", "device-plugin-config");

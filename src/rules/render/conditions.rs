@@ -1,7 +1,8 @@
 //! The CEL match conditions of the webhooks.
 //!
-//! If an expression fails, the API server denies the request. So each expression has a value for CREATE, UPDATE and DELETE, where `object` is
-//! null. In CEL, `&&` and `||` have a value if one side decides the result, even if the other side fails.
+//! If an expression fails, the API server denies the request. So each expression has a value for
+//! CREATE, UPDATE and DELETE, where `object` is null. In CEL, `&&` and `||` have a value if one
+//! side decides the result, even if the other side fails.
 
 use serde::Serialize;
 
@@ -13,15 +14,18 @@ pub(crate) struct MatchCondition {
     pub(crate) expression: String,
 }
 
-/// Returns the conditions of the webhooks for custom resources. They look at the object, and not at the user.
+/// Returns the conditions of the webhooks for custom resources. They look at the object, and not at
+/// the user.
 ///
-/// Deletions and changes of finalizers, labels and status do not call the webhook, so that they work without a webhook server.
+/// Deletions and changes of finalizers, labels and status do not call the webhook, so that they
+/// work without a webhook server.
 pub(super) fn custom_resources() -> Vec<MatchCondition> {
     vec![
         MatchCondition {
             name: "not-under-deletion",
-            // A server-side apply can create an object with a deletion time, which the webhook denies. In an update, it can
-            // send an invalid time that the API server drops later. So only the stored object counts.
+            // A server-side apply can create an object with a deletion time, which the webhook
+            // denies. In an update, it can send an invalid time that the API server drops later. So
+            // only the stored object counts.
             expression: "request.operation == 'CREATE' || \
                          (request.operation != 'DELETE' && !has(oldObject.metadata.deletionTimestamp))"
                 .to_owned(),

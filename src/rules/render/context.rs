@@ -30,7 +30,8 @@ pub struct RenderInput<'a> {
     pub injector_registration: &'a WebhookRegistration,
     /// The labels of the nodes that the config daemon runs on if the config names none.
     pub default_nodes: &'a BTreeMap<String, String>,
-    /// The CEL expression for pods that need the injector, for the feature gate `resourceInjectorMatchCondition`.
+    /// The CEL expression for pods that need the injector, for the feature gate
+    /// `resourceInjectorMatchCondition`.
     pub injector_condition: &'a str,
 }
 
@@ -39,7 +40,8 @@ pub struct RenderInput<'a> {
 pub struct WebhookRegistration {
     /// PEM certificates for `caBundle`. If `None`, another component sets the field.
     pub ca_bundle: Option<String>,
-    /// The failure policy while no server can answer the webhook. If `None`, the usual policy of the webhook applies.
+    /// The failure policy while no server can answer the webhook. If `None`, the usual policy of
+    /// the webhook applies.
     pub failure_policy: Option<FailurePolicy>,
 }
 

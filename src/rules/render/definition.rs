@@ -16,7 +16,8 @@ pub(super) struct ComponentDefinition {
     pub(super) former_objects: &'static [ObjectName],
     /// Returns whether the config enables the component.
     pub(super) is_enabled: fn(&SriovOperatorConfigSpec) -> bool,
-    /// Returns the template values of an enabled component, or `None` if the platform does not have the component.
+    /// Returns the template values of an enabled component, or `None` if the platform does not have
+    /// the component.
     pub(super) values: fn(&RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError>,
 }
 

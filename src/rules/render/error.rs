@@ -31,7 +31,8 @@ pub enum RenderError {
     },
 }
 
-/// The reason why the operator cannot deploy an enabled component. The operator still deploys the other components.
+/// The reason why the operator cannot deploy an enabled component. The operator still deploys the
+/// other components.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ComponentError {
     #[error("{variable} is not set, but must name the image of the enabled component")]

@@ -1,4 +1,5 @@
-//! The variables that only the templates of early builds read, so that a copy of them still renders with `--templates-dir`.
+//! The variables that only the templates of early builds read, so that a copy of them still renders
+//! with `--templates-dir`.
 
 use std::collections::BTreeSet;
 

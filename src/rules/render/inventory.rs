@@ -5,8 +5,8 @@ use super::{
 };
 use crate::settings::ClusterType;
 
-/// Returns every object that a component can have, in the order in which they are applied. The first ones are those that
-/// earlier versions created, so that they are deleted last.
+/// Returns every object that a component can have, in the order in which they are applied. The
+/// first ones are those that earlier versions created, so that they are deleted last.
 pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectName> {
     component
         .former_objects()
@@ -16,7 +16,8 @@ pub(crate) fn objects(component: Component, cluster_type: ClusterType) -> Vec<Ob
         .collect()
 }
 
-/// Returns the [`objects`] of a component, and those that stay while the component is disabled. The operator deletes them with the config.
+/// Returns the [`objects`] of a component, and those that stay while the component is disabled. The
+/// operator deletes them with the config.
 pub(crate) fn all_objects(component: Component, cluster_type: ClusterType) -> Vec<ObjectName> {
     let mut objects = objects(component, cluster_type);
     objects.extend(kept(component));
@@ -46,7 +47,8 @@ pub(crate) fn watched_objects(component: Component, cluster_type: ClusterType) -
 }
 
 fn created(component: Component, cluster_type: ClusterType) -> impl Iterator<Item = ObjectName> {
-    // Only OpenShift has MachineConfigs. Elsewhere, the operator may lack the right to look for them.
+    // Only OpenShift has MachineConfigs. Elsewhere, the operator may lack the right to look for
+    // them.
     let exists = component != Component::MachineConfig || cluster_type == ClusterType::OpenShift;
     let objects = component.objects().iter().filter(move |_| exists);
     objects.copied()

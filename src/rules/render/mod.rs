@@ -4,8 +4,9 @@
 //! RenderInput -> one context -> templates/<component>/NNN-name.yaml -> objects -> label, owner
 //! ```
 //!
-//! All templates read the same context ([`RenderInput`]). The files in `components` define when a component is enabled, and add the
-//! few values that a template cannot compute. The reconciler renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
+//! All templates read the same context ([`RenderInput`]). The files in `components` define when a
+//! component is enabled, and add the few values that a template cannot compute. The reconciler
+//! renders each [`Component`] alone, and `sriov-operator render` calls [`all`].
 
 mod catalog;
 mod components;
@@ -52,7 +53,8 @@ pub enum DesiredComponent {
 pub struct RenderedComponent {
     /// The objects to apply, in this order. The operator deletes the other [`Component::objects`].
     pub objects: Vec<Value>,
-    /// The objects to create if they are missing. Afterwards, the operator changes only their metadata.
+    /// The objects to create if they are missing. Afterwards, the operator changes only their
+    /// metadata.
     pub created_once: Vec<Value>,
     pub warnings: Vec<RenderWarning>,
 }
@@ -73,8 +75,9 @@ impl RenderedComponent {
         }
     }
 
-    /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the operator's namespace allows it. Elsewhere,
-    /// the annotation would replace the pods without an effect.
+    /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the
+    /// operator's namespace allows it. Elsewhere, the annotation would replace the pods without an
+    /// effect.
     pub(crate) fn use_reserved_cpus(&mut self, namespace: &NamespaceSummary) {
         if !namespace.allows_reserved_cpus() {
             return;
@@ -131,7 +134,8 @@ impl Component {
     }
 }
 
-/// Renders every component, in the order in which the operator reconciles them. An error affects only its component.
+/// Renders every component, in the order in which the operator reconciles them. An error affects
+/// only its component.
 pub fn all(
     renderer: &Renderer,
     input: &RenderInput<'_>,

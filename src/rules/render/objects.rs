@@ -1,7 +1,9 @@
-//! Checks and completes rendered objects: no nulls, no repeated keys in lists, the label and the owner of the operator.
+//! Checks and completes rendered objects: no nulls, no repeated keys in lists, the label and the
+//! owner of the operator.
 //!
-//! If a list contains a null or the same key twice, the API server answers with 500 "failed to create typed patch object". So this module
-//! reports both as errors of the template. A null in a mapping would delete what others set, so it means that the field is absent.
+//! If a list contains a null or the same key twice, the API server answers with 500 "failed to
+//! create typed patch object". So this module reports both as errors of the template. A null in a
+//! mapping would delete what others set, so it means that the field is absent.
 
 use serde_json::{Map, Value, json};
 use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy};
@@ -68,7 +70,8 @@ fn complete(object: Value) -> Result<Value, String> {
     Ok(object)
 }
 
-/// Removes nulls from mappings, and mappings that contained only nulls. Checks lists. `path` is the path of the value.
+/// Removes nulls from mappings, and mappings that contained only nulls. Checks lists. `path` is the
+/// path of the value.
 fn clean(value: Value, path: &str) -> Result<Value, String> {
     match value {
         Value::Object(fields) => {
@@ -147,8 +150,9 @@ fn check_unique_keys(name: &str, items: &[Value]) -> Result<(), String> {
 
 /// Sets the label and the owner.
 ///
-/// The config owns the objects in its namespace, so that Kubernetes deletes them together. The namespace owns the others, so that
-/// Kubernetes deletes them even if no operator runs. A `MachineConfig` has no owner, because its deletion reboots nodes.
+/// The config owns the objects in its namespace, so that Kubernetes deletes them together. The
+/// namespace owns the others, so that Kubernetes deletes them even if no operator runs. A
+/// `MachineConfig` has no owner, because its deletion reboots nodes.
 pub(super) fn set_label_and_owner(object: &mut Value, owners: &Owners) {
     let kind = object.get("kind").cloned();
     let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) else {

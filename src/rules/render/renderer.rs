@@ -1,7 +1,8 @@
 //! Renders the templates of a component in the order of their file names.
 //!
-//! Undefined variables are errors. Each expression is written as JSON, so that any text of a user is one YAML scalar. Templates therefore
-//! put no quotes around an expression, and join text with `~`.
+//! Undefined variables are errors. Each expression is written as JSON, so that any text of a user
+//! is one YAML scalar. Templates therefore put no quotes around an expression, and join text with
+//! `~`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,8 @@ pub struct Renderer {
     files: BTreeMap<String, Vec<String>>,
     /// The templates that are not built in.
     copied: BTreeSet<String>,
-    /// The paths of the variables that the templates of each directory read. Empty for the built-in templates.
+    /// The paths of the variables that the templates of each directory read. Empty for the built-in
+    /// templates.
     copied_variables: BTreeMap<String, BTreeSet<String>>,
     /// The value of `--require-injector`, for which the released `RenderInput` has no field.
     pub(super) requires_injector: bool,
@@ -45,10 +47,12 @@ impl Renderer {
         })
     }
 
-    /// Uses these templates instead of the built-in ones. Each has a name such as `<component>/NNN-name.yaml`, and its text.
+    /// Uses these templates instead of the built-in ones. Each has a name such as
+    /// `<component>/NNN-name.yaml`, and its text.
     ///
-    /// A missing directory or file falls back to the built-in one, so that a copy keeps working after a release adds a template. A
-    /// directory without any name of a built-in file is no copy, and replaces the whole built-in directory.
+    /// A missing directory or file falls back to the built-in one, so that a copy keeps working
+    /// after a release adds a template. A directory without any name of a built-in file is no copy,
+    /// and replaces the whole built-in directory.
     pub fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
         let mut renderer = Self::embedded()?;
         for (name, text) in templates {
@@ -84,7 +88,8 @@ impl Renderer {
         self
     }
 
-    /// Returns the paths of the variables that the templates of a component read, unless they are the built-in ones.
+    /// Returns the paths of the variables that the templates of a component read, unless they are
+    /// the built-in ones.
     pub(super) fn copied_variables(&self, directory: &str) -> Option<&BTreeSet<String>> {
         self.copied_variables.get(directory)
     }
@@ -169,7 +174,8 @@ fn template_error(file: &str, error: &minijinja::Error) -> RenderError {
 
 /// Writes a value as JSON in ASCII, which is always valid YAML.
 ///
-/// Other JSON is not always valid, because YAML treats some Unicode characters as line breaks and has no surrogate pairs.
+/// Other JSON is not always valid, because YAML treats some Unicode characters as line breaks and
+/// has no surrogate pairs.
 fn write_scalar(out: &mut Output, _: &mut State, value: &Variable) -> Result<(), minijinja::Error> {
     let json = serde_json::to_string(value).map_err(|error| {
         minijinja::Error::new(minijinja::ErrorKind::BadSerialization, error.to_string())

@@ -64,7 +64,8 @@ impl AffectedNodes {
         self.is_partial = true;
     }
 
-    /// Sets how many of the nodes drain at the same time. `None` if this is unknown, or not the same for all nodes.
+    /// Sets how many of the nodes drain at the same time. `None` if this is unknown, or not the
+    /// same for all nodes.
     pub fn set_limit(&mut self, limit: Option<usize>) {
         self.limit = limit;
     }
@@ -82,7 +83,8 @@ impl AffectedNodes {
         }
     }
 
-    /// Returns the warning, such as `12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)`.
+    /// Returns the warning, such as
+    /// `12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)`.
     pub fn warning(&self) -> Option<String> {
         let mut parts = Vec::new();
         let pace = self.pace();

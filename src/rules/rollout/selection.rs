@@ -1,7 +1,7 @@
 //! The status of a policy or a pool, from the verdicts about the nodes that it selects.
 //!
-//! A policy is ready if it creates VFs, and if each selected node is up, has applied its spec, and offers the resource. A node that has
-//! reported no matching NIC does not count.
+//! A policy is ready if it creates VFs, and if each selected node is up, has applied its spec, and
+//! offers the resource. A node that has reported no matching NIC does not count.
 
 use std::borrow::Cow;
 
@@ -63,7 +63,8 @@ impl<'a> SelectionSummary<'a> {
             policy: Some(policy),
             ..Self::default()
         };
-        // If no node has a matching NIC, all of them count, so that the conditions name this mistake.
+        // If no node has a matching NIC, all of them count, so that the conditions name this
+        // mistake.
         let is_mistake = !nodes.iter().any(|node| is_concerned(policy, node));
         for node in nodes {
             if is_mistake || is_concerned(policy, node) {
@@ -130,7 +131,8 @@ impl<'a> SelectionSummary<'a> {
         }
     }
 
-    /// Returns why the policy lacks its VFs, although no node fails. `nodes` has the selected nodes with their NICs.
+    /// Returns why the policy lacks its VFs, although no node fails. `nodes` has the selected nodes
+    /// with their NICs.
     pub(crate) fn missing_vfs(&self, nodes: &[(&str, &[Nic])]) -> Option<String> {
         let policy = self.policy?;
         if nodes.is_empty() {
@@ -200,7 +202,8 @@ mod tests {
         testing::policy_spec,
     };
 
-    /// Returns the conditions that are True for the policy `fast`, and the message of `Ready`. Its only node has finished `seconds` ago.
+    /// Returns the conditions that are True for the policy `fast`, and the message of `Ready`. Its
+    /// only node has finished `seconds` ago.
     fn conditions(
         owner: Option<&str>,
         allocatable: &Value,

@@ -41,8 +41,8 @@ pub(crate) fn new_state(
     state
 }
 
-/// Returns the merge patch that changes a node state from `before` to `after`, or `None` if nothing differs. Without `spec`, the
-/// patch changes only the metadata.
+/// Returns the merge patch that changes a node state from `before` to `after`, or `None` if nothing
+/// differs. Without `spec`, the patch changes only the metadata.
 pub(crate) fn state_patch(
     uid: &str,
     before: &WrittenState,

@@ -7,8 +7,8 @@ use super::{subject::ValidationSubject, validation::Validation};
 use crate::base::field_error::{FieldError, decode_spec};
 
 impl ValidationSubject<'_> {
-    /// Decodes the spec. Adds an error for each missing field of `required`, which contains names and descriptions, or an error
-    /// for the field that does not decode.
+    /// Decodes the spec. Adds an error for each missing field of `required`, which contains names
+    /// and descriptions, or an error for the field that does not decode.
     pub(crate) fn decode<T: DeserializeOwned>(
         &self,
         required: &[(&str, &str)],

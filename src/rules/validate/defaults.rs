@@ -8,14 +8,15 @@ use crate::api::node_policy::DEFAULT_POLICY_NAME;
 /// The lowest priority.
 const DEFAULT_PRIORITY: i64 = 99;
 
-/// Returns the JSON patch (RFC 6902) that sets the defaults of a policy: `priority` is 99, and `isRdma` is true for InfiniBand
-/// links without the driver `vfio-pci`.
+/// Returns the JSON patch (RFC 6902) that sets the defaults of a policy: `priority` is 99, and
+/// `isRdma` is true for InfiniBand links without the driver `vfio-pci`.
 ///
-/// Returns `None` if the policy has all defaults, is being deleted, has an unchanged spec or the name `default`, or has a spec
-/// that the schema of the CRD denies.
+/// Returns `None` if the policy has all defaults, is being deleted, has an unchanged spec or the
+/// name `default`, or has a spec that the schema of the CRD denies.
 pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
     let is_policy = subject.kind == ResourceKind::NodePolicy && subject.name != DEFAULT_POLICY_NAME;
-    // Compares the specs without defaults, so that a spec gets a default again after a user has removed the value.
+    // Compares the specs without defaults, so that a spec gets a default again after a user has
+    // removed the value.
     if !is_policy || subject.is_being_deleted || subject.old_spec == Some(subject.spec) {
         return None;
     }

@@ -1,11 +1,12 @@
-//! Sets the defaults of custom resources and validates them, as pure functions of the object, its stored version and the cluster.
+//! Sets the defaults of custom resources and validates them, as pure functions of the object, its
+//! stored version and the cluster.
 //!
 //! ```text
 //! ValidationSubject -> limit the sizes -> decode the spec -> operator_config | node_policy | pool_config | network -> Validation
 //! ```
 //!
-//! [`validate`] ignores objects that are being deleted. If the spec did not change, it checks only the annotations. A deletion gets
-//! only warnings.
+//! [`validate`] ignores objects that are being deleted. If the spec did not change, it checks only
+//! the annotations. A deletion gets only warnings.
 
 mod annotation_keys;
 mod decode;

@@ -1,5 +1,6 @@
-//! Rules of `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork`. A network is denied if the operator could not create its
-//! NetworkAttachmentDefinition, or if its CNI plugin would reject the configuration.
+//! Rules of `SriovNetwork`, `SriovIBNetwork` and `OVSNetwork`. A network is denied if the operator
+//! could not create its NetworkAttachmentDefinition, or if its CNI plugin would reject the
+//! configuration.
 
 use serde::de::DeserializeOwned;
 
@@ -70,7 +71,8 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     }
 }
 
-/// Warns if no policy creates the resource. A cluster without nodes is one that the caller does not know.
+/// Warns if no policy creates the resource. A cluster without nodes is one that the caller does not
+/// know.
 fn warn_about_missing_resource(name: &str, view: ClusterView<'_>, validation: &mut Validation) {
     let mut policies = view.policies_except(DEFAULT_POLICY_NAME);
     let is_created = policies.any(|policy| policy.spec().resource_name == name);

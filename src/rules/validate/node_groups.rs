@@ -1,5 +1,5 @@
-//! Groups the nodes with the same NICs and the same stored policies. A policy has the same effect on all nodes of a group, and most
-//! clusters have a few groups, however many nodes they have.
+//! Groups the nodes with the same NICs and the same stored policies. A policy has the same effect
+//! on all nodes of a group, and most clusters have a few groups, however many nodes they have.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -32,8 +32,8 @@ pub(super) struct NodeGroups<'a> {
 }
 
 impl<'a> NodeGroups<'a> {
-    /// Groups nodes by all policies except the one with this name. A policy that gives way to that one is left out, so that it blocks no
-    /// update.
+    /// Groups nodes by all policies except the one with this name. A policy that gives way to that
+    /// one is left out, so that it blocks no update.
     pub(super) fn new(name: &'a str, view: ClusterView<'a>, nodes: &[&'a Node]) -> Self {
         let (selections, policies) = index_policies(name, view, nodes);
         let can_give_way = view.waiting_except(name).next().is_some();
@@ -43,7 +43,8 @@ impl<'a> NodeGroups<'a> {
             None
         };
         let mut lists = NicLists::default();
-        // The key has the numbers of the selections, that of the list of NICs, and 1 if `stored` selects the node.
+        // The key has the numbers of the selections, that of the list of NICs, and 1 if `stored`
+        // selects the node.
         let mut positions: BTreeMap<Vec<usize>, usize> = BTreeMap::new();
         let mut groups = Vec::new();
         let mut key = Vec::new();
@@ -80,7 +81,8 @@ impl<'a> NodeGroups<'a> {
         Self { groups, members }
     }
 
-    /// Returns the nodes in their order, each with its group and with true if it is the first node of the group.
+    /// Returns the nodes in their order, each with its group and with true if it is the first node
+    /// of the group.
     pub(super) fn members(&self) -> impl Iterator<Item = (&'a Node, &NodeGroup<'a>, bool)> {
         self.members.iter().map(|&(node, position)| {
             let group = &self.groups[position];
@@ -89,7 +91,8 @@ impl<'a> NodeGroups<'a> {
     }
 }
 
-/// Returns the node selectors of the other policies, and the policies of each selector by its number.
+/// Returns the node selectors of the other policies, and the policies of each selector by its
+/// number.
 fn index_policies<'a>(
     name: &'a str,
     view: ClusterView<'a>,

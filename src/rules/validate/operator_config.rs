@@ -67,7 +67,8 @@ pub(super) fn warn_about_deletion(view: ClusterView<'_>, validation: &mut Valida
     }
 }
 
-/// Warns about the nodes that drain or restart, because new pods of the config daemon compare all nodes with their specs.
+/// Warns about the nodes that drain or restart, because new pods of the config daemon compare all
+/// nodes with their specs.
 fn warn_about_nodes(
     subject: &ValidationSubject<'_>,
     spec: &SriovOperatorConfigSpec,
@@ -114,8 +115,9 @@ fn warn_about_ignored_fields(
     }
 }
 
-/// Warns about the nodes that do not get the systemd units on OpenShift. A node of the control plane belongs only to the
-/// MachineConfigPool `master`, even if it is a worker too. This is no error, because an administrator can have added the units.
+/// Warns about the nodes that do not get the systemd units on OpenShift. A node of the control
+/// plane belongs only to the MachineConfigPool `master`, even if it is a worker too. This is no
+/// error, because an administrator can have added the units.
 fn warn_about_missing_units(
     spec: &SriovOperatorConfigSpec,
     view: ClusterView<'_>,
@@ -168,8 +170,8 @@ fn check_identity(
     }
 }
 
-/// Denies `disableDrain` while a node drains, because the operator would never uncordon the node. A new config, or one that
-/// already disables drains, changes nothing for the node.
+/// Denies `disableDrain` while a node drains, because the operator would never uncordon the node. A
+/// new config, or one that already disables drains, changes nothing for the node.
 fn check_no_drain_in_progress(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,

@@ -121,7 +121,8 @@ fn is_virtual(node: &Node, view: ClusterView<'_>) -> bool {
     nics.iter().any(|nic| nic.net_filter.is_some())
 }
 
-/// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool selects no nodes any more.
+/// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool
+/// selects no nodes any more.
 pub(super) fn warn_about_restarts(
     subject: &ValidationSubject<'_>,
     new: Option<&Pool>,
@@ -195,7 +196,8 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
     }
 }
 
-/// Warns if a pool with OVS hardware offload sets an RDMA mode. Such a pool selects no node itself, so no node gets the mode.
+/// Warns if a pool with OVS hardware offload sets an RDMA mode. Such a pool selects no node itself,
+/// so no node gets the mode.
 fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
     if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
         validation.add_warning(format!(

@@ -1,4 +1,5 @@
-//! Warns about the nodes that drain or restart because of a new, changed or deleted policy, or because of the config.
+//! Warns about the nodes that drain or restart because of a new, changed or deleted policy, or
+//! because of the config.
 //!
 //! Only one node of each group is compared.
 
@@ -26,7 +27,8 @@ use crate::{
 
 /// The most groups of nodes that are compared.
 const MAX_GROUPS: usize = 256;
-/// The most steps of all comparisons. Only nodes that report hundreds of NICs, and policies with hundreds of entries, need more.
+/// The most steps of all comparisons. Only nodes that report hundreds of NICs, and policies with
+/// hundreds of entries, need more.
 const MAX_STEPS: usize = 20_000;
 
 /// The nodes that a change can affect.
@@ -131,7 +133,8 @@ impl<'a> Rollout<'a> {
         }
     }
 
-    /// Returns the changes that are compared, in the order of their first nodes. Beyond the limits, the smallest groups are left out.
+    /// Returns the changes that are compared, in the order of their first nodes. Beyond the limits,
+    /// the smallest groups are left out.
     fn compared(&self) -> Vec<&GroupChange<'a>> {
         let mut changes: Vec<_> = self.changes.iter().collect();
         changes.sort_by_key(|change| Reverse(change.group.nodes.len()));
@@ -181,7 +184,8 @@ impl<'a> Rollout<'a> {
 }
 
 impl GroupChange<'_> {
-    /// Estimates the time of [`Self::changes`]: each NIC is compared with the others and with the entries of each policy.
+    /// Estimates the time of [`Self::changes`]: each NIC is compared with the others and with the
+    /// entries of each policy.
     fn steps(&self) -> usize {
         let nics = self.group.nics.unwrap_or_default();
         let others = &self.group.others;

@@ -14,8 +14,8 @@ use crate::{
     },
 };
 
-/// Validates the annotations of a pool or the config. The API server does not call the webhook if only annotations change, so the
-/// controllers also check them.
+/// Validates the annotations of a pool or the config. The API server does not call the webhook if
+/// only annotations change, so the controllers also check them.
 pub(crate) fn validate(subject: &ValidationSubject<'_>, validation: &mut Validation) {
     validation.add_errors(invalid_holds(
         subject.kind,

@@ -1,7 +1,7 @@
 //! Limits the sizes in an object before the other rules see it.
 //!
-//! These rules run while the cluster is locked, and their time grows with each text and each error. Everybody who reaches the webhook
-//! can send an object, even one that the API server would deny.
+//! These rules run while the cluster is locked, and their time grows with each text and each error.
+//! Everybody who reaches the webhook can send an object, even one that the API server would deny.
 
 use serde_json::Value;
 
@@ -16,16 +16,16 @@ use crate::base::{
 const MAX_TEXT: usize = 1024;
 /// The most bytes of all keys and texts in the spec of a policy or the config.
 const MAX_SMALL_SPEC: usize = 64 * 1024;
-/// The most bytes in the spec of a pool or a network. A pool can name thousands of nodes, and a network contains configurations of CNI
-/// plugins.
+/// The most bytes in the spec of a pool or a network. A pool can name thousands of nodes, and a
+/// network contains configurations of CNI plugins.
 const MAX_LARGE_SPEC: usize = 256 * 1024;
 /// The most entries of all lists and objects in a spec.
 const MAX_ENTRIES: usize = 10_000;
 /// The most labels in the node selector of a policy.
 const MAX_SELECTED_LABELS: usize = 100;
 
-/// Returns the subject if its sizes are within the limits. A stored spec that exceeds them counts as missing, so that a user can
-/// correct it.
+/// Returns the subject if its sizes are within the limits. A stored spec that exceeds them counts
+/// as missing, so that a user can correct it.
 pub(super) fn limit<'a>(
     subject: &ValidationSubject<'a>,
 ) -> Result<ValidationSubject<'a>, FieldError> {

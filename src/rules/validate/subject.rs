@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use super::validation::Validation;
 
-/// The kinds of custom resources that the webhooks check. Only the operator and the config daemon write node states.
+/// The kinds of custom resources that the webhooks check. Only the operator and the config daemon
+/// write node states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ResourceKind {
     OperatorConfig,
@@ -65,7 +66,8 @@ pub struct ValidationSubject<'a> {
     pub old_spec: Option<&'a Value>,
     /// The annotations as a JSON object. Null if there are none.
     pub annotations: &'a Value,
-    /// The annotations of the stored object. `None` if the object is new, or if nobody compares them.
+    /// The annotations of the stored object. `None` if the object is new, or if nobody compares
+    /// them.
     pub old_annotations: Option<&'a Value>,
 }
 
@@ -91,7 +93,8 @@ impl<'a> ValidationSubject<'a> {
             .is_some_and(|old| old != self.annotations)
     }
 
-    /// Adds a warning if the object is in another namespace than the operator. `objects` is the plural for the warning.
+    /// Adds a warning if the object is in another namespace than the operator. `objects` is the
+    /// plural for the warning.
     pub(super) fn warn_outside_operator_namespace(
         &self,
         objects: &str,

@@ -1,4 +1,5 @@
-//! The result of a validation: errors and warnings, and their text within the limits of the API server.
+//! The result of a validation: errors and warnings, and their text within the limits of the API
+//! server.
 
 use std::sync::Arc;
 
@@ -23,7 +24,8 @@ pub struct Validation {
     admitted: Option<Arc<ParsedPolicy>>,
 }
 
-/// The facts on which a warning depends. A command that only guesses these facts leaves the warning out.
+/// The facts on which a warning depends. A command that only guesses these facts leaves the warning
+/// out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WarningKind {
     /// The object itself.
@@ -81,8 +83,8 @@ impl Validation {
         }
     }
 
-    /// Adds a temporary error. The response uses 403, because `kubectl apply --force` deletes and recreates the object
-    /// after a 422.
+    /// Adds a temporary error. The response uses 403, because `kubectl apply --force` deletes and
+    /// recreates the object after a 422.
     pub(crate) fn add_temporary_error(&mut self, error: FieldError) {
         self.temporary = true;
         self.add_error(error);
@@ -122,7 +124,8 @@ impl Validation {
         self.errors.is_empty()
     }
 
-    /// Returns true if an error is temporary, so that the response uses 403 `Forbidden` instead of 422 `Invalid`.
+    /// Returns true if an error is temporary, so that the response uses 403 `Forbidden` instead of
+    /// 422 `Invalid`.
     pub fn is_temporary(&self) -> bool {
         self.temporary
     }
@@ -132,7 +135,8 @@ impl Validation {
         &self.errors
     }
 
-    /// Returns the policy if it is allowed. Later policies are compared with it, although the caches do not show it yet.
+    /// Returns the policy if it is allowed. Later policies are compared with it, although the
+    /// caches do not show it yet.
     pub fn admitted(&self) -> Option<&Arc<ParsedPolicy>> {
         if !self.is_allowed() {
             return None;
@@ -140,12 +144,14 @@ impl Validation {
         self.admitted.as_ref()
     }
 
-    /// Returns `status.message` of a denial: at most 20 errors on one line, and the number of the rest.
+    /// Returns `status.message` of a denial: at most 20 errors on one line, and the number of the
+    /// rest.
     pub fn status_message(&self) -> String {
         join_errors(&self.errors, self.more_errors)
     }
 
-    /// Returns `status.details.causes` of a denial: one per error, and one with the number of the errors beyond 100.
+    /// Returns `status.details.causes` of a denial: one per error, and one with the number of the
+    /// errors beyond 100.
     pub fn causes(&self) -> Vec<StatusCause> {
         let mut causes: Vec<StatusCause> = self.errors.iter().map(StatusCause::from).collect();
         if self.more_errors > 0 {

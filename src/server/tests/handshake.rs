@@ -112,7 +112,8 @@ fn hello(config: &ClientConfig) -> Vec<u8> {
     record.split_off(5)
 }
 
-/// In TLS 1.2, a client can start another handshake in a connection. The server needs much more time for it than the client.
+/// In TLS 1.2, a client can start another handshake in a connection. The server needs much more
+/// time for it than the client.
 #[tokio::test]
 async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
     let server = start(ServerOptions::default());
@@ -131,7 +132,8 @@ async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
     let mut client = server.connect_as(config).await.unwrap();
     assert_eq!(client.post("/echo", "x").await.unwrap(), ok("x"));
 
-    // rustls clients never renegotiate, so that the test encrypts the records with the key of the connection.
+    // rustls clients never renegotiate, so that the test encrypts the records with the key of the
+    // connection.
     let (mut stream, connection) = client.0.into_inner();
     let secrets = connection.dangerous_extract_secrets().unwrap();
     let (sequence, ConnectionTrafficSecrets::Aes128Gcm { key, iv }) = secrets.tx else {

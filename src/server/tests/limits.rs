@@ -13,10 +13,12 @@ use tokio::{
 use super::support::*;
 use crate::{server::ServerOptions, settings::ClientCa};
 
-/// Shorter than the idle timeout of the probe listener, so that a probe fails if it has to wait for the end of an idle connection.
+/// Shorter than the idle timeout of the probe listener, so that a probe fails if it has to wait for
+/// the end of an idle connection.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
-/// The number of 100 new connections that can fail during a flood from their own address. If a busy machine delays the request of a
-/// client, the server cannot tell it from the silent connections. A replica becomes unready only after three failed probes.
+/// The number of 100 new connections that can fail during a flood from their own address. If a busy
+/// machine delays the request of a client, the server cannot tell it from the silent connections. A
+/// replica becomes unready only after three failed probes.
 const MAX_LATE_CLIENTS: usize = 2;
 
 /// Returns short timeouts, which differ from each other.
@@ -134,7 +136,8 @@ async fn idle_connections_are_closed() {
     assert_eq!(server.metrics.open_count(), 0);
 }
 
-/// Requests a response that fits into the buffer of the server, but not into that of the client, and the end of the connection.
+/// Requests a response that fits into the buffer of the server, but not into that of the client,
+/// and the end of the connection.
 async fn request_last_response(server: SocketAddr, body: &str) -> Client<TcpStream> {
     let socket = TcpSocket::new_v4().unwrap();
     socket.set_recv_buffer_size(4096).unwrap();
@@ -185,7 +188,8 @@ async fn invalid_data_does_not_affect_other_clients() {
     assert_eq!(good.post("/echo", "x").await.unwrap(), ok("x"));
 }
 
-/// Returns options with which only an eviction closes a silent connection, however slow the machine is.
+/// Returns options with which only an eviction closes a silent connection, however slow the machine
+/// is.
 fn long_timeouts() -> ServerOptions {
     ServerOptions {
         handshake_timeout: Duration::from_secs(600),
@@ -282,7 +286,8 @@ async fn a_client_with_a_valid_certificate_counts_as_served() {
     assert_eq!(client.post("/echo", "x").await.unwrap(), ok("x"));
 }
 
-/// Returns `None` if the server has closed the connection before the client learned that it was open.
+/// Returns `None` if the server has closed the connection before the client learned that it was
+/// open.
 fn unless_reset<T>(connected: std::io::Result<T>) -> Option<T> {
     match connected {
         Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => None,
@@ -318,7 +323,8 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
     }
     // The crowd has 1520 silent connections, and one address can keep 150.
     has_ended(&metrics, "evicted", 1350).await;
-    // A connection with a response waits two seconds for its client to close it, which the crowd never does.
+    // A connection with a response waits two seconds for its client to close it, which the crowd
+    // never does.
     let deadline = Instant::now() + PROBE_TIMEOUT;
     while metrics.open_count() > 200 && Instant::now() < deadline {
         sleep(Duration::from_millis(10)).await;
@@ -351,9 +357,11 @@ async fn thousands_of_idle_connections_do_not_block_an_api_server() {
     server.has_ended("evicted", 1000).await;
 }
 
-/// Holds silent connections, and replaces each one that the server closes. The flood ends when the result is dropped.
+/// Holds silent connections, and replaces each one that the server closes. The flood ends when the
+/// result is dropped.
 ///
-/// Only the server closes a connection. Otherwise, a fast client would close its connections before they count as evicted.
+/// Only the server closes a connection. Otherwise, a fast client would close its connections before
+/// they count as evicted.
 fn start_flood(server: std::net::SocketAddr, connections: usize) -> JoinSet<()> {
     let mut flood = JoinSet::new();
     for _ in 0..connections {
@@ -369,7 +377,8 @@ fn start_flood(server: std::net::SocketAddr, connections: usize) -> JoinSet<()> 
     flood
 }
 
-/// A request waits behind all connections of its address. On a busy machine, this takes longer than the default eviction timeout.
+/// A request waits behind all connections of its address. On a busy machine, this takes longer than
+/// the default eviction timeout.
 fn for_busy_machine(options: ServerOptions) -> ServerOptions {
     ServerOptions {
         eviction_timeout: Duration::from_secs(30),
@@ -400,7 +409,8 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     assert!(flood.try_join_next().is_none());
 }
 
-/// All clients have the same address, as behind a NAT. One of them replaces each connection that it loses.
+/// All clients have the same address, as behind a NAT. One of them replaces each connection that it
+/// loses.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();

@@ -123,7 +123,8 @@ async fn requests_without_a_response_are_dropped_at_the_end() {
     assert_eq!(server.metrics.closed_count("shutdown"), 1);
 }
 
-/// The clients behave like an API server: they reuse a connection, and connect to another replica after `Connection: close`.
+/// The clients behave like an API server: they reuse a connection, and connect to another replica
+/// after `Connection: close`.
 #[tokio::test]
 async fn a_shutdown_under_load_loses_no_request() {
     let servers = Arc::new([

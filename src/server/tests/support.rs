@@ -117,7 +117,8 @@ pub(super) struct TestServer {
     pub(super) task: JoinHandle<std::io::Result<()>>,
 }
 
-/// Creates the routes: `/echo` returns the body, `/slow` needs 700 ms, and `/never` responds after `give_up` is cancelled.
+/// Creates the routes: `/echo` returns the body, `/slow` needs 700 ms, and `/never` responds after
+/// `give_up` is cancelled.
 fn routes(give_up: CancellationToken) -> Router {
     let calls = Arc::new(AtomicUsize::new(0));
     Router::new()
@@ -233,7 +234,8 @@ pub(super) async fn connect_from(
     Ok(Client(socket.connect(server).await?))
 }
 
-/// Connects and sends a request in a thread of its own. In a task, a busy runtime could delay the request after the connection.
+/// Connects and sends a request in a thread of its own. In a task, a busy runtime could delay the
+/// request after the connection.
 pub(super) async fn post_at_once(
     server: SocketAddr,
     path: &str,
@@ -351,7 +353,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
         })
     }
 
-    /// Returns true if the server closes the connection within three seconds and sends nothing before.
+    /// Returns true if the server closes the connection within three seconds and sends nothing
+    /// before.
     pub(super) async fn is_closed(&mut self) -> bool {
         let mut rest = [0; 1024];
         let read = self.0.read(&mut rest);

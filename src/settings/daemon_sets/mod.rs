@@ -1,7 +1,7 @@
 //! Tolerations, resources and priority classes of the DaemonSets that the operator deploys.
 //!
-//! The setting is one mapping with an entry per DaemonSet. Their templates contain the defaults, and a field of the setting replaces
-//! its default completely.
+//! The setting is one mapping with an entry per DaemonSet. Their templates contain the defaults,
+//! and a field of the setting replaces its default completely.
 
 mod quantity;
 
@@ -72,7 +72,8 @@ pub(super) fn daemon_sets(text: &str) -> Result<DaemonSetSettings, String> {
     if text.trim().is_empty() {
         return Ok(DaemonSetSettings::default());
     }
-    // The error contains no part of the text, which may be a private key that was pasted into the wrong setting.
+    // The error contains no part of the text, which may be a private key that was pasted into the
+    // wrong setting.
     let mapping: Map<String, Value> = serde_saphyr::from_str(text).map_err(|error| {
         let line = error
             .location()

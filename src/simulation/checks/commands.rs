@@ -1,4 +1,5 @@
-//! Calls `status`, `explain node` and `rollout status`, and compares their JSON with the truth and with the conditions.
+//! Calls `status`, `explain node` and `rollout status`, and compares their JSON with the truth and
+//! with the conditions.
 
 use std::{cell::RefCell, time::Duration};
 

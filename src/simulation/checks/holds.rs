@@ -23,7 +23,8 @@ use crate::{
     },
 };
 
-/// Returns true if the operator must know that a hold forbids a new spec, or with `is_drain` a drain.
+/// Returns true if the operator must know that a hold forbids a new spec, or with `is_drain` a
+/// drain.
 pub(super) fn is_held(world: &World, node: &str, is_drain: bool) -> bool {
     let moments = [time::now(), time::before(time::now(), GRACE)];
     world

@@ -1,4 +1,5 @@
-//! The checks, which compare the operator with the truth of the servers and with the intent of the administrator.
+//! The checks, which compare the operator with the truth of the servers and with the intent of the
+//! administrator.
 //!
 //! | check | rule | file |
 //! | --- | --- | --- |
@@ -31,7 +32,8 @@ use std::time::Duration;
 
 use super::faults::MAX_WATCH_DELAY;
 
-/// The time within which the operator must react to a change. It covers a delayed watch and a retry.
+/// The time within which the operator must react to a change. It covers a delayed watch and a
+/// retry.
 pub(super) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
 
 /// The reasons of `Progressing` for a node that a hold or an absence keeps waiting.

@@ -20,12 +20,14 @@ use crate::simulation::{
     world::World,
 };
 
-/// The time without progress after which a cluster is settled. It exceeds the longest timer of the operator.
+/// The time without progress after which a cluster is settled. It exceeds the longest timer of the
+/// operator.
 pub(in crate::simulation) const QUIET: Duration = Duration::from_secs(36 * 60);
 /// The number of drains or boots for one spec, within [`QUIET`], that needs a condition.
 const MANY: usize = 5;
 
-/// Checks that each node has its settings, or that the conditions say what a person must do. After the repair, only the first counts.
+/// Checks that each node has its settings, or that the conditions say what a person must do. After
+/// the repair, only the first counts.
 pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
     let is_repaired = world.repair.is_cancelled();
     for server in world.members() {
@@ -67,7 +69,8 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
     check_policies(world);
 }
 
-/// Checks in a calm cluster that a drain which has not begun is blocked only while the cause exists.
+/// Checks in a calm cluster that a drain which has not begun is blocked only while the cause
+/// exists.
 pub(in crate::simulation) fn check_blocked_drains(world: &World) {
     let policies = |state: &Value| -> Vec<Value> {
         state["spec"]["interfaces"]

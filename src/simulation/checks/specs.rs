@@ -55,7 +55,8 @@ impl SpecChecks {
         }
     }
 
-    /// Returns true if the operator cannot know the NICs of a node, or has just learned of new ones.
+    /// Returns true if the operator cannot know the NICs of a node, or has just learned of new
+    /// ones.
     fn has_unclear_hardware(&self, server: &Server, spec: &Value) -> bool {
         let has_stable_wrong_report =
             self.wrong_reports

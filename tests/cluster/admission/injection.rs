@@ -1,5 +1,6 @@
-//! The injector on a running cluster: a second injector, many pods while the API server is slow, changes of `nri-control-switches` under
-//! load, and the match condition. `src/rules/inject` has the tests of the injection itself.
+//! The injector on a running cluster: a second injector, many pods while the API server is slow,
+//! changes of `nri-control-switches` under load, and the match condition. `src/rules/inject` has
+//! the tests of the injection itself.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -47,7 +48,8 @@ pub(super) fn fast_nics(pod: &Value) -> &str {
     )
 }
 
-/// Returns the content of the ConfigMap with these features, and with injections of networks by label.
+/// Returns the content of the ConfigMap with these features, and with injections of networks by
+/// label.
 fn control_switches(features: &Value, injections: &[(&str, &str)]) -> Value {
     let injections: serde_json::Map<String, Value> = injections
         .iter()
@@ -82,7 +84,8 @@ async fn a_second_injector_changes_nothing() -> Result<()> {
     ] {
         admin.delete(MUTATING, "a-second-injector").await?;
         set_control_switches(admin, &control_switches(&features, &[])).await?;
-        // Only the count of this pod shows that the feature applies, but the feature changes both pods.
+        // Only the count of this pod shows that the feature applies, but the feature changes both
+        // pods.
         eventually(PATIENCE, "the feature", async || {
             let pod = admin.ask_create(&asking).await?.object()?;
             ensure!(
@@ -104,7 +107,8 @@ async fn a_second_injector_changes_nothing() -> Result<()> {
         second["metadata"] = json!({ "name": "a-second-injector" });
         second["webhooks"][0]["name"] = "second.injector.example.com".into();
         admin.create(&second).await?;
-        // The API server needs a moment to call the second injector. The result is the same before and after.
+        // The API server needs a moment to call the second injector. The result is the same before
+        // and after.
         for _ in 0..20 {
             for (pod, once) in pods.iter().zip(&once) {
                 let twice = comparable(admin.ask_create(pod).await?.object()?);
@@ -202,7 +206,8 @@ async fn many_new_pods_cause_no_request_to_a_slow_api_server() -> Result<()> {
         .with_context(|| slowed.log(20))?;
     ensure!(reads()? == before, "networks were read");
 
-    // Pods that select a missing network at the same time share their lists. Each pod gets a response.
+    // Pods that select a missing network at the same time share their lists. Each pod gets a
+    // response.
     let pods = (0..50).map(|number| world::pod(&format!("lost-{number}"), "missing"));
     futures::stream::iter(pods)
         .map(async |pod| {
@@ -227,7 +232,8 @@ async fn many_new_pods_cause_no_request_to_a_slow_api_server() -> Result<()> {
     slowed.stop().await.map(drop)
 }
 
-/// A proxy between an operator and the API server, which delays each request by half a second after `begin`.
+/// A proxy between an operator and the API server, which delays each request by half a second after
+/// `begin`.
 struct Slowness {
     address: SocketAddr,
     slow: Arc<AtomicBool>,
@@ -365,7 +371,8 @@ pub(crate) async fn change_control_switches() -> Result<Delays> {
     set_control_switches(admin, &control_switches(&honor, &[("fast-lane", "fast")])).await?;
     becomes("a feature", asking.clone(), "2").await?;
 
-    // If the ConfigMap is deleted, its content no longer applies, although the operator creates it again.
+    // If the ConfigMap is deleted, its content no longer applies, although the operator creates it
+    // again.
     admin.delete(CONFIG_MAP, CONTROL_SWITCHES).await?;
     becomes("the start-up value", asking, "1").await?;
     becomes("an injection that is deleted", by_label(), "").await?;

@@ -1,5 +1,5 @@
-//! The validation of custom resources on a running cluster: concurrent requests, changes of the cluster and invalid stored
-//! objects. `src/rules/validate` has the tests of the rules.
+//! The validation of custom resources on a running cluster: concurrent requests, changes of the
+//! cluster and invalid stored objects. `src/rules/validate` has the tests of the rules.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -292,8 +292,8 @@ fn checked(scene: &Scene, object: &Value) -> Result<Outcome> {
     Ok((allowed, errors.collect(), warnings.map(text).collect()))
 }
 
-/// The API server removes the deletion time from a POST, but not from a server-side apply. It cannot read this time again, because
-/// its year in UTC has five digits.
+/// The API server removes the deletion time from a POST, but not from a server-side apply. It
+/// cannot read this time again, because its year in UTC has five digits.
 #[tokio::test]
 async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
     let scene = Scene::registered().await?;

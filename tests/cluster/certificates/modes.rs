@@ -1,5 +1,5 @@
-//! The four certificate modes: which component writes which object, which certificates are accepted, and changes between the
-//! modes.
+//! The four certificate modes: which component writes which object, which certificates are
+//! accepted, and changes between the modes.
 
 use std::time::Duration;
 
@@ -129,8 +129,8 @@ pub(crate) async fn damage_bundles_and_secrets() -> Result<Delays> {
 
     let mut delays = Delays::default();
     for (index, (kind, name)) in CONFIGURATIONS.into_iter().enumerate() {
-        // The bundle is emptied, replaced, and replaced with the field manager of the operator, which field ownership does not
-        // show.
+        // The bundle is emptied, replaced, and replaced with the field manager of the operator,
+        // which field ownership does not show.
         for (bundle, manager) in [
             (json!(null), "kubectl"),
             (json!(untrusted), "kubectl"),
@@ -169,7 +169,8 @@ pub(crate) async fn damage_bundles_and_secrets() -> Result<Delays> {
     Ok(delays)
 }
 
-/// Waits until a serving Secret contains a certificate that the bundle in the webhook configurations verifies.
+/// Waits until a serving Secret contains a certificate that the bundle in the webhook
+/// configurations verifies.
 async fn has_valid_certificate(
     scene: &Scene,
     name: &str,
@@ -319,8 +320,8 @@ async fn cert_manager_writes_secrets_and_bundles() -> Result<()> {
     scene
         .has_webhooks(&[OPERATOR_WEBHOOKS, INJECTOR_WEBHOOK].concat())
         .await?;
-    // Nothing verifies a certificate yet, so that the webhooks are registered without a bundle and with the failure policy
-    // `Ignore`.
+    // Nothing verifies a certificate yet, so that the webhooks are registered without a bundle and
+    // with the failure policy `Ignore`.
     for (kind, name) in CONFIGURATIONS {
         let live = scene.admin().must_get(kind, name).await?;
         ensure!(live["webhooks"][0]["failurePolicy"] == "Ignore", "{live}");
@@ -350,8 +351,8 @@ async fn cert_manager_writes_secrets_and_bundles() -> Result<()> {
     scene.operator.ready().await?;
     both_answer(&scene).await?;
 
-    // If a renewed Secret is incomplete or has another CA, the operator continues to serve the old certificate and records an
-    // Event.
+    // If a renewed Secret is incomplete or has another CA, the operator continues to serve the old
+    // certificate and records an Event.
     drop(stand_in);
     let (service, name) = ENDPOINTS[0];
     let issuer = Issuer::new("somebody else")?;
@@ -595,8 +596,8 @@ impl Mode {
     }
 }
 
-/// Restarts the operator in another mode. The operator serves the old certificate until the new issuer has written its Secrets.
-/// Returns the stand-in of the new issuer.
+/// Restarts the operator in another mode. The operator serves the old certificate until the new
+/// issuer has written its Secrets. Returns the stand-in of the new issuer.
 async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<StandIn>> {
     println!("from {from:?} to {to:?}");
     scene.operator.keep_waits();
@@ -608,7 +609,8 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
     scene.operator.start()?;
     scene.operator.ready().await?;
     both_answer(scene).await?;
-    // The service CA replaces a whole bundle, so that calls can fail for a moment. Only OpenShift has it, and there it never changes.
+    // The service CA replaces a whole bundle, so that calls can fail for a moment. Only OpenShift
+    // has it, and there it never changes.
     let load = if [from, to].contains(&Mode::ServiceCa) {
         None
     } else {
@@ -631,8 +633,8 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
         }
         Mode::ServiceCa => {
             stand_in = Some(StandIn::start(scene.admin(), Role::ServiceCa, issuer));
-            // The service CA never writes into a Secret that others created, so that the test deletes these Secrets. The operator
-            // deletes its own ones.
+            // The service CA never writes into a Secret that others created, so that the test
+            // deletes these Secrets. The operator deletes its own ones.
             if from != Mode::SelfSigned {
                 says(scene, "Ready", &["False", ENDPOINTS[0].1, "delete it"]).await?;
                 delete_serving_secrets(scene).await?;
@@ -690,8 +692,8 @@ async fn delete_serving_secrets(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
-/// Waits until bundles, annotations, policies and Secrets belong only to this mode. The bundle is the expected one, or contains
-/// only the CA of the operator.
+/// Waits until bundles, annotations, policies and Secrets belong only to this mode. The bundle is
+/// the expected one, or contains only the CA of the operator.
 async fn other_modes_left_nothing(scene: &Scene, mode: Mode, expected: Option<&str>) -> Result<()> {
     let admin = scene.admin();
     let managed = admin.get(SECRET, CA_SECRET).await?;

@@ -1,4 +1,5 @@
-//! The rotation of certificates with short lifetimes: no call fails, and the operator resumes after a kill in any phase.
+//! The rotation of certificates with short lifetimes: no call fails, and the operator resumes after
+//! a kill in any phase.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

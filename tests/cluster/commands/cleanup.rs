@@ -1,4 +1,5 @@
-//! `sriov-operator cleanup` deletes the objects of the operator, with and without a running operator.
+//! `sriov-operator cleanup` deletes the objects of the operator, with and without a running
+//! operator.
 
 use std::time::{Duration, Instant};
 

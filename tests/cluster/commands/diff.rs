@@ -1,4 +1,5 @@
-//! `sriov-operator diff` with read permissions only: beside an idle operator, with other settings, and beside the upstream operator.
+//! `sriov-operator diff` with read permissions only: beside an idle operator, with other settings,
+//! and beside the upstream operator.
 
 use std::path::Path;
 
@@ -157,7 +158,8 @@ async fn an_idle_operator_changes_nothing_and_other_settings_do() -> Result<()> 
     scene.was_allowed_everything()
 }
 
-/// The objects of an API server contain defaults, and lack some empty fields. None of them is a difference.
+/// The objects of an API server contain defaults, and lack some empty fields. None of them is a
+/// difference.
 #[tokio::test]
 async fn stored_objects_have_no_difference_to_their_rendering() -> Result<()> {
     let scene = Scene::installed().await?;

@@ -1,4 +1,5 @@
-//! The blocks of the documentation with the mark `on-cluster` run in their order on a real API server with a running operator.
+//! The blocks of the documentation with the mark `on-cluster` run in their order on a real API
+//! server with a running operator.
 
 use crate::offline::docs::pages;
 use crate::support::kinds::{CONFIG, MUTATING, VALIDATING};
@@ -23,7 +24,8 @@ async fn documented_commands_work_on_a_cluster() -> Result<()> {
                 run(&block.text, home.path()).await.with_context(|| {
                     format!("{}, line {}", page.path.display(), block.lines.start + 1)
                 })?;
-                // The next block needs a config that is ready. A busy API server can call deleted webhooks for a moment.
+                // The next block needs a config that is ready. A busy API server can call deleted
+                // webhooks for a moment.
                 eventually(PATIENCE, "a config for the next block", async || {
                     if scene.admin().get(CONFIG, "default").await?.is_none() {
                         scene.configure(&both_webhooks()).await?;
@@ -90,7 +92,8 @@ fn home_of_admin(scene: &Scene) -> Result<tempfile::TempDir> {
     Ok(home)
 }
 
-/// Runs a script as a user in the repository, whose home directory contains a kubeconfig. There are no other variables.
+/// Runs a script as a user in the repository, whose home directory contains a kubeconfig. There are
+/// no other variables.
 async fn run(script: &str, home: &Path) -> Result<()> {
     let program = binary()?;
     let own = program.parent().context("the program has no directory")?;

@@ -67,7 +67,8 @@ impl<'a> Desk<'a> {
         .await
     }
 
-    /// Applies the file, unless that fails. Returns the predictions of `plan` and `diff`, or `None` after a conflict.
+    /// Applies the file, unless that fails. Returns the predictions of `plan` and `diff`, or `None`
+    /// after a conflict.
     async fn predict_and_apply(&self, flags: &[&str]) -> Result<Option<[Outcome; 2]>> {
         let plan = self.run(&["plan", "-o=json"], flags).await?;
         let diff = self.run(&["diff", "-o=json"], flags).await?;

@@ -1,4 +1,5 @@
-//! The ClusterRole `sriov-operator-reader` of the chart is sufficient for all commands that only read.
+//! The ClusterRole `sriov-operator-reader` of the chart is sufficient for all commands that only
+//! read.
 
 use std::path::PathBuf;
 
@@ -34,7 +35,8 @@ fn policy(count: u8) -> Value {
     world::custom(POLICY, "fast", &spec)
 }
 
-/// Creates a policy, a pod and a failed config daemon, so that the commands also read pods and logs.
+/// Creates a policy, a pod and a failed config daemon, so that the commands also read pods and
+/// logs.
 async fn fill(scene: &Scene) -> Result<()> {
     let admin = scene.admin();
     let failed = json!({ "syncStatus": "InProgress", "lastSyncError": "cannot allocate memory" });

@@ -21,8 +21,8 @@ const NO_CRDS: &str = "the CRDs of the operator are missing";
 const STOPPED: &str = "no replica of the operator runs";
 const UNREACHABLE: &str = "failed to reach the API server 127.0.0.1:1 of the context";
 
-/// Each command with a wrong namespace, few permissions, no installation, a stopped operator and no connection. The commands that
-/// change the cluster come last.
+/// Each command with a wrong namespace, few permissions, no installation, a stopped operator and no
+/// connection. The commands that change the cluster come last.
 #[rustfmt::skip]
 const COMMANDS: [(&str, [Expected; 5]); 16] = [
     ("status --exit-code", [(2, ELSEWHERE), (2, "Unknown: "), (1, "is not installed"), (1, "no replica leads"), (2, UNREACHABLE)]),

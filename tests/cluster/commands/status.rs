@@ -1,4 +1,5 @@
-//! `sriov-operator status` and `sriov-operator explain` show the state of an installation with the rights of the user.
+//! `sriov-operator status` and `sriov-operator explain` show the state of an installation with the
+//! rights of the user.
 
 use std::path::PathBuf;
 

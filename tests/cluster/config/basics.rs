@@ -1,4 +1,5 @@
-//! The most important functions: the config, the objects that the operator creates for it, and their deletion.
+//! The most important functions: the config, the objects that the operator creates for it, and
+//! their deletion.
 
 use std::collections::BTreeSet;
 use std::os::unix::process::ExitStatusExt;
@@ -358,7 +359,8 @@ async fn an_operator_that_is_stopped_loses_nothing() -> Result<()> {
     scene.is_ready().await?;
     scene.has_webhooks(&BOTH.concat()).await?;
 
-    // The API server does not call the webhooks for a deletion. The operator handles the deletion later.
+    // The API server does not call the webhooks for a deletion. The operator handles the deletion
+    // later.
     let status = scene.operator.stop().await?;
     ensure!(status.success(), "the operator ended with {status}");
     scene.admin().delete(CONFIG, "default").await?;

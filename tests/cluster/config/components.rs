@@ -1,5 +1,5 @@
-//! The objects that the operator deploys for a config: each field in both directions, any text, and components that cannot be
-//! deployed.
+//! The objects that the operator deploys for a config: each field in both directions, any text, and
+//! components that cannot be deployed.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -264,7 +264,8 @@ async fn feature_gates_and_control_switches_of_the_injector_can_be_set_and_remov
     })
     .await?;
 
-    // An unknown feature gate changes nothing. The operator records an Event, and the webhook returns a warning.
+    // An unknown feature gate changes nothing. The operator records an Event, and the webhook
+    // returns a warning.
     scene
         .ready_with(&json!({ "featureGates": { "metricsexporter": true } }))
         .await?;
@@ -351,8 +352,8 @@ async fn any_text_is_deployed_without_changes() -> Result<()> {
         "{plugin}"
     );
 
-    // The operator removes old settings from the objects. A component without an image does not change, and the condition names
-    // it.
+    // The operator removes old settings from the objects. A component without an image does not
+    // change, and the condition names it.
     scene.operator.stop().await?;
     scene.operator.set("IMAGE_PULL_SECRETS", " , ");
     scene.operator.set("OVS_CNI_IMAGE", "");

@@ -55,8 +55,8 @@ async fn contested(
     }
 }
 
-/// Removes a field, and then the object, and waits for each repair. If these repairs had the pause of the contested field, which
-/// doubles each time, the last ones would come too late.
+/// Removes a field, and then the object, and waits for each repair. If these repairs had the pause
+/// of the contested field, which doubles each time, the last ones would come too late.
 async fn other_damage_is_repaired(admin: &User, kind: Kind, name: &str, field: &str) -> Result<()> {
     let before = admin.must_get(kind, name).await?;
     for is_deletion in [false, false, false, false, true, true] {

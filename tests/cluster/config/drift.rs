@@ -1,5 +1,5 @@
-//! Changes of the operator's objects by others: the operator repairs them, records Events, and backs off if the changes continue.
-//! An idle operator sends no requests.
+//! Changes of the operator's objects by others: the operator repairs them, records Events, and
+//! backs off if the changes continue. An idle operator sends no requests.
 
 use std::time::Duration;
 
@@ -126,8 +126,8 @@ fn patches_by_others() -> Vec<(Kind, &'static str, Value)> {
     ]
 }
 
-/// Returns a config with dedicated webhooks and the metrics exporter, so that an object of every kind exists. No webhook server
-/// runs.
+/// Returns a config with dedicated webhooks and the metrics exporter, so that an object of every
+/// kind exists. No webhook server runs.
 async fn everything() -> Result<Scene> {
     let mut scene = Scene::installed().await?;
     chart::grant(scene.admin(), "dedicated").await?;
@@ -265,7 +265,8 @@ async fn an_idle_operator_sends_no_requests_and_backs_off_from_a_conflict() -> R
         "it asked {since:?}"
     );
 
-    // The operator names a field manager that continues, and repairs the object less and less often.
+    // The operator names a field manager that continues, and repairs the object less and less
+    // often.
     let name = "network-resources-injector-service";
     let evil = json!({ "spec": { "selector": { "app": "unmanaged" } } });
     let path = format!("{}/{name}?fieldManager=insister", SERVICE.collection(None));
@@ -334,7 +335,8 @@ async fn an_idle_operator_sends_no_requests_with_certificates_of_others() -> Res
 #[tokio::test]
 async fn a_deletion_leaves_nothing_behind_without_an_operator() -> Result<()> {
     let mut scene = Scene::on(Cluster::boot().await?.with_controller_manager()?).await?;
-    // The controller manager starts in the background, and its ServiceAccount must not count as an object of the operator.
+    // The controller manager starts in the background, and its ServiceAccount must not count as an
+    // object of the operator.
     eventually(PATIENCE, "the default ServiceAccount", async || {
         scene.admin().must_get(ACCOUNT, "default").await
     })
@@ -351,7 +353,8 @@ async fn a_deletion_leaves_nothing_behind_without_an_operator() -> Result<()> {
         scene.is_as_before(&before).await?;
     }
 
-    // The Namespace is deleted while no operator runs. The cluster-scoped objects are deleted with it.
+    // The Namespace is deleted while no operator runs. The cluster-scoped objects are deleted with
+    // it.
     scene.configure(&spec).await?;
     scene.is_ready().await?;
     let owned = scene

@@ -12,7 +12,8 @@ use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
 use crate::support::world;
 
-/// The controller of pools reconciles after each change of the Infrastructure, and after no other change in these tests.
+/// The controller of pools reconciles after each change of the Infrastructure, and after no other
+/// change in these tests.
 const SEEN_INFRASTRUCTURES: &str =
     "controller_runtime_reconcile_total{controller=\"pools\",result=\"success\"}";
 const EXPORTER: &str = "sriov-network-metrics-exporter";
@@ -129,7 +130,8 @@ async fn the_tls_profile_and_the_systemd_mode_apply() -> Result<()> {
     scene.was_allowed_everything()
 }
 
-/// In systemd mode, the operator creates the units with the role label that pools select, and repairs them.
+/// In systemd mode, the operator creates the units with the role label that pools select, and
+/// repairs them.
 async fn systemd_units_follow_the_mode(scene: &mut Scene) -> Result<()> {
     ensure!(
         scene.admin().get(MACHINE_CONFIG, UNITS).await?.is_none(),
@@ -183,7 +185,8 @@ async fn systemd_units_follow_the_mode(scene: &mut Scene) -> Result<()> {
     scene.is_deleted(MACHINE_CONFIG, UNITS).await
 }
 
-/// A hosted control plane does not support the systemd mode. The operator records this once, and deploys the other components.
+/// A hosted control plane does not support the systemd mode. The operator records this once, and
+/// deploys the other components.
 async fn hosted_control_planes_have_no_systemd_mode(scene: &mut Scene) -> Result<()> {
     let hosted = json!({ "status": { "controlPlaneTopology": "External" } });
     let seen = scene.operator.metric(SEEN_INFRASTRUCTURES).await?;

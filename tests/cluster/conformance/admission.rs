@@ -1,4 +1,5 @@
-//! Sends the object of each admission case to the API server as a dry run, through the registered webhooks.
+//! Sends the object of each admission case to the API server as a dry run, through the registered
+//! webhooks.
 
 use anyhow::{Context, Result, bail};
 use futures::StreamExt as _;
@@ -40,7 +41,8 @@ async fn all_recorded_admission_cases_have_the_expected_response() -> Result<()>
         cases.extend(read);
     }
     let admin = scene.admin();
-    // The API server reads each webhook configuration on its own. These cases need the two mutating webhooks.
+    // The API server reads each webhook configuration on its own. These cases need the two mutating
+    // webhooks.
     for id in ["policy/resname_simple", "pod/one"] {
         let case = cases.iter().find(|case| case["id"] == id).context(id)?;
         eventually(PATIENCE, id, async || {

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-/// Returns `metadata.annotations`, `metadata.labels` and `spec` of an object, with sorted items of downward API volumes.
+/// Returns `metadata.annotations`, `metadata.labels` and `spec` of an object, with sorted items of
+/// downward API volumes.
 pub(super) fn result(object: &Value) -> Value {
     let mut metadata = json!({});
     for field in ["annotations", "labels"] {

@@ -1,5 +1,5 @@
-//! Cases of the controllers: the NetworkAttachmentDefinition of a network, and the node states, the device plugin configuration
-//! and the node labels of a set of policies.
+//! Cases of the controllers: the NetworkAttachmentDefinition of a network, and the node states, the
+//! device plugin configuration and the node labels of a set of policies.
 
 use std::time::Duration;
 

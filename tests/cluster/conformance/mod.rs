@@ -1,5 +1,6 @@
-//! The recorded cases: responses of a cluster in a known state, and results of the controllers. Cases that are not expected to
-//! pass yet are in a list. They run as well, and the test fails if one of them passes.
+//! The recorded cases: responses of a cluster in a known state, and results of the controllers.
+//! Cases that are not expected to pass yet are in a list. They run as well, and the test fails if
+//! one of them passes.
 
 mod admission;
 mod compare;

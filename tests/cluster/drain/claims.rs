@@ -41,7 +41,8 @@ async fn allocate(admin: &User, name: &str, driver: &str, device: &str) -> Resul
     admin.merge_status(CLAIM, &name, &status).await.map(drop)
 }
 
-/// Creates four pods on the node `one`, each with a claim of its own name. Only the pod `gpu` has no VF.
+/// Creates four pods on the node `one`, each with a claim of its own name. Only the pod `gpu` has
+/// no VF.
 async fn create_claiming_pods(admin: &User) -> Result<()> {
     create_classes(admin).await?;
     for (name, driver, device) in [

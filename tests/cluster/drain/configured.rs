@@ -1,10 +1,12 @@
-//! A cluster whose nodes have the four VFs of the policy `fast`. The tests write the reports and the requests of the config daemons.
+//! A cluster whose nodes have the four VFs of the policy `fast`. The tests write the reports and
+//! the requests of the config daemons.
 
 use super::*;
 use crate::support::kinds::{CONFIG, POLICY};
 use crate::support::world::custom;
 
-/// Starts an operator with these arguments. The config daemon runs on the nodes with the label `driver: ready`.
+/// Starts an operator with these arguments. The config daemon runs on the nodes with the label
+/// `driver: ready`.
 pub(super) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Scene> {
     let mut scene = Scene::empty().await?;
     let labels = json!({ "driver": "ready" });
@@ -31,8 +33,9 @@ pub(super) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Sce
     Ok(scene)
 }
 
-/// Stops the operator, and lets the config daemons answer their specs. Otherwise, a node is ready for the next leader only if the
-/// operator has stopped before it wrote the conditions of this node.
+/// Stops the operator, and lets the config daemons answer their specs. Otherwise, a node is ready
+/// for the next leader only if the operator has stopped before it wrote the conditions of this
+/// node.
 pub(super) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result<()> {
     scene.operator.stop().await?;
     for node in nodes {
@@ -106,7 +109,8 @@ pub(super) async fn annotate_config(admin: &User, name: &str, value: &str) -> Re
     admin.merge(CONFIG, "default", &patch).await.map(drop)
 }
 
-/// Changes the label that decides if the config daemon runs on a node, and waits until the operator has noticed it.
+/// Changes the label that decides if the config daemon runs on a node, and waits until the operator
+/// has noticed it.
 pub(super) async fn set_driver(admin: &User, node: &str, value: &str) -> Result<()> {
     let patch = json!({ "metadata": { "labels": { "driver": value } } });
     admin.merge(NODE, node, &patch).await?;

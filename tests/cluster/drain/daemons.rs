@@ -1,4 +1,5 @@
-//! A stand-in for the config daemons of all nodes. It uses the same annotations, and fails if the operator violates the protocol.
+//! A stand-in for the config daemons of all nodes. It uses the same annotations, and fails if the
+//! operator violates the protocol.
 
 use std::collections::BTreeMap;
 

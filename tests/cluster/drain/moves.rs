@@ -1,4 +1,5 @@
-//! A pool moves to the DRA driver and back. The test plays the kubelet, the DaemonSets and the driver.
+//! A pool moves to the DRA driver and back. The test plays the kubelet, the DaemonSets and the
+//! driver.
 
 use super::{configured::*, *};
 use crate::support::kinds::{
@@ -16,7 +17,8 @@ const CANARIES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
 const IMAGE: &str = "example.com/driver:1";
 const NODES: [&str; 2] = ["one", "two"];
 
-/// Starts an operator with the chart value `dra.enabled`. Both nodes run the device plugin, and are in the pool `workers`.
+/// Starts an operator with the chart value `dra.enabled`. Both nodes run the device plugin, and are
+/// in the pool `workers`.
 async fn with_dra() -> Result<Scene> {
     let mut scene = configured(&NODES, &[]).await?;
     let admin = &scene.admin().clone();

@@ -40,7 +40,8 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     )
     .await?;
     ensure!(!has_daemon(admin, "old").await?);
-    // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a config daemon.
+    // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a
+    // config daemon.
     admin.create(&component_pod("new", "one", DAEMON)).await?;
     wait_for_drain_state(admin, "one", IDLE, false).await?;
     has_event(

@@ -1,4 +1,5 @@
-//! OpenShift: the operator pauses the MachineConfigPool of a node during a drain, and resumes only pools that it has paused.
+//! OpenShift: the operator pauses the MachineConfigPool of a node during a drain, and resumes only
+//! pools that it has paused.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -12,7 +13,8 @@ use crate::support::kinds::{
 use crate::support::rights::has_right;
 use crate::support::{SERVICE_ACCOUNT, cli, manifests, world};
 
-/// Creates an operator for OpenShift that is not started, and two workers with their current configuration.
+/// Creates an operator for OpenShift that is not started, and two workers with their current
+/// configuration.
 pub(crate) async fn installed() -> Result<Scene> {
     let mut scene = Scene::empty().await?;
     let admin = scene.admin();

@@ -35,7 +35,8 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
     let scene = scene().await?;
     let admin = scene.admin();
 
-    // The operator adds missing annotations, even for a node with an external drainer. After that, it ignores that node.
+    // The operator adds missing annotations, even for a node with an external drainer. After that,
+    // it ignores that node.
     join(admin, "one", &json!({})).await?;
     let external = json!({ "metadata": { "annotations": { EXTERNAL: "true", CURRENT: null } } });
     admin.merge(NODE_STATE, "one", &external).await?;
@@ -128,8 +129,9 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     admin.merge(POOL, "bm", &unlimited).await?;
     settles(admin, &nodes, COMPLETE, 3).await?;
 
-    // With 0, drains end and none begins. An Event explains this. The operator has different watches for pools and nodes, so that
-    // it would not know about the 0 if the next request came immediately.
+    // With 0, drains end and none begins. An Event explains this. The operator has different
+    // watches for pools and nodes, so that it would not know about the 0 if the next request came
+    // immediately.
     admin
         .merge(POOL, "bm", &json!({ "spec": { "maxUnavailable": 0 } }))
         .await?;
@@ -221,7 +223,8 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
         Ok(())
     })
     .await?;
-    // A drain of the upstream operator has no record of the cordon. It ends as with the upstream operator.
+    // A drain of the upstream operator has no record of the cordon. It ends as with the upstream
+    // operator.
     scene.operator.kill();
     admin.merge(NODE, "reference", &cordon(true)).await?;
     admin

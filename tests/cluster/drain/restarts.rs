@@ -22,8 +22,8 @@ const CORDONED: &str = "node-07";
 /// A node that is deleted during the test.
 const VANISHING: &str = "node-00";
 
-/// Creates the nodes with their pods. A quarter of the nodes may drain at the same time. The pod of the first node does not end
-/// by itself.
+/// Creates the nodes with their pods. A quarter of the nodes may drain at the same time. The pod of
+/// the first node does not end by itself.
 async fn fleet(admin: &User) -> Result<Vec<String>> {
     let most =
         json!({ "maxUnavailable": "25%", "nodeSelector": { "matchLabels": { "role": "bm" } } });
@@ -94,7 +94,8 @@ async fn twenty_nodes_drain_while_the_operator_is_killed_repeatedly() -> Result<
     scene.was_allowed_everything()
 }
 
-/// The operator is killed after each write. The API server has stored the write, but the operator gets no response.
+/// The operator is killed after each write. The API server has stored the write, but the operator
+/// gets no response.
 #[tokio::test]
 async fn a_drain_continues_after_a_kill_at_any_write() -> Result<()> {
     let mut scene = Scene::empty().await?;

@@ -1,4 +1,5 @@
-//! A config daemon that makes no progress: the operator names the node, the reason, and how many nodes wait for it.
+//! A config daemon that makes no progress: the operator names the node, the reason, and how many
+//! nodes wait for it.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};

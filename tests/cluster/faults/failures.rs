@@ -1,4 +1,5 @@
-//! Failures around the operator: the operator names them, other functions continue, and everything recovers without a restart.
+//! Failures around the operator: the operator names them, other functions continue, and everything
+//! recovers without a restart.
 
 use std::net::SocketAddr;
 use std::sync::{
@@ -31,14 +32,17 @@ const EXPORTER: &str = "sriov-network-metrics-exporter";
 const NADS: &str = "network-attachment-definitions.k8s.cni.cncf.io";
 /// The time limit for noticing a change of a watched object on a busy machine.
 const NOTICED: Duration = Duration::from_secs(10);
-/// Longer than every timeout and backoff. With `LONG=1`, it is also longer than a cache counts as current.
+/// Longer than every timeout and backoff. With `LONG=1`, it is also longer than a cache counts as
+/// current.
 fn outage() -> Duration {
     Duration::from_secs(if is_long() { 150 } else { 75 })
 }
-/// The time that the operator may need after an outage: the longest backoff, and some time for a busy machine.
+/// The time that the operator may need after an outage: the longest backoff, and some time for a
+/// busy machine.
 const RECOVERY: Duration = Duration::from_secs(15);
 
-/// Creates a webhook of others for DaemonSets in the operator's namespace, whose server does not exist.
+/// Creates a webhook of others for DaemonSets in the operator's namespace, whose server does not
+/// exist.
 fn unanswered_webhook() -> Value {
     json!({
         "apiVersion": VALIDATING.api_version, "kind": VALIDATING.name,
@@ -85,7 +89,8 @@ async fn a_failure_affects_one_component_is_named_and_recovers_without_a_restart
             ],
         )
         .await?;
-    // The operator webhook needs no missing object and is registered. The injector has no backend and is not registered.
+    // The operator webhook needs no missing object and is registered. The injector has no backend
+    // and is not registered.
     scene
         .has_webhooks(&[
             OPERATOR_WEBHOOKS[0],
@@ -193,7 +198,8 @@ impl Drop for HangingWebhook {
     }
 }
 
-/// The operator applies the Service between its decision about `caBundle` and the apply of the webhook configuration.
+/// The operator applies the Service between its decision about `caBundle` and the apply of the
+/// webhook configuration.
 #[tokio::test]
 async fn a_slow_reconcile_keeps_the_bundle_that_a_new_issuer_writes() -> Result<()> {
     let mut scene = Scene::registered().await?;
@@ -297,7 +303,8 @@ pub(crate) async fn let_a_component_hang() -> Result<Delays> {
     Ok(delays)
 }
 
-/// An admission policy denies an object of the operator. The condition contains its message until the policy is deleted.
+/// An admission policy denies an object of the operator. The condition contains its message until
+/// the policy is deleted.
 async fn an_admission_policy_denies_an_object_until_it_is_deleted(scene: &Scene) -> Result<()> {
     let name = "no-device-plugins";
     let policy = json!({
@@ -547,7 +554,8 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
         .await?;
     scene.is_quiet("without kinds, beside others").await?;
 
-    // A reconcile sends no request for these kinds. It only writes the status of the new generation.
+    // A reconcile sends no request for these kinds. It only writes the status of the new
+    // generation.
     let before = scene.requests()?.len();
     scene.reconfigure(&json!({ "disableDrain": true })).await?;
     eventually(PATIENCE, "the status of the new generation", async || {
@@ -678,7 +686,8 @@ async fn the_operator_waits_for_an_api_server_that_is_away_for_minutes() -> Resu
         now <= files + 8,
         "{files} files were open before, and {now} are open now"
     );
-    // Denied requests are no error, because an API server does not know its roles immediately after the start.
+    // Denied requests are no error, because an API server does not know its roles immediately after
+    // the start.
     Ok(())
 }
 

@@ -1,4 +1,5 @@
-//! Outages and attacks: an API server that is away, slow or denies requests, and clients that may not call the webhooks.
+//! Outages and attacks: an API server that is away, slow or denies requests, and clients that may
+//! not call the webhooks.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -25,7 +26,8 @@ pub(crate) const POLICIES: [&str; 3] = [
 const PODS: [&str; 3] = ["", "v1", "pods"];
 pub(crate) const VALIDATE: &str = "/validating-custom-resource";
 
-/// The time during which caches are certainly current. Their last event can be a minute old when the API server stops.
+/// The time during which caches are certainly current. Their last event can be a minute old when
+/// the API server stops.
 const FRESH: Duration = Duration::from_secs(25);
 
 /// The duration of each outage of the API server: some minutes with `LONG=1` (`make long`).
@@ -114,11 +116,13 @@ async fn without_the_api_server_the_webhooks_respond_and_everything_resumes() ->
             check_answers(away.elapsed())
                 .await
                 .context("with the API server away")?;
-            // The replica stays ready during the whole outage, because no replica could answer the first calls otherwise.
+            // The replica stays ready during the whole outage, because no replica could answer the
+            // first calls otherwise.
             scene.operator.health().ready().await?;
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        // A network that is not in the cache cannot be found. The response says so, and the API server tries again.
+        // A network that is not in the cache cannot be found. The response says so, and the API
+        // server tries again.
         let unknown = creation(PODS, &world::pod("app", "unknown"));
         let reply = caller.review("/mutate", &unknown).await?;
         ensure!(later(&reply), "{reply:?}");
@@ -264,8 +268,8 @@ async fn the_configured_tls_versions_and_cipher_suites_are_used() -> Result<()> 
                 "{suite:?} with {suites_set:?} {minimum:?}: {answer:?}"
             );
         }
-        // Every setting contains a version and a cipher suite of the API server. The proxy needs a moment to find the new
-        // process.
+        // Every setting contains a version and a cipher suite of the API server. The proxy needs a
+        // moment to find the new process.
         eventually(PATIENCE, "the injector", async || {
             injects(&scene, "fast").await
         })
@@ -326,7 +330,8 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
     Ok(())
 }
 
-/// Returns JSON whose strings contain JSON, and so on. A decoder that follows the strings reaches a depth of 17,000.
+/// Returns JSON whose strings contain JSON, and so on. A decoder that follows the strings reaches a
+/// depth of 17,000.
 fn nested_in_strings() -> String {
     let (open, close) = ("[".repeat(120), "]".repeat(120));
     (0..140).fold("0".to_owned(), |inner, _| {
@@ -403,7 +408,8 @@ async fn the_operator_continues_after_a_restore_of_etcd() -> Result<()> {
     .await
 }
 
-/// Every pod can fill the priority level that all ServiceAccounts share, with requests whose bodies never end.
+/// Every pod can fill the priority level that all ServiceAccounts share, with requests whose bodies
+/// never end.
 #[tokio::test]
 async fn the_operator_shares_no_priority_level_with_other_pods() -> Result<()> {
     // The metrics of a control plane from the pool also count the requests of earlier tests.

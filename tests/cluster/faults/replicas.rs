@@ -1,4 +1,5 @@
-//! Several replicas: all of them serve the webhooks, one writes, and the others continue if a replica stops.
+//! Several replicas: all of them serve the webhooks, one writes, and the others continue if a
+//! replica stops.
 
 use std::time::Duration;
 
@@ -79,7 +80,8 @@ async fn without_the_lease_a_replica_stops_writing_but_continues_to_serve() -> R
     );
     scene.operator.health().ready().await?;
 
-    // The other replica never renews the Lease. This replica becomes the leader again, and applies the changes.
+    // The other replica never renews the Lease. This replica becomes the leader again, and applies
+    // the changes.
     eventually(PATIENCE, "the replica to lead again", async || {
         ensure!(
             holder(&scene).await? == identity,

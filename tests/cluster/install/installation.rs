@@ -1,5 +1,5 @@
-//! Installs the chart and the install manifest on a real API server, and runs the operator with the ServiceAccount and the
-//! environment of the chart.
+//! Installs the chart and the install manifest on a real API server, and runs the operator with the
+//! ServiceAccount and the environment of the chart.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -125,7 +125,8 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     scene.was_allowed_everything()?;
 
     fits_the_restricted_level(&scene, pod).await?;
-    // The command runs as with `kubectl exec` in a pod of the operator. During a pause, it reads the most objects.
+    // The command runs as with `kubectl exec` in a pod of the operator. During a pause, it reads
+    // the most objects.
     let pause = json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": "true" } } });
     scene.admin().merge(CONFIG, "default", &pause).await?;
     let account = Account::new(&scene.cluster, RELEASE);
@@ -178,8 +179,9 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     Ok(())
 }
 
-/// Without the policies, a tenant could create any network, and the next installation would run it as root. A node that has kept a pod
-/// could change all nodes while Helm has created the roles, but not yet the policies.
+/// Without the policies, a tenant could create any network, and the next installation would run it
+/// as root. A node that has kept a pod could change all nodes while Helm has created the roles, but
+/// not yet the policies.
 #[tokio::test]
 async fn the_policies_for_users_and_nodes_stay_between_installations() -> Result<()> {
     let cluster = Cluster::boot().await?;
@@ -201,7 +203,8 @@ async fn the_policies_for_users_and_nodes_stay_between_installations() -> Result
     Ok(())
 }
 
-/// Returns the admission policy for networks, and checks that only the policies for users and nodes exist, with their bindings.
+/// Returns the admission policy for networks, and checks that only the policies for users and nodes
+/// exist, with their bindings.
 async fn only_the_kept_policies(admin: &User) -> Result<Value> {
     let kept = [
         "config-daemon",
@@ -222,7 +225,8 @@ async fn only_the_kept_policies(admin: &User) -> Result<Value> {
         .await
 }
 
-/// The important parts of the upstream chart: the names, the selector of the Deployment, and the config.
+/// The important parts of the upstream chart: the names, the selector of the Deployment, and the
+/// config.
 const UPSTREAM_CHART: &str = r#"
 apiVersion: apps/v1
 kind: Deployment
@@ -308,7 +312,8 @@ async fn a_release_of_the_upstream_chart_is_upgraded_in_place() -> Result<()> {
     Ok(())
 }
 
-/// Checks that the pod of the operator is allowed in a namespace with the Pod Security level `restricted`.
+/// Checks that the pod of the operator is allowed in a namespace with the Pod Security level
+/// `restricted`.
 async fn fits_the_restricted_level(scene: &Scene, pod: &Value) -> Result<()> {
     let restricted = json!({
         "apiVersion": "v1",
@@ -354,7 +359,8 @@ fn rejects_a_second_release(in_cluster: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// The hook that runs before the deletion of a release. Without a Job controller, the test runs the command of the Job.
+/// The hook that runs before the deletion of a release. Without a Job controller, the test runs the
+/// command of the Job.
 struct Cleanup {
     kubeconfig: PathBuf,
     arguments: Vec<String>,

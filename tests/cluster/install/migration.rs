@@ -1,5 +1,5 @@
-//! The move from the upstream operator with running nodes, and back. Equal objects are not written, no pod is replaced, no drain
-//! starts, and a current drain ends.
+//! The move from the upstream operator with running nodes, and back. Equal objects are not written,
+//! no pod is replaced, no drain starts, and a current drain ends.
 
 use std::time::Duration;
 
@@ -24,8 +24,8 @@ const LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 const WORKER: &str = "node-role.kubernetes.io/worker";
 const DAEMON_SETS: [&str; 2] = ["sriov-network-config-daemon", "sriov-device-plugin"];
 
-/// Creates the objects of an upstream operator with two nodes, and an operator that is not started. The config daemon configures
-/// the second node after its drain.
+/// Creates the objects of an upstream operator with two nodes, and an operator that is not started.
+/// The config daemon configures the second node after its drain.
 pub(crate) async fn upstream_installation() -> Result<Scene> {
     let scene = Scene::empty().await?;
     let admin = scene.admin();
@@ -138,8 +138,8 @@ fn state_of(node: &str, asked: &str, current: &str) -> Value {
     })
 }
 
-/// Returns the resource versions of all objects, and the generations of the workloads. The operator writes conditions to some objects,
-/// which does not change their metadata and their generation.
+/// Returns the resource versions of all objects, and the generations of the workloads. The operator
+/// writes conditions to some objects, which does not change their metadata and their generation.
 async fn inventory(admin: &User) -> Result<Vec<String>> {
     let mut all = Vec::new();
     for kind in [NODE, NETWORK] {

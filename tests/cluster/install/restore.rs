@@ -81,8 +81,9 @@ impl Backup {
         Ok(Self(objects))
     }
 
-    /// Creates a cluster with the objects of the chart and of this backup. The webhook configurations come last, because the API
-    /// server denies custom resources while no pod answers.
+    /// Creates a cluster with the objects of the chart and of this backup. The webhook
+    /// configurations come last, because the API server denies custom resources while no pod
+    /// answers.
     async fn restore(&self, has_collector: bool, change: impl Fn(&mut [Value])) -> Result<Scene> {
         let mut cluster = Cluster::boot().await?;
         manifests::install(cluster.admin()).await?;
@@ -177,7 +178,8 @@ impl Backup {
         networks_are_ready(admin).await
     }
 
-    /// Fails if the operator has written a spec for a node, replaced the pods of a node program, or changed a key.
+    /// Fails if the operator has written a spec for a node, replaced the pods of a node program, or
+    /// changed a key.
     async fn is_undisturbed(&self, admin: &User) -> Result<()> {
         for before in self.of(NODE_STATE).chain(self.of(DAEMON_SET)) {
             let now = live(admin, before).await?;
@@ -251,7 +253,8 @@ async fn follows_changes(scene: &mut Scene) -> Result<()> {
     scene.was_allowed_everything()
 }
 
-/// Starts the operator, and checks that it adopts the objects as they are, before and after the nodes report.
+/// Starts the operator, and checks that it adopts the objects as they are, before and after the
+/// nodes report.
 async fn adopts_everything(backup: &Backup, mut scene: Scene) -> Result<()> {
     let admin = &scene.admin().clone();
     scene.operator.start()?;

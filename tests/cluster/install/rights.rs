@@ -221,7 +221,8 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
     let answer = daemon.merge_status(NODE_STATE, "other", &status).await;
     ensure_denied(answer, own_node)?;
 
-    // On OpenShift, a kubelet can read a token that belongs to no pod from the pull secret of the ServiceAccount.
+    // On OpenShift, a kubelet can read a token that belongs to no pod from the pull secret of the
+    // ServiceAccount.
     let account = Account::new(&cluster, "sriov-network-config-daemon");
     let without_pod = account.user().await?;
     for kind in [NODE, POD, NODE_STATE] {
@@ -229,8 +230,8 @@ async fn the_tokens_on_a_node_only_change_annotations_of_this_node() -> Result<(
         ensure_denied(answer, "only with the token of a pod")?;
     }
 
-    // Another image runs with the rights of the pod. Labels and owners can make a pod replace a replica of the operator, and the
-    // labels of a node attract pods with other Secrets.
+    // Another image runs with the rights of the pod. Labels and owners can make a pod replace a
+    // replica of the operator, and the labels of a node attract pods with other Secrets.
     let pod = admin.must_get(POD, "own").await?;
     let mut containers = pod["spec"]["containers"].clone();
     containers[0]["image"] = "example.com/other:1".into();

@@ -1,4 +1,5 @@
-//! Conflicts: the first of two networks gets the NetworkAttachmentDefinition, and objects of others do not change.
+//! Conflicts: the first of two networks gets the NetworkAttachmentDefinition, and objects of others
+//! do not change.
 
 use std::net::TcpListener;
 
@@ -47,7 +48,8 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         has_own_nad(admin, &there, &second).await?;
     }
 
-    // Two kinds of networks. The waiting one moves to another namespace, and does not change the object of the other.
+    // Two kinds of networks. The waiting one moves to another namespace, and does not change the
+    // object of the other.
     admin.create(&network(NETWORK, "net", "a")).await?;
     is_provisioned(admin, NETWORK, "net").await?;
     admin.create(&network(IB_NETWORK, "net", "a")).await?;
@@ -66,7 +68,8 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
     is_provisioned(admin, IB_NETWORK, "net").await?;
     stays(admin, "a/net", &nad).await?;
 
-    // Both networks wait for the same namespace. One of them gets the name, and the condition of the other explains the conflict.
+    // Both networks wait for the same namespace. One of them gets the name, and the condition of
+    // the other explains the conflict.
     for kind in [NETWORK, IB_NETWORK] {
         admin.create(&network(kind, "race", "late")).await?;
     }
@@ -138,7 +141,8 @@ async fn a_nad_of_a_user_does_not_change() -> Result<()> {
     admin.delete(NAD, "a/plain").await?;
     is_provisioned(admin, NETWORK, "plain").await?;
 
-    // The operator deletes a NetworkAttachmentDefinition that it has created for a network that no longer exists.
+    // The operator deletes a NetworkAttachmentDefinition that it has created for a network that no
+    // longer exists.
     let mut leftover = plain("leftover", "a");
     leftover["metadata"]["annotations"] = json!({ OWNER: owner(NETWORK, NAMESPACE, "leftover") });
     create_as_upstream(admin, &leftover).await?;
@@ -160,8 +164,8 @@ async fn a_network_of_one_namespace_deletes_nothing_in_another() -> Result<()> {
     // An annotation of the operator does not change this, because users can copy it.
     let copy = create_as_upstream(admin, &copy).await?;
 
-    // The user has a NetworkAttachmentDefinition of an older upstream operator, and the tenant claims that it belonged to his
-    // network.
+    // The user has a NetworkAttachmentDefinition of an older upstream operator, and the tenant
+    // claims that it belonged to his network.
     let old = create_as_upstream(admin, &plain("old", "victim")).await?;
     let mut network = resident(NETWORK, "old", "tenant");
     network["metadata"]["annotations"] = json!({ LAST: "victim" });
@@ -177,7 +181,8 @@ async fn a_network_of_one_namespace_deletes_nothing_in_another() -> Result<()> {
     scene.was_allowed_everything()
 }
 
-/// A tenant can make a deletion fail, for example with an object that is too large for its `deletionTimestamp`.
+/// A tenant can make a deletion fail, for example with an object that is too large for its
+/// `deletionTimestamp`.
 #[tokio::test]
 async fn an_object_that_cannot_be_deleted_does_not_block_a_network() -> Result<()> {
     let scene = scene(&["tenant", "victim"]).await?;
@@ -219,7 +224,8 @@ async fn an_object_that_cannot_be_deleted_does_not_block_a_network() -> Result<(
     admin.must_get(NAD, "tenant/prod").await.map(drop)
 }
 
-/// A tenant can make the requests about its objects slow, for example with very large objects. Here, a webhook does not answer.
+/// A tenant can make the requests about its objects slow, for example with very large objects.
+/// Here, a webhook does not answer.
 #[tokio::test]
 async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<()> {
     let scene = scene(&["tenant", "victim"]).await?;
@@ -246,7 +252,8 @@ async fn slow_objects_of_one_namespace_delay_no_network_of_another() -> Result<(
     })
     .await?;
 
-    // With four reconciles at a time, each of the three kinds of work would take more than a minute.
+    // With four reconciles at a time, each of the three kinds of work would take more than a
+    // minute.
     for number in 0..60 {
         let name = format!("forged-{number}");
         let mut forged = plain(&name, "tenant");

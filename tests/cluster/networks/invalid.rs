@@ -103,7 +103,8 @@ async fn an_invalid_stored_network_changes_nothing_until_it_is_corrected() -> Re
     let after = admin.must_get(NAD, "a/net").await?;
     ensure!(super::config(&after)?["vlan"] == 7);
 
-    // A network in another namespace that targets a third one, with the finalizer of an older operator. It can be deleted.
+    // A network in another namespace that targets a third one, with the finalizer of an older
+    // operator. It can be deleted.
     let mut outside = resident(NETWORK, "out", "default");
     outside["spec"]["networkNamespace"] = "a".into();
     outside["metadata"]["finalizers"] = json!([super::FINALIZER]);

@@ -1,4 +1,5 @@
-//! Networks of the upstream operator: equal NetworkAttachmentDefinitions are not written, and others are adopted.
+//! Networks of the upstream operator: equal NetworkAttachmentDefinitions are not written, and
+//! others are adopted.
 
 use anyhow::{Result, ensure};
 use http::Method;
@@ -51,7 +52,8 @@ pub(crate) async fn create_as_upstream(admin: &User, object: &Value) -> Result<V
         .object()
 }
 
-/// Creates a network for the namespace `default` and its NetworkAttachmentDefinition, like the upstream operator.
+/// Creates a network for the namespace `default` and its NetworkAttachmentDefinition, like the
+/// upstream operator.
 pub(crate) async fn provisioned_nad(admin: &User, name: &str) -> Result<()> {
     provisioned(admin, name).await?;
     let here = json!({
@@ -111,7 +113,8 @@ async fn equal_nads_are_not_written_and_others_are_adopted() -> Result<()> {
     scene.operator.start()?;
     scene.operator.ready().await?;
 
-    // An object without the owner annotation gets it. The operator removes fields that only the upstream operator owns.
+    // An object without the owner annotation gets it. The operator removes fields that only the
+    // upstream operator owns.
     has_nad(&admin, "a/older", |nad| {
         ensure!(nad["metadata"]["annotations"] == marks("older"));
         Ok(())

@@ -1,5 +1,5 @@
-//! Networks: each network has a NetworkAttachmentDefinition in the right namespace with the right content, and does not affect
-//! those of others.
+//! Networks: each network has a NetworkAttachmentDefinition in the right namespace with the right
+//! content, and does not affect those of others.
 
 mod conflicts;
 mod invalid;
@@ -29,7 +29,8 @@ const LAST: &str = "operator.sriovnetwork.openshift.io/last-network-namespace";
 /// The time during which something must not happen.
 const A_WHILE: Duration = Duration::from_millis(800);
 
-/// Starts an operator without webhooks, so that invalid networks reach the controller, and creates these namespaces.
+/// Starts an operator without webhooks, so that invalid networks reach the controller, and creates
+/// these namespaces.
 async fn scene(namespaces: &[&str]) -> Result<Scene> {
     let mut scene = installed(Scene::installed().await?, namespaces).await?;
     scene.operator.start()?;
@@ -53,8 +54,8 @@ async fn namespace(admin: &User, name: &str) -> Result<()> {
     admin.create(&object).await.map(drop)
 }
 
-/// Creates a network in the operator's namespace for another namespace. If `target` is empty, the network is for its own
-/// namespace.
+/// Creates a network in the operator's namespace for another namespace. If `target` is empty, the
+/// network is for its own namespace.
 fn network(kind: Kind, name: &str, target: &str) -> Value {
     let mut spec = json!({ "resourceName": "nics" });
     if !target.is_empty() {
@@ -142,7 +143,8 @@ async fn is_provisioned(admin: &User, kind: Kind, name: &str) -> Result<Value> {
     is(admin, kind, name, "NetworkReady", part).await
 }
 
-/// Replaces the spec and the annotations, like a tool that does not know the annotations of the operator.
+/// Replaces the spec and the annotations, like a tool that does not know the annotations of the
+/// operator.
 async fn replace(admin: &User, kind: Kind, name: &str, spec: &Value) -> Result<()> {
     eventually(PATIENCE, "the replacement to apply", async || {
         let mut object = admin.must_get(kind, name).await?;

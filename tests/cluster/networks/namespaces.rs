@@ -1,4 +1,5 @@
-//! Namespaces of NetworkAttachmentDefinitions: late namespaces, moves, and the deletion of old objects.
+//! Namespaces of NetworkAttachmentDefinitions: late namespaces, moves, and the deletion of old
+//! objects.
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -107,7 +108,8 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
 async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_others() -> Result<()> {
     let scene = scene(&["a", "b"]).await?;
     let admin = scene.admin();
-    // The annotation names a namespace that never existed, or is empty, as the upstream operator leaves it.
+    // The annotation names a namespace that never existed, or is empty, as the upstream operator
+    // leaves it.
     for (name, last) in [("never", "non-existent-namespace"), ("empty", "")] {
         let mut object = network(NETWORK, name, "a");
         object["metadata"]["annotations"] = json!({ LAST: last });
@@ -129,7 +131,8 @@ async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_othe
     is_provisioned(admin, NETWORK, "mine").await?;
     super::stays(admin, "b/mine", &users).await?;
 
-    // The operator adopts an object of an older upstream operator without an owner annotation, and moves it.
+    // The operator adopts an object of an older upstream operator without an owner annotation, and
+    // moves it.
     admin
         .create(&network(NETWORK, "adopted", "nowhere"))
         .await?;

@@ -1,4 +1,5 @@
-//! Users need the right to create a NetworkAttachmentDefinition before they can create or change a network.
+//! Users need the right to create a NetworkAttachmentDefinition before they can create or change a
+//! network.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -29,7 +30,8 @@ async fn grant_nads(cluster: &Cluster) -> Result<()> {
     account.grant("nads", &json!([rule]), Some("team")).await
 }
 
-/// Creates a user with all rights for networks in the namespace `team`, and without rights for NetworkAttachmentDefinitions.
+/// Creates a user with all rights for networks in the namespace `team`, and without rights for
+/// NetworkAttachmentDefinitions.
 async fn tenant(cluster: &Cluster) -> Result<User> {
     let account = Account::create(cluster, TENANT).await?;
     grant_networks(cluster, "team").await?;
@@ -59,7 +61,8 @@ async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
         manifests::namespace(cluster.admin(), name).await?;
     }
     let tenant = tenant(&cluster).await?;
-    // The rule applies shortly after the installation, even without the CRD of NetworkAttachmentDefinitions.
+    // The rule applies shortly after the installation, even without the CRD of
+    // NetworkAttachmentDefinitions.
     eventually(PATIENCE, "the denial", async || {
         let answer = tenant.ask_create(&resident(NETWORK, "net", "team")).await?;
         is_denied(&answer, "create", "team")
@@ -75,7 +78,8 @@ async fn a_network_gives_no_more_rights_than_its_nad() -> Result<()> {
     scene.is_ready().await?;
     let admin = scene.admin();
     for kind in KINDS {
-        // The operator handles an older network. Its owner can do everything except change what reaches the NAD.
+        // The operator handles an older network. Its owner can do everything except change what
+        // reaches the NAD.
         let existing = format!("team/{}", kind.name.to_lowercase());
         is_provisioned(admin, kind, &existing).await?;
         let marks = json!({ "metadata": {

@@ -1,4 +1,5 @@
-//! Pools with OVS hardware offload on OpenShift: each MachineConfigPool in a pool gets a MachineConfig.
+//! Pools with OVS hardware offload on OpenShift: each MachineConfigPool in a pool gets a
+//! MachineConfig.
 
 use std::time::Duration;
 
@@ -110,7 +111,8 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
         has_offload(&admin).await
     })
     .await?;
-    // The operator reads the MachineConfig after a repair. It can record a deletion before this read as a change.
+    // The operator reads the MachineConfig after a repair. It can record a deletion before this
+    // read as a change.
     scene.settled_writes().await?;
     admin.delete(MACHINE_CONFIG, CONFIG).await?;
     let created = eventually(PATIENCE, "the MachineConfig to exist again", async || {
@@ -125,7 +127,8 @@ async fn a_machine_config_exists_while_a_pool_needs_it() -> Result<()> {
     })
     .await?;
 
-    // Two pools name the MachineConfigPool. The MachineConfig exists until no pool names it. Then the finalizer is removed.
+    // Two pools name the MachineConfigPool. The MachineConfig exists until no pool names it. Then
+    // the finalizer is removed.
     admin.create(&pool("second", "workers")).await?;
     has_finalizer(&admin, "second", true).await?;
     admin.delete(POOL, "first").await?;

@@ -1,5 +1,5 @@
-//! Node policies: the node states, the configuration of the device plugins and the node labels that result from policies, pools,
-//! nodes and reported NICs.
+//! Node policies: the node states, the configuration of the device plugins and the node labels that
+//! result from policies, pools, nodes and reported NICs.
 
 use std::time::Duration;
 
@@ -162,7 +162,8 @@ async fn version(admin: &User, kind: crate::support::kinds::Kind, name: &str) ->
     Ok(version_of(&admin.must_get(kind, name).await?))
 }
 
-/// Returns a text that changes with each write of an object, except for the conditions of a node state.
+/// Returns a text that changes with each write of an object, except for the conditions of a node
+/// state.
 fn version_of(object: &Value) -> String {
     let metadata = &object["metadata"];
     if object["kind"] != NODE_STATE.name {
@@ -308,7 +309,8 @@ async fn a_node_joins_changes_its_labels_and_is_deleted() -> Result<()> {
     has_label(admin, "node-0", None).await?;
     offers(admin, "node-0", None).await?;
 
-    // The node gets the label again, until the config is deleted. The garbage collector deletes the node states.
+    // The node gets the label again, until the config is deleted. The garbage collector deletes the
+    // node states.
     let relabel = json!({ "metadata": { "labels": { WORKER: "" } } });
     admin.merge(NODE, "node-0", &relabel).await?;
     has_label(admin, "node-0", Some("Disabled")).await?;
@@ -405,7 +407,8 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
     })
     .await?;
 
-    // Changes that affect only the device plugin do not change the node state. The operator restarts the device plugin.
+    // Changes that affect only the device plugin do not change the node state. The operator
+    // restarts the device plugin.
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": { "name": "plugin-0", "namespace": NAMESPACE, "labels": { "app": "sriov-device-plugin" } },
@@ -431,7 +434,8 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
     let after = version(admin, NODE_STATE, "node-0").await?;
     ensure!(before == after, "the state was written");
 
-    // A compromised node can collect many large pods, so the lists for the restart and for the condition `Ready` have small pages.
+    // A compromised node can collect many large pods, so the lists for the restart and for the
+    // condition `Ready` have small pages.
     let mut lists = scene.cluster.calls()?;
     lists.retain(|call| call.verb == "list" && call.uri.contains("/pods?"));
     lists.retain(|call| call.uri.contains("sriov-device-plugin"));
@@ -740,7 +744,8 @@ fn protobuf_field(number: usize, content: &[u8]) -> Vec<u8> {
     [&field, content].concat()
 }
 
-/// Replaces a Node by one that is too deep for an event in JSON. The API server accepts this depth only in protobuf.
+/// Replaces a Node by one that is too deep for an event in JSON. The API server accepts this depth
+/// only in protobuf.
 async fn make_unencodable(admin: &User, node: &str) -> Result<()> {
     let field = protobuf_field;
     let deep = format!("{}{{}}{}", r#"{"f:a":"#.repeat(9998), "}".repeat(9998));

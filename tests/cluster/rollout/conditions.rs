@@ -1,4 +1,5 @@
-//! The status of policies, pools and node states during a rollout, with a stand-in for the config daemons.
+//! The status of policies, pools and node states during a rollout, with a stand-in for the config
+//! daemons.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -311,7 +312,8 @@ async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload
     admin.create(&pool).await?;
     let first = "w-1, w-2, w-3";
     has(admin, (POOL, "all"), ("Degraded", "True"), first).await?;
-    // A new leader changes existing conditions only after some seconds, so that these writes can be the last ones.
+    // A new leader changes existing conditions only after some seconds, so that these writes can be
+    // the last ones.
     for node in nodes {
         has(admin, (NODE_STATE, node), ("Degraded", "True"), "").await?;
     }

@@ -123,7 +123,8 @@ impl Rollout {
         .await
     }
 
-    /// Runs the config daemons for a while, and checks that the nodes have these specs all the time.
+    /// Runs the config daemons for a while, and checks that the nodes have these specs all the
+    /// time.
     pub(super) async fn keeps(&mut self, expected: &[i64]) -> Result<()> {
         let began = Instant::now();
         self.run_until("the specs must not change", async |rollout| {
@@ -137,7 +138,8 @@ impl Rollout {
         .await
     }
 
-    /// Waits until `sriov-operator status` says that nodes wait for this reason. The text must contain `says`.
+    /// Waits until `sriov-operator status` says that nodes wait for this reason. The text must
+    /// contain `says`.
     pub(super) async fn is_in_status(
         &mut self,
         nodes: &[&str],

@@ -1,4 +1,5 @@
-//! Rollouts that an administrator holds: a pause, canaries and invalid annotations, with a stand-in for the config daemons.
+//! Rollouts that an administrator holds: a pause, canaries and invalid annotations, with a stand-in
+//! for the config daemons.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -389,7 +390,8 @@ async fn a_paused_pool_with_an_invalid_selector_keeps_holding_its_nodes() -> Res
     let selector = |expressions: Value| json!({ "spec": { "nodeSelector": { "matchExpressions": expressions } } });
     let invalid = selector(json!([{ "key": WORKER, "operator": "exists" }]));
     let pool = rollout.admin.merge(POOL, "workers", &invalid).await?;
-    // The operator has different watches for pools and policies, so it could see the policy before the pause.
+    // The operator has different watches for pools and policies, so it could see the policy before
+    // the pause.
     rollout
         .run_until("the operator must know the pool", async |rollout| {
             let stored = rollout.admin.must_get(POOL, "workers").await?;

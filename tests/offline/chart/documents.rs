@@ -1,5 +1,5 @@
-//! Checks that generated files are up to date: the table of values, the install manifest, the CRDs, and the metrics in alerts and
-//! the dashboard. `make generate` writes the first two.
+//! Checks that generated files are up to date: the table of values, the install manifest, the CRDs,
+//! and the metrics in alerts and the dashboard. `make generate` writes the first two.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -37,8 +37,8 @@ fn the_readme_lists_every_value_with_its_default() -> Result<()> {
     generated::check(README, &format!("{before}{OPENS}{table}{CLOSES}{after}"))
 }
 
-/// Returns the table of values in the order of the file. A value needs a comment that starts with "--", or such a comment above
-/// or below it.
+/// Returns the table of values in the order of the file. A value needs a comment that starts with
+/// "--", or such a comment above or below it.
 fn table(values_yaml: &str) -> Result<String> {
     let values: Value = serde_saphyr::from_str(values_yaml)?;
     let mut rows = String::from("| value | default | meaning |\n| --- | --- | --- |\n");
@@ -148,7 +148,8 @@ fn the_script_for_images_takes_the_newest_release_and_its_digest() -> Result<()>
     for file in ["update-images.sh", "chart/values.yaml"] {
         fs::copy(root().join("deploy").join(file), deploy.join(file))?;
     }
-    // git finds these releases in every repository, and the registry has the digest of only one image.
+    // git finds these releases in every repository, and the registry has the digest of only one
+    // image.
     let tools_and_answers = [
         (
             "git",

@@ -1,5 +1,5 @@
-//! Renders the chart with many values and both versions of Helm. The operator must accept the environment, and Helm must explain
-//! invalid values.
+//! Renders the chart with many values and both versions of Helm. The operator must accept the
+//! environment, and Helm must explain invalid values.
 
 use std::collections::BTreeSet;
 

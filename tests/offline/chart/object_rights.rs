@@ -1,4 +1,5 @@
-//! Generates the operator's rights on the objects of the components, so that a new component needs no change in the roles.
+//! Generates the operator's rights on the objects of the components, so that a new component needs
+//! no change in the roles.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

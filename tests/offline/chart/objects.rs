@@ -107,7 +107,8 @@ fn two_replicas_stay_available_during_upgrades_and_drains() -> Result<()> {
     Ok(())
 }
 
-/// Every user can give a pod the highest class, and the kubelet then evicts pods of lower classes despite their disruption budget.
+/// Every user can give a pod the highest class, and the kubelet then evicts pods of lower classes
+/// despite their disruption budget.
 #[test]
 fn no_pod_can_preempt_the_operator() -> Result<()> {
     let objects = render(&json!({}))?;

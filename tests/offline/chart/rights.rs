@@ -186,11 +186,12 @@ fn rights_without_a_name_only_allow_reads_creation_and_configuration() -> Result
                 "create" => may_post,
                 // A repeated Event increases its count.
                 "patch" if resource == Some("events") => true,
-                // The operator labels a node for the device plugin, restarts the pods of the plugin, and cordons the node for a
-                // drain.
+                // The operator labels a node for the device plugin, restarts the pods of the
+                // plugin, and cordons the node for a drain.
                 "patch" if key == Some(("", "nodes")) => true,
                 "delete" if key == Some(("", "pods")) => true,
-                // It lets the device plugin start while a drain is held, which needs only the pods of its namespace.
+                // It lets the device plugin start while a drain is held, which needs only the pods
+                // of its namespace.
                 "patch" if key == Some(("", "pods")) => {
                     cluster_rules.is_some_and(|all| !all.contains(rule))
                 }
@@ -228,7 +229,8 @@ fn rights_for_secrets_and_roles_depend_on_the_values() -> Result<()> {
     Ok(())
 }
 
-/// Returns true for the workloads of dedicated webhook servers, which the operator only deletes if it serves in its own process.
+/// Returns true for the workloads of dedicated webhook servers, which the operator only deletes if
+/// it serves in its own process.
 fn is_of_dedicated_webhooks(object: ObjectName) -> bool {
     let webhooks = [Component::OperatorWebhook, Component::Injector];
     let shared = [

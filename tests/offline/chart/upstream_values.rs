@@ -472,7 +472,8 @@ fn a_certificate_switch_that_another_value_overrules_has_no_effect() -> Result<(
     Ok(())
 }
 
-/// The upstream chart creates no Certificate while the webhooks are off, so it installs without cert-manager.
+/// The upstream chart creates no Certificate while the webhooks are off, so it installs without
+/// cert-manager.
 #[test]
 fn webhooks_that_are_off_do_not_need_cert_manager() -> Result<()> {
     let manager = json!({ "certManager": { "enabled": true, "generateSelfSigned": true } });

@@ -1,5 +1,5 @@
-//! Checks the commands in the documentation. The commands of `sriov-operator` must have valid arguments and run without any
-//! variable, and the targets of `make` must exist.
+//! Checks the commands in the documentation. The commands of `sriov-operator` must have valid
+//! arguments and run without any variable, and the targets of `make` must exist.
 
 use std::fs::File;
 use std::os::unix::fs::symlink;
@@ -115,7 +115,8 @@ fn documented_commands_are_valid() -> Result<()> {
     Ok(())
 }
 
-/// `plan` exits with 0 whatever it predicts, so a block that also applies the file can reboot nodes before anybody has read the plan.
+/// `plan` exits with 0 whatever it predicts, so a block that also applies the file can reboot nodes
+/// before anybody has read the plan.
 #[test]
 fn no_block_applies_what_it_plans() -> Result<()> {
     for page in pages::all()? {
@@ -151,7 +152,8 @@ fn documented_commands_tell_helm_the_version_of_kubernetes() -> Result<()> {
     Ok(())
 }
 
-/// As with `env -i`: there are no variables and no kubeconfig. A command that needs a cluster says how to name one.
+/// As with `env -i`: there are no variables and no kubeconfig. A command that needs a cluster says
+/// how to name one.
 #[test]
 fn documented_commands_need_no_variables() -> Result<()> {
     let home = tempfile::tempdir()?;

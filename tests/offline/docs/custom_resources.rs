@@ -65,7 +65,8 @@ fn write_fields(text: &mut String, parent: &str, object: &Value) -> Result<()> {
             constraints(field)?
         )?;
         match field.get("items") {
-            // Conditions have the fields that Kubernetes defines, and `docs/reference/conditions.md` lists their values.
+            // Conditions have the fields that Kubernetes defines, and
+            // `docs/reference/conditions.md` lists their values.
             Some(_) if name == "conditions" => {}
             Some(item) => write_fields(text, &format!("{path}[]"), item)?,
             None => write_fields(text, &path, field)?,

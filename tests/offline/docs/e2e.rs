@@ -1,4 +1,5 @@
-//! The end-to-end suite runs the commands of the pages: it extracts each code block with a mark such as `e2e:install`.
+//! The end-to-end suite runs the commands of the pages: it extracts each code block with a mark
+//! such as `e2e:install`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

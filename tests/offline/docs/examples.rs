@@ -1,5 +1,5 @@
-//! Examples with their output: the manifests in `tests/data/admission`, and the YAML blocks of two pages. `sriov-operator` checks each
-//! example for the recorded nodes.
+//! Examples with their output: the manifests in `tests/data/admission`, and the YAML blocks of two
+//! pages. `sriov-operator` checks each example for the recorded nodes.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -43,7 +43,8 @@ fn the_plan_has_the_shown_output() -> Result<()> {
     Ok(())
 }
 
-/// Compares the output of a command for each YAML block with the next text block. Returns the number of examples.
+/// Compares the output of a command for each YAML block with the next text block. Returns the
+/// number of examples.
 fn settle_examples(page: &str, command: &[&str]) -> Result<usize> {
     let mut page = Page::read(page)?;
     let mut seen = 0;

@@ -1,5 +1,5 @@
-//! The generated parts of the documentation: the command line, the settings, the feature gates, the metrics, the images, the NICs and the errors
-//! of the config daemon.
+//! The generated parts of the documentation: the command line, the settings, the feature gates, the
+//! metrics, the images, the NICs and the errors of the config daemon.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -119,7 +119,8 @@ fn plugin_commands() -> Result<Vec<(String, String, Vec<Argument>)>> {
 fn the_command_line() -> Result<()> {
     let commands = plugin_commands()?;
     let all = || commands.iter().flat_map(|(_, _, arguments)| arguments);
-    // `--output` has another description for most commands, so the name would not identify a shared one.
+    // `--output` has another description for most commands, so the name would not identify a shared
+    // one.
     let is_shared = |argument: &&Argument| {
         argument.name != "output" && all().filter(|it| it == argument).count() >= SHARED_FROM
     };

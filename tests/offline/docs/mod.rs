@@ -1,5 +1,5 @@
-//! Tests of the documentation: generated parts are up to date, commands are valid, and examples have the shown output.
-//! `make generate` updates the generated parts and the outputs.
+//! Tests of the documentation: generated parts are up to date, commands are valid, and examples
+//! have the shown output. `make generate` updates the generated parts and the outputs.
 
 mod commands;
 mod custom_resources;

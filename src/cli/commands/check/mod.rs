@@ -5,8 +5,8 @@
 //! dump | API server | none -> ClusterState +-> Checker, node_states -> CheckReport
 //! ```
 //!
-//! [`Checker`] calls the functions that answer the API server. Like the API server, it first sets the defaults and validates the
-//! schema. The command changes nothing.
+//! [`Checker`] calls the functions that answer the API server. Like the API server, it first sets
+//! the defaults and validates the schema. The command changes nothing.
 
 mod node_states;
 mod read;
@@ -38,20 +38,24 @@ use crate::{
 
 /// Check objects with the rules of admission, without applying them.
 ///
-/// The command prints the errors and warnings of SR-IOV custom resources and pods. It also prints the virtual functions that a policy
-/// uses, the NetworkAttachmentDefinition of a network, what the injector adds to a pod, and the node states that change.
+/// The command prints the errors and warnings of SR-IOV custom resources and pods. It also prints
+/// the virtual functions that a policy uses, the NetworkAttachmentDefinition of a network, what the
+/// injector adds to a pod, and the node states that change.
 ///
-/// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid objects count for the objects after them.
-/// Nodes, node states, NetworkAttachmentDefinitions and ConfigMaps in the files
-/// count as part of the cluster. The command names each file that it cannot use, and checks the others.
+/// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid
+/// objects count for the objects after them. Nodes, node states, NetworkAttachmentDefinitions and
+/// ConfigMaps in the files count as part of the cluster. The command names each file that it cannot
+/// use, and checks the others.
 ///
-/// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not usable.
+/// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not
+/// usable.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator check policy.yaml
   sriov-operator check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
-    /// YAML or JSON files with objects or Lists, at most 64 MiB each, or directories with such files. - means standard input.
+    /// YAML or JSON files with objects or Lists, at most 64 MiB each, or directories with such
+    /// files. - means standard input.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
     /// A file or a directory to check, as with kubectl. You can repeat the flag.

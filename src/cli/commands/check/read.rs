@@ -37,7 +37,8 @@ const WORKLOAD_KINDS: [&str; 4] = [
     "ResourceClaimTemplate",
 ];
 
-/// Reads the objects that the documents depend on. Gives pods the namespace that kubectl would choose.
+/// Reads the objects that the documents depend on. Gives pods the namespace that kubectl would
+/// choose.
 pub(super) async fn read_cluster(
     source: &SourceArgs,
     documents: &mut [Document],
@@ -79,14 +80,15 @@ fn has_custom_resource(documents: &[Document]) -> bool {
         .any(|kind| ResourceKind::parse(kind).is_some())
 }
 
-/// Reads only the networks that the pods select. Fails if the user may not read one of them, because
-/// it decides the verdict.
+/// Reads only the networks that the pods select. Fails if the user may not read one of them,
+/// because it decides the verdict.
 async fn read_as_tenant(
     source: &SourceArgs,
     mut cluster: ConnectedCluster,
     documents: &mut [Document],
 ) -> Result<ClusterState> {
-    // A tenant cannot see the operator, so the flag names the namespace of the pods, as with kubectl.
+    // A tenant cannot see the operator, so the flag names the namespace of the pods, as with
+    // kubectl.
     if let Some(namespace) = source.cluster.namespace_flag() {
         set_default_namespace(documents, namespace);
         cluster = source.cluster.connect_to(None).await?;

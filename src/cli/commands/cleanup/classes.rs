@@ -1,4 +1,5 @@
-//! Deletes the `DeviceClass`es of DRA pools. They have no namespace, so Kubernetes does not delete them with the config.
+//! Deletes the `DeviceClass`es of DRA pools. They have no namespace, so Kubernetes does not delete
+//! them with the config.
 
 use kube::{ResourceExt, api::ListParams};
 
@@ -22,7 +23,8 @@ impl Cleaner {
         for class in classes {
             match self.delete(&api, "DeviceClass", &class.metadata).await {
                 Ok(()) => self.print_step(&format!("remove DeviceClass {}", class.name_any())),
-                // The chart value was turned off too early. A class without a driver must not stop the uninstallation.
+                // The chart value was turned off too early. A class without a driver must not stop
+                // the uninstallation.
                 Err(error) if error.is_forbidden() => output::print_to_stderr(error),
                 Err(error) => self.problems.push(error.into()),
             }

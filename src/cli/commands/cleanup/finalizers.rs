@@ -1,5 +1,5 @@
-//! Finalizers on the networks and pools of users. Without an operator, nobody else removes them, and the objects could not be
-//! deleted.
+//! Finalizers on the networks and pools of users. Without an operator, nobody else removes them,
+//! and the objects could not be deleted.
 
 use std::fmt::Debug;
 
@@ -28,7 +28,8 @@ use crate::{
     },
 };
 
-/// The number of times that the command tries to change an object that others change at the same time.
+/// The number of times that the command tries to change an object that others change at the same
+/// time.
 const ATTEMPTS: usize = 3;
 
 impl Cleaner {
@@ -90,7 +91,8 @@ impl Cleaner {
         }
     }
 
-    /// Lists the objects with finalizers. Keeps only a part of their metadata, because users can create very large objects.
+    /// Lists the objects with finalizers. Keeps only a part of their metadata, because users can
+    /// create very large objects.
     async fn list<K: Resource<DynamicType = ()>>(
         &self,
         namespace: Option<&str>,
@@ -143,8 +145,9 @@ impl Cleaner {
     }
 }
 
-/// Returns true if the owner of an object can cause the error. The owner can keep changing the object, make it too large for etcd, or store
-/// invalid metadata. So only an error about the caller or the connection fails the command.
+/// Returns true if the owner of an object can cause the error. The owner can keep changing the
+/// object, make it too large for etcd, or store invalid metadata. So only an error about the caller
+/// or the connection fails the command.
 fn can_user_cause(error: &CallError) -> bool {
     let is_about_object = |status: &Status| !matches!(status.code, 401 | 403 | 429 | 503);
     error.is_timeout() || error.status().is_some_and(is_about_object)

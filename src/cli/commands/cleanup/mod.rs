@@ -1,4 +1,5 @@
-//! `sriov-operator cleanup`: deletes everything that the operator manages, with or without a running operator.
+//! `sriov-operator cleanup`: deletes everything that the operator manages, with or without a
+//! running operator.
 //!
 //! ```text
 //! delete the config -> an operator that runs deletes what it deployed
@@ -6,8 +7,9 @@
 //! finalizers that nobody else removes -> labels and annotations of the nodes -> the Lease
 //! ```
 //!
-//! An error delays no other step. The policies, networks and pools of the users stay, as do the CRDs
-//! and the node states with settings. A second installation is cleaned only in its own namespace.
+//! An error delays no other step. The policies, networks and pools of the users stay, as do the
+//! CRDs and the node states with settings. A second installation is cleaned only in its own
+//! namespace.
 
 mod classes;
 mod finalizers;
@@ -67,10 +69,11 @@ const SILENT_WAIT: Duration = Duration::from_secs(2);
 
 /// Delete what the operator deployed, even if no operator runs.
 ///
-/// The command deletes the SriovOperatorConfig named default, the webhook configurations, all components and the certificates. Then it
-/// removes the finalizers, labels and annotations of the operator from other objects. Policies, networks, pools, the CRDs and the
-/// node states with settings stay. You can repeat the command. If it fails, it names what is left.
-/// It changes nothing if the operator is in another namespace.
+/// The command deletes the SriovOperatorConfig named default, the webhook configurations, all
+/// components and the certificates. Then it removes the finalizers, labels and annotations of the
+/// operator from other objects. Policies, networks, pools, the CRDs and the node states with
+/// settings stay. You can repeat the command. If it fails, it names what is left. It changes
+/// nothing if the operator is in another namespace.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator cleanup --dry-run
@@ -82,8 +85,8 @@ pub(crate) struct CleanupCommand {
     /// Print what the command would do, and change nothing.
     #[arg(long, conflicts_with = "cert_manager_secrets")]
     dry_run: bool,
-    /// Delete only those of these Secrets that contain a certificate of cert-manager. The chart uses this after it has
-    /// deleted the Certificates.
+    /// Delete only those of these Secrets that contain a certificate of cert-manager. The chart
+    /// uses this after it has deleted the Certificates.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', hide = true)]
     cert_manager_secrets: Vec<String>,
     #[command(flatten)]
@@ -216,7 +219,8 @@ impl Cleaner {
         }
     }
 
-    /// Deletes the config, so that a running operator deploys nothing more. No webhook denies a deletion.
+    /// Deletes the config, so that a running operator deploys nothing more. No webhook denies a
+    /// deletion.
     async fn delete_config(&mut self) {
         let config = match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) => config,
@@ -236,7 +240,8 @@ impl Cleaner {
         }
     }
 
-    /// Waits until a running operator has deleted everything. If there is none, this process takes the Lease and does it.
+    /// Waits until a running operator has deleted everything. If there is none, this process takes
+    /// the Lease and does it.
     async fn delete_everything(
         &mut self,
         election: LeaderElection,
@@ -267,7 +272,8 @@ impl Cleaner {
         loop {
             let leads = !may_lead || *leadership.borrow_and_update() == Leadership::Leading;
             let mut problems = Vec::new();
-            // If the running operator has not finished after half of the timeout, this process deletes the objects too.
+            // If the running operator has not finished after half of the timeout, this process
+            // deletes the objects too.
             if leads || began.elapsed() >= timeout / 2 {
                 problems = self.tear_down().await;
             }
@@ -306,8 +312,8 @@ impl Cleaner {
         }
     }
 
-    /// Does what the operator does when its config is deleted: deletes the components and the certificates, and removes the
-    /// finalizer.
+    /// Does what the operator does when its config is deleted: deletes the components and the
+    /// certificates, and removes the finalizer.
     async fn tear_down(&mut self) -> Vec<CleanupProblem> {
         self.applier.forget();
         let mut problems = Vec::new();
@@ -372,7 +378,8 @@ impl Cleaner {
         self.read(&self.namespaced(), "Lease", LEASE_NAME).await
     }
 
-    /// Deletes the Lease, unless an operator holds it. Ignores errors, because a remaining Lease blocks nothing.
+    /// Deletes the Lease, unless an operator holds it. Ignores errors, because a remaining Lease
+    /// blocks nothing.
     async fn delete_lease(&mut self) {
         let Ok(Some(lease)) = self.lease().await else {
             return;

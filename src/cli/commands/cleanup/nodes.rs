@@ -1,5 +1,6 @@
-//! Removes the changes of the operator from Nodes and MachineConfigPools: a label, annotations, and the cordon or the pause of a drain
-//! that did not end. Without an operator, nobody else removes them.
+//! Removes the changes of the operator from Nodes and MachineConfigPools: a label, annotations, and
+//! the cordon or the pause of a drain that did not end. Without an operator, nobody else removes
+//! them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -70,7 +71,8 @@ impl NodePatch {
 }
 
 impl Cleaner {
-    /// Removes labels, annotations and cordons of the operator from the Nodes, and ends its pauses of MachineConfigPools.
+    /// Removes labels, annotations and cordons of the operator from the Nodes, and ends its pauses
+    /// of MachineConfigPools.
     pub(super) async fn clean_nodes(&mut self, timeout: Duration) {
         self.release_nodes(timeout).await;
         if let Err(error) = self.patch_nodes().await {

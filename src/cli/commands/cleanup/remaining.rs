@@ -29,7 +29,8 @@ impl Cleaner {
             .is_err_and(|error| error.is_forbidden())
     }
 
-    /// Returns the objects of the operator that still exist, and the errors of those that cannot be read.
+    /// Returns the objects of the operator that still exist, and the errors of those that cannot be
+    /// read.
     pub(super) async fn remaining_objects(&self) -> (Vec<RemainingObject>, Vec<CleanupProblem>) {
         let mut remaining = Vec::new();
         let mut problems = Vec::new();

@@ -1,4 +1,5 @@
-//! The cluster as the operator would find it: the live objects, with the objects of the files as if they were applied.
+//! The cluster as the operator would find it: the live objects, with the objects of the files as if
+//! they were applied.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +30,8 @@ type LiveKey = (String, String, String);
 /// Everything that the controllers would read.
 pub(super) struct DiffCluster {
     pub(super) connected: ConnectedCluster,
-    /// The state of the cluster for admission, with the objects of the files and the settings of the operator.
+    /// The state of the cluster for admission, with the objects of the files and the settings of
+    /// the operator.
     pub(super) state: ClusterState,
     /// The live DaemonSet of the config daemon.
     pub(super) daemon: Option<DaemonSet>,
@@ -39,12 +41,14 @@ pub(super) struct DiffCluster {
     pub(super) platform: Platform,
     pub(super) stored_fields: StoredFields,
     pub(super) nic_list: NicListEffects,
-    /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces, without their status.
+    /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces,
+    /// without their status.
     live: BTreeMap<LiveKey, Value>,
 }
 
 impl DiffCluster {
-    /// Reads the cluster, and applies the deletions and the files. Fails if the cluster would deny one of the objects.
+    /// Reads the cluster, and applies the deletions and the files. Fails if the cluster would deny
+    /// one of the objects.
     pub(super) async fn read(
         connected: &ConnectedCluster,
         settings: Settings,

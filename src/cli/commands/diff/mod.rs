@@ -5,8 +5,8 @@
 //! cluster, files -> DiffCluster --+-> components, nodes, networks, pools -> DiffReport -> text
 //! ```
 //!
-//! Each part asks the functions that the controllers use for the desired state, and computes the result of their writes. The command
-//! sends read requests only.
+//! Each part asks the functions that the controllers use for the desired state, and computes the
+//! result of their writes. The command sends read requests only.
 
 mod cluster;
 mod components;
@@ -45,17 +45,21 @@ use crate::{
 
 /// Show what the operator would change in the cluster if it started now.
 ///
-/// The command compares the objects that the operator manages with their desired state, and prints the differences like `kubectl diff`.
-/// It changes nothing, needs only read permissions, and also works while the upstream operator runs. So you can test a migration, an
-/// upgrade or a change of the settings.
+/// The command compares the objects that the operator manages with their desired state, and prints
+/// the differences like `kubectl diff`. It changes nothing, needs only read permissions, and also
+/// works while the upstream operator runs. So you can test a migration, an upgrade or a change of
+/// the settings.
 ///
-/// Losses come first: stored fields that the CRDs of this version remove, used NICs that the list in
-/// the files lacks, and workloads whose next pods get no VF. Run the command before you apply CRDs.
+/// Losses come first: stored fields that the CRDs of this version remove, used NICs that the list
+/// in the files lacks, and workloads whose next pods get no VF. Run the command before you apply
+/// CRDs.
 ///
-/// The settings are those of the Deployment of the operator. All flags and variables of `sriov-operator run` override them. Without a
-/// Deployment, they have the defaults of this version.
+/// The settings are those of the Deployment of the operator. All flags and variables of
+/// `sriov-operator run` override them. Without a Deployment, they have the defaults of this
+/// version.
 ///
-/// The exit code is 0 without a difference, 1 if the operator would change or lose something, and 2 if the command fails.
+/// The exit code is 0 without a difference, 1 if the operator would change or lose something, and 2
+/// if the command fails.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator diff
@@ -63,9 +67,10 @@ use crate::{
   sriov-operator diff --delete fast
   helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | sriov-operator diff -f -")]
 pub(crate) struct DiffCommand {
-    /// YAML or JSON file, or a directory of them, with objects that you want to apply: the SriovOperatorConfig, policies, pools, networks,
-    /// or the Deployment of the operator with its settings. Custom resources are merged into the stored ones, as by `kubectl apply`. -
-    /// means standard input. You can repeat the flag.
+    /// YAML or JSON file, or a directory of them, with objects that you want to apply: the
+    /// SriovOperatorConfig, policies, pools, networks, or the Deployment of the operator with its
+    /// settings. Custom resources are merged into the stored ones, as by `kubectl apply`. - means
+    /// standard input. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.

@@ -1,4 +1,5 @@
-//! The `NetworkAttachmentDefinition`s of the networks, and the finalizers and annotations of the networks.
+//! The `NetworkAttachmentDefinition`s of the networks, and the finalizers and annotations of the
+//! networks.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -126,7 +127,8 @@ fn read<T: DeserializeOwned>(object: &Value) -> Result<Cached<T>> {
     Ok(cached(object, serde_json::from_value(object.clone())?))
 }
 
-/// Adds the `NetworkAttachmentDefinition`s that the operator creates, changes or deletes for a network.
+/// Adds the `NetworkAttachmentDefinition`s that the operator creates, changes or deletes for a
+/// network.
 fn add_nads(
     cluster: &DiffCluster,
     network: &NetworkRef,

@@ -1,4 +1,5 @@
-//! The objects that follow from the node policies: node states, the labels of nodes, and the configuration of the device plugins.
+//! The objects that follow from the node policies: node states, the labels of nodes, and the
+//! configuration of the device plugins.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +106,8 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     }
 }
 
-/// Returns a Node before and after its label for the device plugin changes. Other parts of the Node do not matter.
+/// Returns a Node before and after its label for the device plugin changes. Other parts of the Node
+/// do not matter.
 fn with_plugin_label(cluster: &DiffCluster, name: &str, value: Option<&str>) -> Preview {
     let before = cluster.live("Node", "", name).map(|node| {
         let labels = &node["metadata"]["labels"];

@@ -129,7 +129,8 @@ impl ObjectChange {
         format!("{action} {}\n", self.name())
     }
 
-    /// Returns a unified diff. A missing object has the name `/dev/null`, as other diff programs expect.
+    /// Returns a unified diff. A missing object has the name `/dev/null`, as other diff programs
+    /// expect.
     fn diff(&self, colors: bool) -> Result<String> {
         let yaml = |object: &Option<Value>| -> Result<String> {
             let Some(object) = object else {

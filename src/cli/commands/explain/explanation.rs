@@ -8,7 +8,8 @@ use crate::base::text::{MAX_LINE, one_line, shorten};
 
 /// The longest answer, in bytes. It can contain text from the cluster.
 const MAX_TEXT_BYTES: usize = 1024;
-/// The longest message of another program, in bytes. The kubelet and Multus put long prefixes before the cause.
+/// The longest message of another program, in bytes. The kubelet and Multus put long prefixes
+/// before the cause.
 pub(super) const MAX_MESSAGE: usize = 16 << 10;
 /// The most fields that an answer names.
 const MAX_EVIDENCE: usize = 10;

@@ -4,8 +4,9 @@
 //! API server -- FactReader --> NodeFacts | PodFacts -- one file for each question --> Explanation --> ExplainReport
 //! ```
 //!
-//! Only the reader sends requests, with the permissions of the user. A question is a pure function: plain data go in, and answers come
-//! out. To add a question, add a file to `node` or `pod`, and add it to the list in its `mod.rs`.
+//! Only the reader sends requests, with the permissions of the user. A question is a pure function:
+//! plain data go in, and answers come out. To add a question, add a file to `node` or `pod`, and
+//! add it to the list in its `mod.rs`.
 
 mod events;
 mod explanation;
@@ -41,18 +42,20 @@ const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise
 
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///
-/// Each answer names the fields on which it is based, and the next command. The command reads the cluster with your permissions and
-/// changes nothing. It names the permissions that you lack.
+/// Each answer names the fields on which it is based, and the next command. The command reads the
+/// cluster with your permissions and changes nothing. It names the permissions that you lack.
 ///
-/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot read the object, or finds no problem but
-/// cannot check everything. A running pod that has all its interfaces needs no further check.
+/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot
+/// read the object, or finds no problem but cannot check everything. A running pod that has all its
+/// interfaces needs no further check.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator explain node/worker-1
   sriov-operator explain pod/default/example")]
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
-    /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or the kubeconfig names.
+    /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or
+    /// the kubeconfig names.
     #[arg(value_name = "OBJECT")]
     target: String,
     /// The name, if OBJECT is only node or pod.

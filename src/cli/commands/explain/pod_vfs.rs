@@ -20,7 +20,8 @@ use crate::{
     },
 };
 
-/// Returns a problem if a running pod has lost a VF, or has one that now belongs to another resource.
+/// Returns a problem if a running pod has lost a VF, or has one that now belongs to another
+/// resource.
 pub(super) fn explain(
     pod: &Pod,
     state: &SriovNetworkNodeState,

@@ -98,8 +98,8 @@ impl HostNetwork {
             .any(|nic| nic.pci_address == pci_address && nic.link == LinkState::NoCarrier)
     }
 
-    /// Returns the strongest sign that the node uses a NIC. The link says nothing if a policy uses the NIC, because the config daemon
-    /// has set it up.
+    /// Returns the strongest sign that the node uses a NIC. The link says nothing if a policy uses
+    /// the NIC, because the config daemon has set it up.
     pub(super) fn traffic_sign(&self, pci_address: &str, has_policy: bool) -> Option<TrafficSign> {
         let nic = self
             .nics

@@ -106,7 +106,8 @@ pub(super) fn write(
     )
 }
 
-/// Returns a text as a YAML scalar on one line, with quotes unless every parser reads it as this text.
+/// Returns a text as a YAML scalar on one line, with quotes unless every parser reads it as this
+/// text.
 pub(super) fn scalar(text: &str) -> String {
     let is_plain = text.starts_with(|it: char| it.is_ascii_alphabetic())
         && text

@@ -37,11 +37,12 @@ use crate::{
 
 /// Print a policy and a network for a NIC, for kernel networking, DPDK or RDMA.
 ///
-/// The command looks at the NICs, the policies and the IPAM plugins of the cluster, and changes nothing. If other policies use the
-/// NIC, the new one gets the next free VFs. The objects pass `check`. Warnings go to standard error.
+/// The command looks at the NICs, the policies and the IPAM plugins of the cluster, and changes
+/// nothing. If other policies use the NIC, the new one gets the next free VFs. The objects pass
+/// `check`. Warnings go to standard error.
 ///
-/// The exit code is 0 if the command has printed the objects, 1 if the cluster cannot have such a network, and 2 if a flag is
-/// invalid or the command cannot read the cluster.
+/// The exit code is 0 if the command has printed the objects, 1 if the cluster cannot have such a
+/// network, and 2 if a flag is invalid or the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator generate --nic enp1s0 --vfs 4 --subnet 192.0.2.0/24 > fast.yaml
@@ -53,7 +54,8 @@ pub(crate) struct GenerateCommand {
     /// Do not look at a cluster. This is the default without a kubeconfig.
     #[arg(long)]
     offline: bool,
-    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
+    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the
+    /// operator, or openshift.io.
     #[arg(long, env, hide_env_values = true, value_name = "PREFIX")]
     resource_prefix: Option<String>,
     /// Format of the objects. JSON has no comments.

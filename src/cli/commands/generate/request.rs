@@ -16,7 +16,8 @@ use crate::{
 
 #[derive(Debug, clap::Args)]
 pub(super) struct NetworkRequest {
-    /// Name or PCI address of the NIC, as `nics` shows it. If the name differs between nodes, repeat the flag or use commas.
+    /// Name or PCI address of the NIC, as `nics` shows it. If the name differs between nodes,
+    /// repeat the flag or use commas.
     #[arg(long = "nic", required = true, value_name = "NIC", value_delimiter = ',', value_parser = nic)]
     pub(super) nics: Vec<String>,
     /// Number of VFs on each NIC.
@@ -25,7 +26,8 @@ pub(super) struct NetworkRequest {
     /// Addresses of the pods, such as 192.0.2.0/24. Without the flag, pods get no address.
     #[arg(long, value_name = "CIDR", value_parser = subnet)]
     pub(super) subnet: Option<IpNet>,
-    /// IPAM plugin for the subnet. The default is whereabouts if the cluster has it, and host-local otherwise.
+    /// IPAM plugin for the subnet. The default is whereabouts if the cluster has it, and host-local
+    /// otherwise.
     #[arg(long, value_enum, value_name = "PLUGIN", requires = "subnet")]
     pub(super) ipam: Option<IpamPlugin>,
     /// Create VFs for DPDK.
@@ -40,7 +42,8 @@ pub(super) struct NetworkRequest {
     /// MTU of the NIC and its VFs, in bytes.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u16).range(68..))]
     pub(super) mtu: Option<u16>,
-    /// Name of the policy, the network and the resource. The default is the name of the NIC. Only with this flag, the objects can replace existing ones.
+    /// Name of the policy, the network and the resource. The default is the name of the NIC. Only
+    /// with this flag, the objects can replace existing ones.
     #[arg(long, value_parser = name)]
     pub(super) name: Option<String>,
     /// Use only this node. You can repeat the flag. The default is all nodes that have the NIC.
@@ -81,7 +84,8 @@ impl NetworkRequest {
         name(derived.trim_end_matches('-')).unwrap_or_else(|_| "sriov".to_owned())
     }
 
-    /// Returns the name of the resource. It has no hyphen, because the device plugin puts it into the name of a variable.
+    /// Returns the name of the resource. It has no hyphen, because the device plugin puts it into
+    /// the name of a variable.
     pub(super) fn resource(&self) -> String {
         self.name().replace('-', "_")
     }

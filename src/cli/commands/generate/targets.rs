@@ -81,7 +81,8 @@ impl<'a> Targets<'a> {
         matches!(self.policies.as_slice(), [only] if only.selector.contains_key(HOSTNAME))
     }
 
-    /// Returns a property that all NICs must share, or `None` without NICs. `difference` describes two NICs that do not.
+    /// Returns a property that all NICs must share, or `None` without NICs. `difference` describes
+    /// two NICs that do not.
     pub(super) fn common<T: PartialEq>(
         &self,
         difference: &str,
@@ -90,7 +91,8 @@ impl<'a> Targets<'a> {
         self.common_of_targets(difference, |target| property(target.nic))
     }
 
-    /// Returns whether other policies give all NICs a setting. One policy would give it to the other NICs too, so they must agree.
+    /// Returns whether other policies give all NICs a setting. One policy would give it to the
+    /// other NICs too, so they must agree.
     pub(super) fn has_setting(&self, field: &str, is_set: fn(&Interface) -> bool) -> Result<bool> {
         let difference = format!("get different values of {field} from other policies");
         let has_it = |target: &TargetNic<'a>| target.taken.as_ref().is_some_and(is_set);
@@ -258,7 +260,8 @@ fn retain_supported(
     Ok(())
 }
 
-/// Returns the policies. A node selector cannot list nodes, so each node of `--node` gets its own policy.
+/// Returns the policies. A node selector cannot list nodes, so each node of `--node` gets its own
+/// policy.
 fn select_nodes(
     request: &NetworkRequest,
     cluster: &Cluster,

@@ -109,7 +109,8 @@ impl VfSettings {
     }
 }
 
-/// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool. The plugin fails in the other mode.
+/// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool. The plugin
+/// fails in the other mode.
 fn has_exclusive_rdma(targets: &Targets<'_>, known: &KnownCluster) -> Result<bool> {
     let is_exclusive = |target: &TargetNic<'_>| {
         let mut pools = known.state.cluster.pools();
@@ -158,7 +159,8 @@ fn device(
     })
 }
 
-/// Returns the first VFs that no other policy has on any of the NICs, or `None` if no other policy uses them.
+/// Returns the first VFs that no other policy has on any of the NICs, or `None` if no other policy
+/// uses them.
 fn free_range(
     request: &NetworkRequest,
     targets: &Targets<'_>,

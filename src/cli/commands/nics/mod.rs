@@ -32,8 +32,8 @@ use crate::{
 ///
 /// Nodes with equal NICs form a group. The command also names the nodes that report no NIC.
 ///
-/// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a permission, and 2 if the command
-/// cannot read the node states.
+/// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a
+/// permission, and 2 if the command cannot read the node states.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator nics

@@ -55,8 +55,8 @@ const MODELS: &[(&str, &[&str], &str)] = &[
     ("8086", &["1249", "124a"], "E835"),
 ];
 
-/// Returns the name of a model. Another model has the name that the administrator gave it in the list of supported NICs, or the name
-/// of its vendor.
+/// Returns the name of a model. Another model has the name that the administrator gave it in the
+/// list of supported NICs, or the name of its vendor.
 pub(super) fn name(
     vendor: &str,
     device: &str,

@@ -1,5 +1,5 @@
-//! The pods that use VFs and that no drain evicts: those of DaemonSets, and static pods. They lose their VFs if the config daemon
-//! creates the VFs again.
+//! The pods that use VFs and that no drain evicts: those of DaemonSets, and static pods. They lose
+//! their VFs if the config daemon creates the VFs again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ use crate::{
     },
 };
 
-/// Up to this number of nodes, the pods are listed for each node. For more nodes, one list of all pods needs fewer requests.
+/// Up to this number of nodes, the pods are listed for each node. For more nodes, one list of all
+/// pods needs fewer requests.
 const MAX_SINGLE_NODES: usize = 10;
 
 /// A pod with VFs that stays on its node during a drain.

@@ -50,19 +50,22 @@ const NETWORK_KINDS: [ResourceKind; 3] = [
 
 /// Show which nodes a change drains or reboots, and why.
 ///
-/// With files, the command shows what happens after `kubectl apply`, which merges their objects into the stored objects. Without a file
-/// or --delete, the command shows what is pending now. It reads the cluster with your permissions and changes nothing.
+/// With files, the command shows what happens after `kubectl apply`, which merges their objects
+/// into the stored objects. Without a file or --delete, the command shows what is pending now. It
+/// reads the cluster with your permissions and changes nothing.
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
 ///
-/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as a denied object.
+/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as a
+/// denied object.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator plan
   sriov-operator plan -f policy.yaml
   sriov-operator plan --delete fast")]
 pub(crate) struct PlanCommand {
-    /// YAML or JSON file, or a directory of them, with policies, pools or the SriovOperatorConfig. - means standard input. You can repeat the flag.
+    /// YAML or JSON file, or a directory of them, with policies, pools or the
+    /// SriovOperatorConfig. - means standard input. You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.
@@ -145,7 +148,8 @@ impl PlanCommand {
         Ok(report)
     }
 
-    /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of the objects.
+    /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of
+    /// the objects.
     fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
         let mut before = Baseline::new(&state);
         let needs_deletions = !self.deletions.is_empty() && !documents.is_empty() && {

@@ -1,4 +1,5 @@
-//! The pods whose VFs move to another resource without a drain. They keep the VFs, and the kubelet gives them to new pods too.
+//! The pods whose VFs move to another resource without a drain. They keep the VFs, and the kubelet
+//! gives them to new pods too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,8 @@ pub(crate) struct MovedVfPod {
     pub(crate) resource: String,
 }
 
-/// Returns the pods of the old resources, sorted by node. `moved` has these resources without the prefix, by node.
+/// Returns the pods of the old resources, sorted by node. `moved` has these resources without the
+/// prefix, by node.
 pub(crate) async fn find(
     reader: &FactReader<'_>,
     moved: &BTreeMap<&str, &BTreeSet<String>>,

@@ -37,7 +37,8 @@ use crate::{
 /// The parts of the cluster that the files and deletions replace.
 pub(super) struct Baseline {
     settings: DaemonSettings,
-    /// The fingerprint of the configuration of each device plugin, if the cluster state lacks the ConfigMap.
+    /// The fingerprint of the configuration of each device plugin, if the cluster state lacks the
+    /// ConfigMap.
     plugins: HashMap<String, u64>,
     /// The drains and reboots that the deletions cause before the files can be applied, by node.
     after_deletions: HashMap<String, Vec<NodeChange>>,
@@ -67,7 +68,8 @@ impl Baseline {
         }
     }
 
-    /// Adds the state between the deletions and the files. The config daemon acts on it at once, unless the rollout is paused.
+    /// Adds the state between the deletions and the files. The config daemon acts on it at once,
+    /// unless the rollout is paused.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
         let held = held_nodes::find(state, time::now());
         let paused: BTreeSet<&str> = held
@@ -111,7 +113,8 @@ pub(super) struct PlannedNode {
     /// The resources whose VFs move to another resource without a drain.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) moved_resources: BTreeSet<String>,
-    /// True if the pods of the node can lose their VFs. With `disableDrain`, the effect does not show this.
+    /// True if the pods of the node can lose their VFs. With `disableDrain`, the effect does not
+    /// show this.
     #[serde(skip)]
     pub(super) disturbs_pods: bool,
 }
@@ -217,7 +220,8 @@ impl<'a> NodeComparison<'a> {
         Some(node)
     }
 
-    /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect on the device plugin.
+    /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect
+    /// on the device plugin.
     fn add_move(
         &mut self,
         name: &str,
@@ -246,7 +250,8 @@ impl<'a> NodeComparison<'a> {
         })
     }
 
-    /// Returns the changes that the config daemon makes, with their drains also if the config disables drains.
+    /// Returns the changes that the config daemon makes, with their drains also if the config
+    /// disables drains.
     fn daemon_changes(
         &self,
         name: &str,
@@ -283,7 +288,8 @@ impl<'a> NodeComparison<'a> {
         )
     }
 
-    /// Returns true if the device plugin gets another configuration or another pod. The operator then restarts it.
+    /// Returns true if the device plugin gets another configuration or another pod. The operator
+    /// then restarts it.
     fn has_new_plugin(&self, name: &str, plan: &NodePlan, has_edit: bool) -> bool {
         let has_new_config = match self.before.plugins.get(name) {
             Some(before) => plugin_config(plan).is_some_and(|it| fingerprint(&it) != *before),

@@ -1,4 +1,5 @@
-//! The pods that drains evict and that a `PodDisruptionBudget` protects. A drain waits until the budget allows the eviction.
+//! The pods that drains evict and that a `PodDisruptionBudget` protects. A drain waits until the
+//! budget allows the eviction.
 
 use std::collections::BTreeMap;
 
@@ -80,7 +81,8 @@ struct ListedBudget {
 }
 
 impl ListedBudget {
-    /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such budget must not hide the others.
+    /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such
+    /// budget must not hide the others.
     fn new(budget: PodDisruptionBudget) -> Option<Self> {
         let namespace = budget.metadata.namespace?;
         let name = budget.metadata.name?;
@@ -102,7 +104,8 @@ impl ListedBudget {
     }
 }
 
-/// Returns the pods of a budget that drains can evict, each with the claims on which its eviction depends.
+/// Returns the pods of a budget that drains can evict, each with the claims on which its eviction
+/// depends.
 async fn pods_of(
     reader: &FactReader<'_>,
     budget: &ListedBudget,

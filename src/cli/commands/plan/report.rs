@@ -38,11 +38,13 @@ pub(crate) struct PlanReport {
     pub(super) drains: Vec<PlannedDrains>,
     /// The nodes whose changes wait.
     pub(super) held: Vec<HeldGroup>,
-    /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a running cluster.
+    /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a
+    /// running cluster.
     pub(crate) protected_pods: Vec<ProtectedPod>,
     /// The pods that keep running while their VFs change. Empty without a running cluster.
     pub(crate) daemon_set_pods: Vec<DaemonSetPod>,
-    /// The pods that keep VFs of another resource, so that the user must delete them. Empty without a running cluster.
+    /// The pods that keep VFs of another resource, so that the user must delete them. Empty without
+    /// a running cluster.
     pub(crate) moved_vf_pods: Vec<MovedVfPod>,
     /// The parts that the plan does not contain, with the reasons.
     pub(crate) notes: Vec<String>,
@@ -56,7 +58,8 @@ pub(super) struct EffectCounts {
     pub(super) configure: usize,
     pub(super) fail: usize,
     pub(super) nothing: usize,
-    /// The nodes for which a worse effect is possible. They are also counted under their certain effect.
+    /// The nodes for which a worse effect is possible. They are also counted under their certain
+    /// effect.
     pub(super) unclear: usize,
 }
 
@@ -163,7 +166,8 @@ impl PlanReport {
     }
 }
 
-/// Returns a note about the nodes whose drain has begun, because the plan does not show these drains.
+/// Returns a note about the nodes whose drain has begun, because the plan does not show these
+/// drains.
 fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
     let is_busy = |node: &&&str| {
         let node_state = state.node_state(node);

@@ -37,7 +37,8 @@ pub(super) struct ClusterFacts {
     /// True if Cilium removes the configurations of other CNI plugins from the nodes.
     pub(super) has_exclusive_cilium: Readable<bool>,
     pub(super) operators: Readable<Vec<FoundOperator>>,
-    /// The webhook configurations that have the names of ours, each with the namespace that it calls.
+    /// The webhook configurations that have the names of ours, each with the namespace that it
+    /// calls.
     pub(super) webhooks: Readable<Vec<(String, String)>>,
     pub(super) missing_permissions: Readable<Vec<String>>,
 }
@@ -175,7 +176,8 @@ impl NetworkDaemonSets {
             let mut images = pod.containers.iter().filter_map(|it| it.image.as_deref());
             images.any(|image| image.contains(part))
         };
-        // The images of OpenShift have only digests. Other DaemonSets there have names that begin with `multus-`.
+        // The images of OpenShift have only digests. Other DaemonSets there have names that begin
+        // with `multus-`.
         let list = if name == "multus" || has_image("multus-cni") || has_image("multus-thick") {
             &mut self.multus
         } else if has_image("sriov-network-device-plugin") || has_image("sriov-device-plugin") {

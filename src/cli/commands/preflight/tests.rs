@@ -71,7 +71,8 @@ fn ready_cluster() -> ClusterFacts {
     }
 }
 
-/// Fails unless a change of a ready cluster gives one check this result, and the report contains the text.
+/// Fails unless a change of a ready cluster gives one check this result, and the report contains
+/// the text.
 #[track_caller]
 fn finds(name: &str, result: CheckResult, said: &str, change: impl FnOnce(&mut ClusterFacts)) {
     let mut facts = ready_cluster();

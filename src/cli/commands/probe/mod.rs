@@ -1,7 +1,8 @@
 //! `sriov-operator probe`: the program in the two pods of `verify`.
 //!
-//! One probe answers UDP packets on a VF. The other one sends them, and finds the largest packet that arrives in each direction. Neither
-//! needs a capability. Both write a [`ProbeReport`] when they end.
+//! One probe answers UDP packets on a VF. The other one sends them, and finds the largest packet
+//! that arrives in each direction. Neither needs a capability. Both write a [`ProbeReport`] when
+//! they end.
 
 mod interface;
 mod packet;

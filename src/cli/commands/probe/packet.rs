@@ -1,4 +1,5 @@
-//! The UDP packets of a test. A size is that of the whole IP packet, so that it can be compared with an MTU.
+//! The UDP packets of a test. A size is that of the whole IP packet, so that it can be compared
+//! with an MTU.
 
 /// The size of a packet that every path carries.
 pub(super) const SMALL: u32 = 100;

@@ -10,7 +10,8 @@ use super::{
 };
 use crate::cli::reports::probe::{PathSizes, ProbedPath};
 
-/// The time for the first answer. A switch has to learn the addresses, and IPv6 first checks that its address is unique.
+/// The time for the first answer. A switch has to learn the addresses, and IPv6 first checks that
+/// its address is unique.
 const FIRST_ANSWER_WITHIN: Duration = Duration::from_secs(30);
 /// The time for a packet with the size of the MTU. Its loss fails the test.
 const FULL_SIZE_WITHIN: Duration = Duration::from_secs(10);

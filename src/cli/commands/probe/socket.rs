@@ -13,7 +13,8 @@ use super::packet::{LARGEST, Packet};
 
 pub(super) struct ProbeSocket {
     pub(super) udp: UdpSocket,
-    /// False if the kernel does not allow the binding to the interface. The routes then choose the interface.
+    /// False if the kernel does not allow the binding to the interface. The routes then choose the
+    /// interface.
     pub(super) is_bound: bool,
     is_ipv6: bool,
 }
@@ -62,12 +63,14 @@ impl ProbeSocket {
     }
 }
 
-/// Forbids fragments, and binds the socket to the interface. Returns false if the kernel does not allow the binding.
+/// Forbids fragments, and binds the socket to the interface. Returns false if the kernel does not
+/// allow the binding.
 #[cfg(target_os = "linux")]
 fn restrict(udp: &UdpSocket, interface: &str, is_ipv6: bool) -> io::Result<bool> {
     use rustix::net::sockopt::{self, Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery};
 
-    // `PROBE` ignores the MTU that the kernel has learned for the path, so that each size is really sent.
+    // `PROBE` ignores the MTU that the kernel has learned for the path, so that each size is really
+    // sent.
     if is_ipv6 {
         sockopt::set_ipv6_mtu_discover(udp, Ipv6PathMtuDiscovery::PROBE)?;
     } else {

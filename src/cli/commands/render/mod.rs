@@ -1,7 +1,7 @@
 //! `sriov-operator render`: prints the objects that a config deploys, without a cluster.
 //!
-//! The objects are those that the reconciler applies, except for what only the cluster knows: the uids of owners, and a `caBundle`
-//! that is not in the settings.
+//! The objects are those that the reconciler applies, except for what only the cluster knows: the
+//! uids of owners, and a `caBundle` that is not in the settings.
 
 mod config;
 
@@ -34,8 +34,9 @@ use crate::{
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
 ///
-/// All flags and variables of `sriov-operator run` apply, so that the same settings give the same objects. Without any image, the
-/// images are those of `sriov-operator images`. If a component has an error, the command prints the other components and fails.
+/// All flags and variables of `sriov-operator run` apply, so that the same settings give the same
+/// objects. Without any image, the images are those of `sriov-operator images`. If a component has
+/// an error, the command prints the other components and fails.
 #[derive(Debug, clap::Args)]
 #[command(mut_args(hide_setting), mut_arg("namespace", from_config))]
 #[command(mut_arg("cluster_type", from_platform))]

@@ -30,8 +30,8 @@ enum RolloutAction {
     Status(RolloutStatusCommand),
     /// Pause the rollout: no node gets new settings, and no drain begins.
     ///
-    /// The command sets the annotation sriovnetwork.openshift.io/rollout-paused on the SriovOperatorConfig or on a pool. A drain that has
-    /// begun continues.
+    /// The command sets the annotation sriovnetwork.openshift.io/rollout-paused on the
+    /// SriovOperatorConfig or on a pool. A drain that has begun continues.
     ///
     /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
     #[command(after_help = "Examples:
@@ -40,10 +40,11 @@ enum RolloutAction {
     Pause(PauseArgs),
     /// Resume a paused rollout.
     ///
-    /// The command removes the annotation sriovnetwork.openshift.io/rollout-paused from the SriovOperatorConfig or from a pool. It names
-    /// the other objects that still pause nodes.
+    /// The command removes the annotation sriovnetwork.openshift.io/rollout-paused from the
+    /// SriovOperatorConfig or from a pool. It names the other objects that still pause nodes.
     ///
-    /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot remove it.
+    /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot
+    /// remove it.
     #[command(after_help = "Examples:
   sriov-operator rollout resume
   sriov-operator rollout resume --pool workers")]

@@ -30,9 +30,11 @@ use crate::{
     settings::{dns_subdomain, duration},
 };
 
-/// The time for which a rollout must stay complete. A new label of a node changes no generation, so the operator needs a moment.
+/// The time for which a rollout must stay complete. A new label of a node changes no generation, so
+/// the operator needs a moment.
 const COMPLETE_FOR: Duration = Duration::from_secs(2);
-/// The time for which a rollout must stay failed. After an installation, a policy selects no node until the node states exist.
+/// The time for which a rollout must stay failed. After an installation, a policy selects no node
+/// until the node states exist.
 const FAILED_FOR: Duration = Duration::from_secs(10);
 /// The time after which a step that is neither a drain nor a hold gets its whole message.
 const LONG_STEP: Duration = Duration::from_secs(60);
@@ -41,11 +43,12 @@ const NOT_ENDED: u8 = 3;
 
 /// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
 ///
-/// You can run the command directly after kubectl apply, because it ignores the conditions of earlier versions. It waits during a pause,
-/// for a maintenance window, for canaries and for drains. It fails if a node or a canary fails, or if a policy has no effect.
+/// You can run the command directly after kubectl apply, because it ignores the conditions of
+/// earlier versions. It waits during a pause, for a maintenance window, for canaries and for
+/// drains. It fails if a node or a canary fails, or if a policy has no effect.
 ///
-/// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read the cluster, and 3 if the rollout has
-/// not ended in time.
+/// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
+/// the cluster, and 3 if the rollout has not ended in time.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator rollout status
@@ -136,7 +139,8 @@ impl RolloutStatusCommand {
         }
     }
 
-    /// Reads the nodes only if they can change the result, so that a long rollout needs few small requests for each report.
+    /// Reads the nodes only if they can change the result, so that a long rollout needs few small
+    /// requests for each report.
     async fn read(&self, cluster: &ConnectedCluster) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
         let reader = FactReader::new(cluster);

@@ -1,4 +1,5 @@
-//! `sriov-operator status`: prints the [`StatusReport`] once, after each change, or when the installation is healthy.
+//! `sriov-operator status`: prints the [`StatusReport`] once, after each change, or when the
+//! installation is healthy.
 
 use std::{
     io::{IsTerminal, stdout},
@@ -32,12 +33,14 @@ const UNREADABLE: u8 = 2;
 
 /// Show the status of the installation, its problems and how to fix them.
 ///
-/// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read the main objects. The command reads
-/// the cluster with your permissions and changes nothing. It names the parts that you may not read. --output wide shows all nodes,
-/// policies, networks and certificates.
+/// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read
+/// the main objects. The command reads the cluster with your permissions and changes nothing. It
+/// names the parts that you may not read. --output wide shows all nodes, policies, networks and
+/// certificates.
 ///
-/// The exit code is 0 if the command can read the cluster, even if there are problems, and 1 otherwise. With --exit-code or --wait, it
-/// is 1 for Unhealthy or after the time limit, and 2 for Unknown or if the command cannot read the cluster.
+/// The exit code is 0 if the command can read the cluster, even if there are problems, and 1
+/// otherwise. With --exit-code or --wait, it is 1 for Unhealthy or after the time limit, and 2 for
+/// Unknown or if the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator status
@@ -100,7 +103,8 @@ impl StatusCommand {
         Ok(shown.verdict)
     }
 
-    /// Returns the second healthy report in a row, or the last one. The first can be older than the reaction to a new label of a node.
+    /// Returns the second healthy report in a row, or the last one. The first can be older than the
+    /// reaction to a new label of a node.
     async fn wait_until_healthy(&self, cluster: &ConnectedCluster) -> StatusReport {
         let mut polling = Polling::start(self.timeout);
         let mut progress = ProgressLines::start();

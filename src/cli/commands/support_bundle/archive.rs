@@ -57,7 +57,8 @@ impl<W: Write> BundleArchive<W> {
 
 /// A JSON object of the kind `List`, with one item on each line.
 ///
-/// tar needs the size of an entry before its content. The list stays compressed until then, because that of 5,000 nodes is large.
+/// tar needs the size of an entry before its content. The list stays compressed until then, because
+/// that of 5,000 nodes is large.
 pub(super) struct ObjectList {
     packed: DeflateEncoder<Vec<u8>>,
     size: u64,

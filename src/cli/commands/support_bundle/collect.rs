@@ -1,4 +1,5 @@
-//! Reads the content of a bundle. It never lists Secrets, and reads only the ConfigMaps of the operator.
+//! Reads the content of a bundle. It never lists Secrets, and reads only the ConfigMaps of the
+//! operator.
 
 use std::{collections::BTreeSet, io::Write};
 
@@ -69,7 +70,8 @@ impl<'a, W: Write> Collector<'a, W> {
         }
     }
 
-    /// Writes the archive. The objects come first, so that the redactor knows their secret values when it sees the logs.
+    /// Writes the archive. The objects come first, so that the redactor knows their secret values
+    /// when it sees the logs.
     pub(super) async fn collect(
         mut self,
         secrets: &SecretNames,
@@ -245,7 +247,8 @@ fn with_kind<K: Resource<DynamicType = ()>>(mut object: Value) -> Value {
     object
 }
 
-/// Returns true for the metadata of a pod of the operator or of a component. Other programs can share the namespace.
+/// Returns true for the metadata of a pod of the operator or of a component. Other programs can
+/// share the namespace.
 fn is_of_operator(metadata: &Value) -> bool {
     let mut names = ["app", "name", "app.kubernetes.io/name"]
         .into_iter()

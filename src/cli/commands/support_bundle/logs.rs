@@ -66,7 +66,8 @@ impl LoggingPod {
     }
 }
 
-/// Returns the logs of the operator, and those of the `named` nodes or of the first nodes. Also returns what this leaves out.
+/// Returns the logs of the operator, and those of the `named` nodes or of the first nodes. Also
+/// returns what this leaves out.
 pub(super) fn choose<'a>(
     pods: &'a [LoggingPod],
     named: &[String],

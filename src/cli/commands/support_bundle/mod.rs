@@ -1,4 +1,5 @@
-//! `sriov-operator support-bundle`: writes the objects, Events and logs of an installation into one archive.
+//! `sriov-operator support-bundle`: writes the objects, Events and logs of an installation into one
+//! archive.
 //!
 //! ```text
 //! API server -- collect, logs --> redact, secret_text --> archive
@@ -48,13 +49,17 @@ Not in the archive:
 {% endfor %}
 ";
 
-/// Write the objects, Events and logs of the installation and the output of status into one archive.
+/// Write the objects, Events and logs of the installation and the output of status into one
+/// archive.
 ///
-/// The archive contains no Secret, and no configuration of networks that the operator does not manage. The ipam of its own networks
-/// can contain secrets, so read the archive before you publish it. It lists the parts that the command could not read. A supporter can pass it to
-/// --cluster-state of check and plan. The command changes nothing in the cluster, and never overwrites a file.
+/// The archive contains no Secret, and no configuration of networks that the operator does not
+/// manage. The ipam of its own networks can contain secrets, so read the archive before you publish
+/// it. It lists the parts that the command could not read. A supporter can pass it to
+/// --cluster-state of check and plan. The command changes nothing in the cluster, and never
+/// overwrites a file.
 ///
-/// The exit code is 0 if the command has written the archive, even if parts are missing, and 2 otherwise.
+/// The exit code is 0 if the command has written the archive, even if parts are missing, and 2
+/// otherwise.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator support-bundle
@@ -63,7 +68,8 @@ pub(crate) struct SupportBundleCommand {
     /// Path of the archive. The default is sriov-support-DATE-TIME.tar.gz.
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
-    /// Nodes whose logs the archive gets, separated by commas. By default, it gets those of 10 nodes, first of nodes with problems.
+    /// Nodes whose logs the archive gets, separated by commas. By default, it gets those of 10
+    /// nodes, first of nodes with problems.
     #[arg(long, alias = "node", value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
     /// Format of the summary.

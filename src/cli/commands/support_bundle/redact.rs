@@ -1,7 +1,7 @@
 //! Removes secret values from objects and logs.
 //!
-//! Any value of a variable, a header or an annotation can be a secret, so only the values of known names stay. All other texts lose the
-//! parts that [`secret_text`] finds.
+//! Any value of a variable, a header or an annotation can be a secret, so only the values of known
+//! names stay. All other texts lose the parts that [`secret_text`] finds.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,8 @@ impl Redactor {
     }
 
     pub(super) fn clean_object(&mut self, mut object: Value) -> Value {
-        // `plan` merges files with these fields, and the times of the managers show if a config daemon has read its spec.
+        // `plan` merges files with these fields, and the times of the managers show if a config
+        // daemon has read its spec.
         let is_custom = object["apiVersion"] == API_VERSION;
         if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut)
             && !is_custom

@@ -1,4 +1,5 @@
-//! Finds secrets in a text by their form: private keys, tokens, passwords in URLs, and the values of names such as `password`.
+//! Finds secrets in a text by their form: private keys, tokens, passwords in URLs, and the values
+//! of names such as `password`.
 //!
 //! A text that is JSON stays valid JSON.
 
@@ -25,7 +26,8 @@ const SECRET_NAMES: [&str; 14] = [
 ];
 /// The shortest base64 text that counts as a key. A line of a PEM file has 64 characters.
 const MIN_KEY_LENGTH: usize = 60;
-/// The most bytes of an object or array that belong to a secret name. In a log, a bracket may never close.
+/// The most bytes of an object or array that belong to a secret name. In a log, a bracket may never
+/// close.
 const MAX_NESTED: usize = 8192;
 const KEY_MARK: &str = "PRIVATE KEY-----";
 

@@ -4,8 +4,8 @@
 //! procedure -- manifest, pods --> API server --> ObservedPod -- verdict, startup --> TestVerdict --> VerifyReport
 //! ```
 //!
-//! The pods run `sriov-operator probe`, and return their results as termination messages. So the command needs neither `exec` nor logs.
-//! Only `procedure`, `pods` and `network` send requests.
+//! The pods run `sriov-operator probe`, and return their results as termination messages. So the
+//! command needs neither `exec` nor logs. Only `procedure`, `pods` and `network` send requests.
 
 mod failure;
 mod manifest;
@@ -64,18 +64,19 @@ const NAMESPACE_HELP: &str =
 
 /// Test a network with two pods: addresses, packets in both directions, and the MTU.
 ///
-/// The pods use the image of the operator and one VF each. They run on two nodes if possible, and otherwise on one. The command
-/// explains a failure, and deletes the pods, also after Ctrl-C.
+/// The pods use the image of the operator and one VF each. They run on two nodes if possible, and
+/// otherwise on one. The command explains a failure, and deletes the pods, also after Ctrl-C.
 ///
 /// You need the permissions to create, get and delete pods in their namespace, and to get
 /// network-attachment-definitions. Without --image, you also need to list deployments in the
 /// namespace of the operator. A search for the operator or for the network lists
 /// sriovoperatorconfigs or network-attachment-definitions in all namespaces.
 ///
-/// The report is more exact if you may list events and sriovnetworknodepolicies, get and list nodes,
-/// and get sriovnetworknodestates and sriovoperatorconfigs.
+/// The report is more exact if you may list events and sriovnetworknodepolicies, get and list
+/// nodes, and get sriovnetworknodestates and sriovoperatorconfigs.
 ///
-/// The exit code is 0 if the test passes, 1 if it fails, 2 if the command cannot run the test, and 130 after Ctrl-C.
+/// The exit code is 0 if the test passes, 1 if it fails, 2 if the command cannot run the test, and
+/// 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator verify fast
@@ -86,10 +87,12 @@ pub(crate) struct VerifyCommand {
     /// NAME or NAMESPACE/NAME of the network, as a pod selects it.
     #[arg(value_name = "NETWORK", value_parser = NetworkName::parse)]
     network: NetworkName,
-    /// One or two nodes for the pods, separated by a comma. The pods tolerate the taints of these nodes.
+    /// One or two nodes for the pods, separated by a comma. The pods tolerate the taints of these
+    /// nodes.
     #[arg(long, alias = "node", value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
-    /// For a network with static IPAM: the addresses of the two pods, such as 192.0.2.1/24,192.0.2.2/24.
+    /// For a network with static IPAM: the addresses of the two pods, such as
+    /// 192.0.2.1/24,192.0.2.2/24.
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     ips: Vec<IpNet>,
     /// Namespace of the pods. The default is the namespace of the network.
@@ -200,7 +203,8 @@ impl VerifyCommand {
         Ok(())
     }
 
-    /// Finds the operator. If `--namespace` does not contain the operator, it is the namespace of the network.
+    /// Finds the operator. If `--namespace` does not contain the operator, it is the namespace of
+    /// the network.
     async fn connect(
         &self,
     ) -> Result<(

@@ -77,7 +77,8 @@ struct NetworkObject {
 }
 
 impl TestedNetwork {
-    /// Reads the network. Without a namespace in the name, the search begins in `preferred`, and continues in all namespaces.
+    /// Reads the network. Without a namespace in the name, the search begins in `preferred`, and
+    /// continues in all namespaces.
     pub(super) async fn find(
         cluster: &ConnectedCluster,
         wanted: &NetworkName,
@@ -128,7 +129,8 @@ impl TestedNetwork {
             .any(|resource| resource.rsplit('/').next() == Some(name))
     }
 
-    /// Returns a failure if all policies of the resource bind their VFs to a driver without a network interface.
+    /// Returns a failure if all policies of the resource bind their VFs to a driver without a
+    /// network interface.
     pub(super) fn find_userspace_driver(
         &self,
         policies: &[SriovNetworkNodePolicy],

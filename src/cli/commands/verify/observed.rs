@@ -33,7 +33,8 @@ pub(super) struct ObservedPod {
     pub(super) events: Vec<Event>,
     /// The node state of the node of a pod that has started.
     pub(super) node_state: Option<SriovNetworkNodeState>,
-    /// The nodes that offer the resource, if the scheduler finds no node. `None` if they were not read.
+    /// The nodes that offer the resource, if the scheduler finds no node. `None` if they were not
+    /// read.
     pub(super) supply: Option<NodeSupply>,
 }
 

@@ -51,7 +51,8 @@ impl<'a> TestPods<'a> {
         Collection::of::<Pod>(Some(self.namespace))
     }
 
-    /// Fails if the user could create a pod, but not read or delete it. The API server checks permissions before it looks for the pod.
+    /// Fails if the user could create a pod, but not read or delete it. The API server checks
+    /// permissions before it looks for the pod.
     pub(super) async fn check_permissions(&self, name: &str) -> Result<()> {
         let api = self.api();
         let dry_run = DeleteParams::default().dry_run();
@@ -83,7 +84,8 @@ impl<'a> TestPods<'a> {
         })
     }
 
-    /// Reads a pod again, with the objects that explain its state. After a failed request, the pod keeps its earlier state.
+    /// Reads a pod again, with the objects that explain its state. After a failed request, the pod
+    /// keeps its earlier state.
     pub(super) async fn refresh(&self, observed: &mut ObservedPod) -> Result<()> {
         let name = observed.name().to_owned();
         match self.reader.get::<Pod>(&self.collection(), &name).await {

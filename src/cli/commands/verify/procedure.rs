@@ -1,4 +1,5 @@
-//! The steps of a test: start the responder, start the sender with the addresses of the responder, and wait for a verdict.
+//! The steps of a test: start the responder, start the sender with the addresses of the responder,
+//! and wait for a verdict.
 
 use std::time::Duration;
 
@@ -48,7 +49,8 @@ pub(super) struct TestRun<'a> {
 }
 
 impl TestRun<'_> {
-    /// Runs the test. A signal ends it only between requests, so that no pod is created after [`Self::clean_up`].
+    /// Runs the test. A signal ends it only between requests, so that no pod is created after
+    /// [`Self::clean_up`].
     pub(super) async fn run(&mut self) -> Result<TestOutcome> {
         let started = Instant::now();
         self.pods.check_permissions(&self.next_name()).await?;
@@ -107,14 +109,16 @@ impl TestRun<'_> {
         }
     }
 
-    /// Returns true if neither the packets nor the carrier prove the link, and the node state can be older than the test.
+    /// Returns true if neither the packets nor the carrier prove the link, and the node state can
+    /// be older than the test.
     fn can_miss_lost_link(&self, started: Instant) -> bool {
         matches!(&self.observed[..], [a, b] if a.node() == b.node())
             && self.network.is_carrier_forced
             && started.elapsed() < LINK_REPORTED_WITHIN
     }
 
-    /// Reads the pods. If no other node can run the sender, replaces it by a pod that may run beside the responder.
+    /// Reads the pods. If no other node can run the sender, replaces it by a pod that may run
+    /// beside the responder.
     async fn observe(&mut self, placement: &mut PodPlacement) -> Result<()> {
         for pod in &mut self.observed {
             self.pods.refresh(pod).await?;

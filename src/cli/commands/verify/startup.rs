@@ -14,7 +14,8 @@ use crate::{
     rules::node::sandbox_errors,
 };
 
-/// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs for a moment.
+/// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs
+/// for a moment.
 const SCHEDULED_WITHIN: Duration = Duration::from_secs(15);
 /// The time for which the kubelet may retry after an error of a CNI plugin with a known cause.
 const KNOWN_ERROR_WITHIN: Duration = Duration::from_secs(15);

@@ -1,4 +1,5 @@
-//! Decides from the test pods if a network works. The first pod is the responder, and the second one the sender.
+//! Decides from the test pods if a network works. The first pod is the responder, and the second
+//! one the sender.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use super::{
 };
 use crate::cli::reports::probe::{ProbeReport, ProbedPath};
 
-/// The time within which a node state shows a change of a link. The config daemon reports every 30 seconds.
+/// The time within which a node state shows a change of a link. The config daemon reports every 30
+/// seconds.
 pub(super) const LINK_REPORTED_WITHIN: Duration = Duration::from_secs(45);
 /// The time for which the report of the responder can follow that of the sender.
 const RESPONDER_ENDS_WITHIN: Duration = Duration::from_secs(15);

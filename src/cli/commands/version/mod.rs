@@ -18,7 +18,8 @@ use crate::{
     process,
 };
 
-/// The commit of the build. Only the builds for users set the variable, because a new value compiles the crate again.
+/// The commit of the build. Only the builds for users set the variable, because a new value
+/// compiles the crate again.
 const COMMIT: Option<&str> = option_env!("SRIOV_OPERATOR_COMMIT");
 
 const TEMPLATE: &str = "\
@@ -29,8 +30,8 @@ const TEMPLATE: &str = "\
 
 /// Print the versions of this program, of the operator and of Kubernetes.
 ///
-/// The version of the operator is that of its chart or manifests. The exit code is 0 even without a cluster. The output then says why
-/// the version of the operator is unknown.
+/// The version of the operator is that of its chart or manifests. The exit code is 0 even without a
+/// cluster. The output then says why the version of the operator is unknown.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator version

@@ -1,4 +1,5 @@
-//! Counts the VFs that pods have from `ResourceClaim`s. The node state shows the resource of each VF.
+//! Counts the VFs that pods have from `ResourceClaim`s. The node state shows the resource of each
+//! VF.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,7 @@
 //! `sriov-operator vfs`: lists the VFs that nodes offer and pods use.
 //!
-//! The command reads its lists at the same time, page by page, and keeps only the pods that have devices or claims.
+//! The command reads its lists at the same time, page by page, and keeps only the pods that have
+//! devices or claims.
 
 mod claims;
 mod pfs;
@@ -37,11 +38,12 @@ const POD_PAGE: u32 = 500;
 
 /// List the capacity and the use of VFs, and their pods, for each node and resource.
 ///
-/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it has finished. The total of free VFs
-/// leaves out NotReady and cordoned nodes. --output wide shows the VF and the PF of each pod.
+/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it
+/// has finished. The total of free VFs leaves out NotReady and cordoned nodes. --output wide shows
+/// the VF and the PF of each pod.
 ///
-/// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a permission, and 2 if the command
-/// cannot read the nodes or the node states.
+/// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a
+/// permission, and 2 if the command cannot read the nodes or the node states.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator vfs
@@ -63,7 +65,8 @@ struct VfQuery {
     /// List only this resource, with or without its prefix.
     #[arg(long, value_name = "NAME")]
     resource: Option<String>,
-    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the operator, or openshift.io.
+    /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the
+    /// operator, or openshift.io.
     #[arg(long, env, hide_env_values = true, value_name = "PREFIX")]
     resource_prefix: Option<String>,
 }

@@ -252,7 +252,8 @@ impl VfTally {
         })
     }
 
-    /// Returns the resources that are or were VFs. The prefix alone does not tell, because other device plugins can use it too.
+    /// Returns the resources that are or were VFs. The prefix alone does not tell, because other
+    /// device plugins can use it too.
     fn resource_names(&self) -> BTreeSet<&str> {
         let wanted = self.wanted.values().flat_map(BTreeMap::keys);
         let current = self.defined.iter().chain(wanted).map(String::as_str);

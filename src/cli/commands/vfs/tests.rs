@@ -11,7 +11,8 @@ use crate::{
 
 const OWN: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov";
 
-/// Returns a cluster with the recorded node `a`, a node `b` that offers nothing, and a node without VFs.
+/// Returns a cluster with the recorded node `a`, a node `b` that offers nothing, and a node without
+/// VFs.
 fn cluster() -> FakeApi {
     let api = FakeApi::default();
     let recording = read_recording("09-second-policy");

@@ -1,7 +1,8 @@
 //! Decides if a rollout has ended, and says what it waits for.
 //!
-//! The conditions of the config, the policies and the pools count only for their current generation. No condition covers a node that
-//! a policy has left, so the node states are the last step.
+//! The conditions of the config, the policies and the pools count only for their current
+//! generation. No condition covers a node that a policy has left, so the node states are the last
+//! step.
 
 mod screen;
 mod steps;
@@ -126,7 +127,8 @@ impl RolloutReport {
         self.objects.iter().filter(|it| it.state == self.state)
     }
 
-    /// Returns the objects of [`Self::deciding`], without the pools that wait for the same reason as a policy.
+    /// Returns the objects of [`Self::deciding`], without the pools that wait for the same reason
+    /// as a policy.
     fn without_repeats(&self) -> impl Iterator<Item = &ObjectProgress> {
         self.deciding().filter(|it| {
             let is_same = |other: &ObjectProgress| {
@@ -179,7 +181,8 @@ impl RolloutReport {
         }
     }
 
-    /// Returns true if a node that no policy and no pool covers can change the state of the rollout.
+    /// Returns true if a node that no policy and no pool covers can change the state of the
+    /// rollout.
     pub(crate) fn depends_on_nodes(&self, config: &SriovOperatorConfig) -> bool {
         let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
         match self.state {
@@ -230,7 +233,8 @@ impl RolloutReport {
         }
     }
 
-    /// Adds a policy or a pool. If no node has work left but `Ready` is false, `is_intended` gets this condition and the number of nodes.
+    /// Adds a policy or a pool. If no node has work left but `Ready` is false, `is_intended` gets
+    /// this condition and the number of nodes.
     fn add_selection(
         &mut self,
         object: String,
@@ -309,7 +313,8 @@ impl RolloutReport {
         self.add(object, phase, &shorten(&reason, MAX_LINE), &message);
     }
 
-    /// Describes a node that lacks the mode of its pool. No condition shows this at once, because an annotation has no generation.
+    /// Describes a node that lacks the mode of its pool. No condition shows this at once, because
+    /// an annotation has no generation.
     fn find_unmoved(&self, read: &NodeWithVerdict) -> Option<(RolloutPhase, String, String)> {
         let node = &read.node;
         let pool = self

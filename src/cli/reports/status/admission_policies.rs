@@ -1,4 +1,5 @@
-//! Finds the admission policies of the chart that the cluster lacks. The Operator Lifecycle Manager does not install them.
+//! Finds the admission policies of the chart that the cluster lacks. The Operator Lifecycle Manager
+//! does not install them.
 
 use kube::{ResourceExt, api::PartialObjectMeta};
 
@@ -22,7 +23,8 @@ const NAMES: [&str; 10] = [
     "webhooks.sriovnetwork.openshift.io",
 ];
 
-/// Returns the names of the policies that are missing, or that have no effect because their binding is missing.
+/// Returns the names of the policies that are missing, or that have no effect because their binding
+/// is missing.
 pub(super) async fn find_missing(reader: &FactReader<'_>) -> Readable<Vec<&'static str>> {
     let read = async |plural: &str| {
         let all = Collection::new(format!("{GROUP_PATH}/{plural}")).metadata_only();

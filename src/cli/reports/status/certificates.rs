@@ -46,8 +46,8 @@ pub(crate) struct CertificateDetails {
     pub(crate) shared_issuer: Option<String>,
 }
 
-/// Returns the certificate mode, which follows from the annotations of the webhook configurations, the variables of the operator, and
-/// the Secrets.
+/// Returns the certificate mode, which follows from the annotations of the webhook configurations,
+/// the variables of the operator, and the Secrets.
 pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
     let annotated = |key: &str| {
         gathered
@@ -174,7 +174,8 @@ fn details(
     }
 }
 
-/// Returns the kind and the name of the issuer of a Secret, if users of other namespaces can get certificates from the same CA.
+/// Returns the kind and the name of the issuer of a Secret, if users of other namespaces can get
+/// certificates from the same CA.
 fn find_shared_issuer(secret: &Secret) -> Option<String> {
     let annotations = secret.metadata.annotations.as_ref()?;
     let data = secret.data.as_ref()?;

@@ -74,7 +74,8 @@ impl FailingPod {
         failing.max_by_key(|pod| (pod.has_error(), pod.reason.is_some()))
     }
 
-    /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot excuses such a pod.
+    /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot
+    /// excuses such a pod.
     pub(super) fn has_error(&self) -> bool {
         self.reason.as_deref().is_some_and(|it| !is_creating(it))
     }

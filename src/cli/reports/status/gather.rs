@@ -46,8 +46,8 @@ use crate::{
 /// The most config daemons whose log is read.
 const MAX_LOGS: usize = 5;
 
-/// The objects from which the report is created. Namespaced objects are from the namespace of the operator, unless the comment of the
-/// field says otherwise.
+/// The objects from which the report is created. Namespaced objects are from the namespace of the
+/// operator, unless the comment of the field says otherwise.
 #[derive(Clone, Debug)]
 pub(crate) struct StatusObjects {
     pub(crate) now: Timestamp,
@@ -269,8 +269,8 @@ async fn read_holds(
     Ok(HeldGroup::all(all.map(|(name, hold)| (&**name, hold))))
 }
 
-/// Returns the logs of the config daemons that have failed or make no progress. Only the log shows the first failed attempts, so the
-/// config daemons that are working come next.
+/// Returns the logs of the config daemons that have failed or make no progress. Only the log shows
+/// the first failed attempts, so the config daemons that are working come next.
 async fn read_logs(
     cluster: &ConnectedCluster,
     judged: &BTreeMap<String, NodeWithVerdict>,

@@ -1,11 +1,13 @@
-//! The status of an installation, its problems and how to fix them. `status` prints it, and `support-bundle` stores it.
+//! The status of an installation, its problems and how to fix them. `status` prints it, and
+//! `support-bundle` stores it.
 //!
 //! ```text
 //! API server -- gather --> StatusObjects -- one file for each part --> StatusReport -- problems, verdict, screen --> text
 //! ```
 //!
-//! [`gather()`] sends the requests, with the permissions of the user. Everything else is pure. If the user may not read a part, the
-//! screen says so, and shows the others. The report contains no private key.
+//! [`gather()`] sends the requests, with the permissions of the user. Everything else is pure. If
+//! the user may not read a part, the screen says so, and shows the others. The report contains no
+//! private key.
 
 mod admission_policies;
 mod certificates;

@@ -89,7 +89,8 @@ impl NodeFindings {
         }
     }
 
-    /// Adds a node that has the mode of the DRA driver, but neither a config daemon nor a node state.
+    /// Adds a node that has the mode of the DRA driver, but neither a config daemon nor a node
+    /// state.
     pub(super) fn add_retired(&mut self, name: &str) {
         let nodes = self.groups.entry(NodeProblem::Retired).or_default();
         nodes.push((name.to_owned(), String::new()));
@@ -105,8 +106,8 @@ impl NodeFindings {
                 .any(|(name, _)| name == node)
     }
 
-    /// Returns each problem with its remedy. `errors` has the errors that the config daemons report.
-    /// A node that the message `quoted` describes is left out, unless its errors are known.
+    /// Returns each problem with its remedy. `errors` has the errors that the config daemons
+    /// report. A node that the message `quoted` describes is left out, unless its errors are known.
     pub(super) fn problems(
         &self,
         errors: &BTreeMap<String, String>,

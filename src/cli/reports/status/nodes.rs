@@ -54,7 +54,8 @@ pub(crate) struct NodeStatus {
     pub phase: Option<PhaseStatus>,
     /// The NICs that the node state configures.
     pub interfaces: Vec<NicStatus>,
-    /// The number of devices that the node offers of each resource in its spec. `None` if this is unknown.
+    /// The number of devices that the node offers of each resource in its spec. `None` if this is
+    /// unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offered: Option<BTreeMap<String, u32>>,
     /// `None` if the config daemon requests no drain.
@@ -73,7 +74,8 @@ pub(crate) struct PhaseStatus {
     /// The beginning of the phase, or its last step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// False if the conditions of the operator are missing or outdated, so that the command has judged the node.
+    /// False if the conditions of the operator are missing or outdated, so that the command has
+    /// judged the node.
     pub current: bool,
 }
 

@@ -1,5 +1,6 @@
-//! Finds out if every node can get a replica of the operator, and finds replicas on nodes that its node selector does not select. A node
-//! gets tokens of the operator until the pod is removed, even after the pod has stopped.
+//! Finds out if every node can get a replica of the operator, and finds replicas on nodes that its
+//! node selector does not select. A node gets tokens of the operator until the pod is removed, even
+//! after the pod has stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,8 +49,8 @@ impl MisplacedPod {
     }
 }
 
-/// Returns true if the Deployment of the operator requires no label of a node other than its operating system. Returns `None` if the
-/// Deployment is missing or cannot be read.
+/// Returns true if the Deployment of the operator requires no label of a node other than its
+/// operating system. Returns `None` if the Deployment is missing or cannot be read.
 pub(super) fn can_run_on_every_node(deployments: &Readable<Vec<Deployment>>) -> Option<bool> {
     let deployment = deployments.read()?.iter().find(|it| is_operator(it))?;
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;

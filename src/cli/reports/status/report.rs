@@ -43,7 +43,8 @@ pub(crate) struct StatusReport {
     pub(crate) leader: Readable<Option<LeaderStatus>>,
     /// `None` if the operator has no pod.
     pub(crate) webhook_access: Readable<Option<WebhookAccess>>,
-    /// Every node can get a replica, and with it the token of the operator. `None` if the Deployment is missing or cannot be read.
+    /// Every node can get a replica, and with it the token of the operator. `None` if the
+    /// Deployment is missing or cannot be read.
     pub(crate) replicas_on_every_node: Option<bool>,
     /// The admission policies of the chart that are missing or have no binding.
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
@@ -67,10 +68,12 @@ pub(crate) struct StatusReport {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) daemon_logs: BTreeMap<String, DaemonLog>,
     pub(crate) networks: Readable<Vec<NetworkStatus>>,
-    /// The result of the list of NetworkAttachmentDefinitions. The output shows a failure as a problem.
+    /// The result of the list of NetworkAttachmentDefinitions. The output shows a failure as a
+    /// problem.
     #[serde(skip)]
     pub(crate) nad_list: Readable<()>,
-    /// The resources that a Node offers, without their prefixes. The output shows a failure as a problem.
+    /// The resources that a Node offers, without their prefixes. The output shows a failure as a
+    /// problem.
     #[serde(skip)]
     pub(crate) offered_resources: Readable<BTreeSet<String>>,
     /// `None` outside of OpenShift.
@@ -174,7 +177,8 @@ impl StatusReport {
     }
 }
 
-/// A pod that a node has created before the admission policy of the chart existed. The node chooses its labels and its address.
+/// A pod that a node has created before the admission policy of the chart existed. The node chooses
+/// its labels and its address.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct MirrorPod {
     pub(crate) name: String,
@@ -293,7 +297,8 @@ pub(crate) struct PolicyStatus {
     /// The reason why the policy cannot be parsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<String>,
-    /// The status of the condition `Ready`. Empty if the operator has not reconciled this version of the policy.
+    /// The status of the condition `Ready`. Empty if the operator has not reconciled this version
+    /// of the policy.
     pub(crate) ready: String,
     /// The message of the condition `Ready`.
     pub(crate) message: String,

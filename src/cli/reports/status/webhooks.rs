@@ -1,4 +1,5 @@
-//! The status of the webhooks: the webhook configurations, the pods that serve them, and who can connect to these pods.
+//! The status of the webhooks: the webhook configurations, the pods that serve them, and who can
+//! connect to these pods.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use jiff::Timestamp;
@@ -126,7 +127,8 @@ pub(crate) fn ca_bundle(live: &Value) -> Bundle {
     Bundle::from_live(&STANDARD.decode(text).unwrap_or_default())
 }
 
-/// Returns the common name of a certificate for people. cert-manager can issue certificates without one.
+/// Returns the common name of a certificate for people. cert-manager can issue certificates without
+/// one.
 pub(crate) fn common_name(name: &str) -> String {
     if name.is_empty() { "unnamed" } else { name }.to_owned()
 }
@@ -162,7 +164,8 @@ pub(crate) fn access(gathered: &StatusObjects) -> Readable<Option<WebhookAccess>
     })
 }
 
-/// Returns who can connect to the webhooks of a pod. The pod accepts the union of what the policies that select it allow.
+/// Returns who can connect to the webhooks of a pod. The pod accepts the union of what the policies
+/// that select it allow.
 fn webhook_access(pod: &Pod, policies: &[NetworkPolicy]) -> WebhookAccess {
     let is_on_host = pod.spec.as_ref().and_then(|spec| spec.host_network) == Some(true);
     let port = webhook_port(pod);

@@ -1,7 +1,8 @@
 //! The backends of the webhooks: which one a Service leads to, and if the wanted one can answer.
 //!
-//! By default, the pods of the operator answer. With dedicated serving, each webhook has a DaemonSet. The upstream operator has
-//! DaemonSets with the same names, whose pods listen on another port.
+//! By default, the pods of the operator answer. With dedicated serving, each webhook has a
+//! DaemonSet. The upstream operator has DaemonSets with the same names, whose pods listen on
+//! another port.
 
 use std::{net::IpAddr, sync::Arc};
 
@@ -105,15 +106,16 @@ impl Backends {
         service.is_in_process != wants_in_process || !(wants_in_process || service.has_port_name)
     }
 
-    /// Returns whether no node can run a pod of the wanted DaemonSet. In this case, no pod reports a problem.
+    /// Returns whether no node can run a pod of the wanted DaemonSet. In this case, no pod reports
+    /// a problem.
     pub(super) fn has_no_node(&self, component: Component) -> bool {
         let wanted = self.daemon_sets.as_ref().zip(component.daemon_set());
         let live = wanted.and_then(|(all, name)| all.get(&self.namespace, name));
         live.is_some_and(|live| live.as_daemon_set().is_some_and(has_no_node))
     }
 
-    /// Returns what the operator waits for before the wanted backend can answer calls. `old` is the Service while it leads to another
-    /// backend.
+    /// Returns what the operator waits for before the wanted backend can answer calls. `old` is the
+    /// Service while it leads to another backend.
     pub(super) async fn missing(
         &self,
         component: Component,

@@ -17,12 +17,13 @@ use crate::{
     rules::render::{Component, INJECTOR_PATH, VALIDATING_PATH},
 };
 
-/// The time for which the operator tries to call a webhook. Then it registers the webhook anyway, because the Service may be unreachable
-/// only from the operator's own pod.
+/// The time for which the operator tries to call a webhook. Then it registers the webhook anyway,
+/// because the Service may be unreachable only from the operator's own pod.
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 
 impl WebhookPlanner {
-    /// Plans the creation of missing configurations. They need a webhook that answers through its Service.
+    /// Plans the creation of missing configurations. They need a webhook that answers through its
+    /// Service.
     pub(super) async fn plan_creation(
         &self,
         webhook: &DeployedWebhook<'_>,
@@ -55,7 +56,8 @@ impl WebhookPlanner {
         }
     }
 
-    /// Calls the webhook through its Service. Returns what the operator waits for before it registers the webhook.
+    /// Calls the webhook through its Service. Returns what the operator waits for before it
+    /// registers the webhook.
     async fn probe_webhook(
         &self,
         webhook: &DeployedWebhook<'_>,
@@ -64,7 +66,8 @@ impl WebhookPlanner {
         state: &mut WebhookState,
         plan: &mut WebhookPlan,
     ) -> Option<String> {
-        // Another issuer needs the configuration to write its bundle. Until then, the API server ignores the webhook.
+        // Another issuer needs the configuration to write its bundle. Until then, the API server
+        // ignores the webhook.
         let is_ignored = !webhook.ca_bundle.is_own() && certificate_check.is_err();
         if !is_ignored {
             if let Err(missing) = certificate_check {

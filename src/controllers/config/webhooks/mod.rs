@@ -1,8 +1,11 @@
-//! Decides how a webhook can be registered now, and which of its objects can change, so that no call fails.
+//! Decides how a webhook can be registered now, and which of its objects can change, so that no
+//! call fails.
 //!
 //! - A webhook configuration is created after a call through the Service has succeeded.
-//! - `caBundle` contains every CA that a certificate in use may need, see [`registration`]. This covers a change of the issuer.
-//! - The Service changes when the new backend can answer, see [`backend`]. This covers a change of the backend and of the port.
+//! - `caBundle` contains every CA that a certificate in use may need, see [`registration`]. This
+//!   covers a change of the issuer.
+//! - The Service changes when the new backend can answer, see [`backend`]. This covers a change of
+//!   the backend and of the port.
 //! - A dry run proves that the API server reaches a registered webhook, see [`tester`].
 //!
 //! Caches show the live objects. So if nothing changes, this sends no request.
@@ -45,7 +48,8 @@ use crate::{
     rules::render::Component,
 };
 
-/// The pause between two calls through the Service, and between two checks if this process is ready.
+/// The pause between two calls through the Service, and between two checks if this process is
+/// ready.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause after a failed attempt to remove a CA from the bundle of another issuer.
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
@@ -79,8 +83,8 @@ impl WebhookPlanner {
         }
     }
 
-    /// Plans what can change now about the webhook of a component. Returns `None` while the serving Secrets are not read. Their
-    /// first list triggers a reconcile.
+    /// Plans what can change now about the webhook of a component. Returns `None` while the serving
+    /// Secrets are not read. Their first list triggers a reconcile.
     pub(crate) async fn plan(
         &self,
         component: Component,
@@ -225,7 +229,8 @@ impl WebhookPlanner {
                 } else {
                     inherited = Bundle::default();
                     state.published = Bundle::default();
-                    // An API server keeps its connections to the old backend until the bundle changes.
+                    // An API server keeps its connections to the old backend until the bundle
+                    // changes.
                     state.moved_at = Some(Instant::now());
                     old_backend_ends_in = self.context.settings.process.shutdown_delay;
                 }
@@ -276,8 +281,9 @@ impl WebhookPlanner {
     ) {
         plan.step = BackendStep::Preparing;
         let missing = if let Err(missing) = certificate_check {
-            // The replicas serve a certificate of the operator's CA only after the configurations contain this CA. So the
-            // configurations change first, if the API server still accepts the old certificate.
+            // The replicas serve a certificate of the operator's CA only after the configurations
+            // contain this CA. So the configurations change first, if the API server still accepts
+            // the old certificate.
             let has_own_ca =
                 matches!(webhook.ca_bundle, CaBundle::Own(bundle) if !bundle.is_empty());
             if !(has_own_ca && webhook.is_accepted()) {
@@ -307,7 +313,8 @@ impl WebhookPlanner {
         state.moved_at = Some(Instant::now());
     }
 
-    /// Returns what the operator waits for before the wanted backend can answer calls, and requeues the component meanwhile.
+    /// Returns what the operator waits for before the wanted backend can answer calls, and requeues
+    /// the component meanwhile.
     async fn missing_backend(
         &self,
         webhook: &DeployedWebhook<'_>,

@@ -17,8 +17,8 @@ use crate::{
 impl WebhookPlanner {
     /// Removes CAs that no certificate needs any more.
     ///
-    /// If the operator writes the bundles, the next apply does it. If another issuer writes them, an apply cannot do it, because
-    /// the operator would own the field afterwards.
+    /// If the operator writes the bundles, the next apply does it. If another issuer writes them,
+    /// an apply cannot do it, because the operator would own the field afterwards.
     pub(super) async fn remove_cas(
         &self,
         webhook: &DeployedWebhook<'_>,

@@ -1,4 +1,5 @@
-//! The changes to a webhook that are possible now, so that no call fails. The component reconcile reads them.
+//! The changes to a webhook that are possible now, so that no call fails. The component reconcile
+//! reads them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -59,8 +60,8 @@ impl WebhookPlan {
         }
     }
 
-    /// Returns the only `resourceVersion` to which an object may be applied. A copy of an older bundle would replace the bundle
-    /// that the new issuer has written in the meantime.
+    /// Returns the only `resourceVersion` to which an object may be applied. A copy of an older
+    /// bundle would replace the bundle that the new issuer has written in the meantime.
     pub(crate) fn required_version(&self, object: &ObjectRef) -> Option<&str> {
         let version = self.copied_versions.get(&find_configuration(object)?);
         version.map(String::as_str)

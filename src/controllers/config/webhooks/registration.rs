@@ -1,10 +1,11 @@
 //! The CA bundle and the failure policy of a webhook configuration. Pure.
 //!
-//! `caBundle` contains the CAs of the issuer, and every CA that was published before and has not expired. An earlier CA is removed
-//! when the certificate of the new issuer has been in use for the settle time, because no replica needs it any more.
+//! `caBundle` contains the CAs of the issuer, and every CA that was published before and has not
+//! expired. An earlier CA is removed when the certificate of the new issuer has been in use for the
+//! settle time, because no replica needs it any more.
 //!
-//! If cert-manager or OpenShift's service CA writes `caBundle`, the operator keeps its own bundle until the other one is there. Until
-//! a call succeeds, the API server ignores the webhook.
+//! If cert-manager or OpenShift's service CA writes `caBundle`, the operator keeps its own bundle
+//! until the other one is there. Until a call succeeds, the API server ignores the webhook.
 
 use jiff::Timestamp;
 
@@ -44,15 +45,16 @@ impl<'a> DeployedWebhook<'a> {
         missing.map(|(configuration, _)| *configuration).collect()
     }
 
-    /// Returns the CAs that the operator or an earlier issuer has published. Another issuer removes its CAs itself, so in that case
-    /// only those of the operator count.
+    /// Returns the CAs that the operator or an earlier issuer has published. Another issuer removes
+    /// its CAs itself, so in that case only those of the operator count.
     pub(super) fn published_cas(&self) -> Bundle {
         let mut published = Bundle::default();
         for (_, live) in self.registered() {
             let bundle = live.bundle();
             let is_earlier = |ca: &&Certificate| match self.ca_bundle {
                 CaBundle::Own(_) => true,
-                // The operator also publishes the CA of cert-manager, if cert-manager has written a Secret too early.
+                // The operator also publishes the CA of cert-manager, if cert-manager has written a
+                // Secret too early.
                 CaBundle::Others(issuer) if live.is_own => !issuer.has_certificate(ca),
                 CaBundle::Others(_) => ca.common_name() == CA_NAME,
             };
@@ -69,7 +71,8 @@ impl<'a> DeployedWebhook<'a> {
         }
     }
 
-    /// Checks that the backend serves a certificate of the issuer, which does not need the `inherited` CAs.
+    /// Checks that the backend serves a certificate of the issuer, which does not need the
+    /// `inherited` CAs.
     pub(super) fn check_certificate(&self, inherited: &Bundle) -> Result<(), String> {
         let is_valid = match self.ca_bundle {
             CaBundle::Own(bundle) => self.is_verified_by(Some(bundle)),
@@ -109,7 +112,8 @@ impl<'a> DeployedWebhook<'a> {
         Some(bundle).filter(|bundle| !bundle.is_empty())
     }
 
-    /// Returns how a configuration is registered. `is_working` is true if the webhook answers with an accepted certificate.
+    /// Returns how a configuration is registered. `is_working` is true if the webhook answers with
+    /// an accepted certificate.
     pub(super) fn registration(
         &self,
         live: Option<&LiveWebhookConfiguration>,
@@ -125,7 +129,8 @@ impl<'a> DeployedWebhook<'a> {
             };
         }
         match live.filter(|live| !live.bundle().is_empty()) {
-            // Keep the bundle of the previous certificate mode. Without it, calls fail until the new issuer writes another one.
+            // Keep the bundle of the previous certificate mode. Without it, calls fail until the
+            // new issuer writes another one.
             Some(live) if live.is_own => WebhookRegistration {
                 ca_bundle: Some(live.bundle().to_pem()),
                 failure_policy: None,

@@ -12,11 +12,13 @@ use crate::certs::bundle::Bundle;
 pub(super) struct WebhookState {
     /// The CAs of the last `caBundle`. At first, those of the live configurations.
     pub(super) published: Bundle,
-    /// The time since which the API server accepts the certificate without the CAs of an earlier issuer.
+    /// The time since which the API server accepts the certificate without the CAs of an earlier
+    /// issuer.
     accepted_since: Option<Instant>,
     /// The time when the Service changed to another backend.
     pub(super) moved_at: Option<Instant>,
-    /// True if a call through the Service has succeeded, or if the webhook configurations existed before.
+    /// True if a call through the Service has succeeded, or if the webhook configurations existed
+    /// before.
     pub(super) is_reachable: bool,
     /// The time of the first failed call.
     pub(super) unreachable_since: Option<Instant>,
@@ -33,8 +35,8 @@ impl WebhookState {
         }
     }
 
-    /// Returns the time until every API server accepts the certificate without the `inherited` CAs. Returns `None` if `is_accepted` is
-    /// false.
+    /// Returns the time until every API server accepts the certificate without the `inherited` CAs.
+    /// Returns `None` if `is_accepted` is false.
     pub(super) fn settles_in(
         &mut self,
         is_accepted: bool,

@@ -1,8 +1,8 @@
 //! Decides what a replica does next about the Lease. Pure.
 //!
-//! The clocks of the replicas can differ. So a replica measures the expiry of the Lease from the moment when it saw the last
-//! change. The leader gives up one renew deadline after it has sent its last successful request, and other replicas wait for the
-//! longer lease duration.
+//! The clocks of the replicas can differ. So a replica measures the expiry of the Lease from the
+//! moment when it saw the last change. The leader gives up one renew deadline after it has sent its
+//! last successful request, and other replicas wait for the longer lease duration.
 
 use std::time::{Duration, Instant};
 
@@ -198,7 +198,8 @@ impl Election {
         self.holder() == Some(&self.identity)
     }
 
-    /// Returns the content of the Lease that makes this replica the holder, or renews it. `now` is the time that others read.
+    /// Returns the content of the Lease that makes this replica the holder, or renews it. `now` is
+    /// the time that others read.
     pub(super) fn claim(&self, now: Timestamp) -> LeaseSpec {
         let before = self
             .lease()

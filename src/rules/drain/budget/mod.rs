@@ -1,7 +1,8 @@
 //! The drain budget: which nodes may drain now, so that no pool exceeds its `maxUnavailable`.
 //!
-//! [`DrainBudget`] keeps the labels and the drain progress of each node. It computes each decision from all nodes. This takes less than
-//! a millisecond for ten thousand nodes, while a drain takes minutes.
+//! [`DrainBudget`] keeps the labels and the drain progress of each node. It computes each decision
+//! from all nodes. This takes less than a millisecond for ten thousand nodes, while a drain takes
+//! minutes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -93,7 +94,8 @@ pub struct DrainBudget {
     /// Sorted by name.
     pools: Vec<Pool>,
     nodes: BTreeMap<SharedName, DrainNode>,
-    /// The nodes that asked for a drain and were denied, each with the time at which its last drain was given up.
+    /// The nodes that asked for a drain and were denied, each with the time at which its last drain
+    /// was given up.
     waiting: BTreeMap<SharedName, Option<Timestamp>>,
 }
 
@@ -113,8 +115,8 @@ struct DrainNode {
     is_granted: bool,
 }
 
-/// The nodes of one pool, or the nodes without a pool. The index of a group is the index of its pool, and the last group is that
-/// of the nodes without a pool.
+/// The nodes of one pool, or the nodes without a pool. The index of a group is the index of its
+/// pool, and the last group is that of the nodes without a pool.
 #[derive(Clone, Debug, Default)]
 struct DrainGroup<'a> {
     size: usize,
@@ -180,7 +182,8 @@ impl DrainBudget {
         self.next_nodes()
     }
 
-    /// Records that a draining node has left a pool, unless it has left another one before. An empty name means the nodes without a pool.
+    /// Records that a draining node has left a pool, unless it has left another one before. An
+    /// empty name means the nodes without a pool.
     pub(crate) fn set_left_pool(&mut self, name: &str, pool: &str) {
         if let Some(node) = self.nodes.get_mut(name).filter(|node| node.is_draining) {
             node.left_pool.get_or_insert_with(|| pool.into());
@@ -192,7 +195,8 @@ impl DrainBudget {
         self.nodes.get(name)?.left_pool.clone()
     }
 
-    /// Records whether the node state says that the node is draining or drained. Returns the nodes to reconcile.
+    /// Records whether the node state says that the node is draining or drained. Returns the nodes
+    /// to reconcile.
     pub fn set_draining(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
         if is_draining {
             self.waiting.remove(name);
@@ -208,11 +212,12 @@ impl DrainBudget {
         self.next_nodes()
     }
 
-    /// Claims a share of the budget for a node. On success, the node counts as draining until its node state shows the end of the
-    /// drain, or until [`Self::release_slot`]. Otherwise, the node waits.
+    /// Claims a share of the budget for a node. On success, the node counts as draining until its
+    /// node state shows the end of the drain, or until [`Self::release_slot`]. Otherwise, the node
+    /// waits.
     ///
-    /// A node whose drain was `given_up` waits behind the nodes that have not had an attempt since then. Otherwise, two blocked
-    /// nodes could take turns forever.
+    /// A node whose drain was `given_up` waits behind the nodes that have not had an attempt since
+    /// then. Otherwise, two blocked nodes could take turns forever.
     pub fn claim(&mut self, name: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
         let known = self.nodes.get_key_value(name);
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
@@ -337,7 +342,8 @@ impl DrainBudget {
         })
     }
 
-    /// Returns the waiting nodes that may drain now. Nodes whose drain was given up come last, and the others are in the order of their names.
+    /// Returns the waiting nodes that may drain now. Nodes whose drain was given up come last, and
+    /// the others are in the order of their names.
     fn next_nodes(&self) -> Vec<SharedName> {
         if self.waiting.is_empty() {
             return Vec::new();
@@ -367,7 +373,8 @@ impl DrainBudget {
     }
 }
 
-/// Returns how many nodes of a pool with `size` nodes may drain at the same time, at least 1. `None` means the nodes without a pool.
+/// Returns how many nodes of a pool with `size` nodes may drain at the same time, at least 1.
+/// `None` means the nodes without a pool.
 pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, DrainDenial> {
     let Some(pool) = pool else {
         return Ok(WITHOUT_POOL);

@@ -1,6 +1,7 @@
 //! Parses the annotations that select the networks of a pod, in both formats of Multus.
 //!
-//! A text that contains `[`, `{` or `"` is a JSON array of objects. Any other text is a list of `[namespace/]name[@interface]`.
+//! A text that contains `[`, `{` or `"` is a JSON array of objects. Any other text is a list of
+//! `[namespace/]name[@interface]`.
 
 use std::{borrow::Cow, net::IpAddr};
 
@@ -105,8 +106,9 @@ fn text_element(element: &str) -> Result<SelectedNetwork, String> {
     selected(namespace, name)
 }
 
-/// Parses an object of the JSON format. As in Go, field names match in any letter case, null means absent, and the last of two
-/// equal fields counts. The fields of Multus must have the right type, because Multus would not start the pod otherwise.
+/// Parses an object of the JSON format. As in Go, field names match in any letter case, null means
+/// absent, and the last of two equal fields counts. The fields of Multus must have the right type,
+/// because Multus would not start the pod otherwise.
 fn json_element(element: &str) -> Result<SelectedNetwork, String> {
     const ADDRESSES: &str = "a list of IP addresses, with or without prefix length";
     const PORTS: &str = "a list of {hostPort, containerPort, protocol, hostIP}";
@@ -155,7 +157,8 @@ fn is_list(json: &str, is_valid: impl Fn(&str) -> bool) -> bool {
     json_scan::elements(json).is_ok_and(|elements| elements.into_iter().all(is_valid))
 }
 
-/// Returns true if the members of a port mapping or of `bandwidth` have the types that Multus expects.
+/// Returns true if the members of a port mapping or of `bandwidth` have the types that Multus
+/// expects.
 fn has_right_types(json: &str) -> bool {
     let Some(members) = JsonObject::read(&mut Scanner::new(json)).flatten() else {
         return false;
@@ -210,7 +213,8 @@ fn string<'a>(field: &'static str, value: &'a str) -> Result<Cow<'a, str>, Strin
     json_scan::string(value).ok_or_else(|| format!("{field}: {} is not a string", quote(value)))
 }
 
-/// Checks the JSON text of a field. It is not decoded with serde, whose errors copy a long value slowly.
+/// Checks the JSON text of a field. It is not decoded with serde, whose errors copy a long value
+/// slowly.
 fn check(
     field: &'static str,
     value: &str,
@@ -224,7 +228,8 @@ fn check(
     }
 }
 
-/// Returns true for an address of 48, 64 or 160 bits (Ethernet, EUI-64 or IP over InfiniBand), as Multus does.
+/// Returns true for an address of 48, 64 or 160 bits (Ethernet, EUI-64 or IP over InfiniBand), as
+/// Multus does.
 fn is_mac(text: &str) -> bool {
     matches!(octets(text), Some(6 | 8 | 20))
 }

@@ -11,7 +11,8 @@ use crate::rules::{
 
 const FOO: &str = "example.com/foo";
 
-/// Creates a pod with claims. A name that starts with `claim` is that of a claim, and each other name that of a template.
+/// Creates a pod with claims. A name that starts with `claim` is that of a claim, and each other
+/// name that of a template.
 fn claiming(networks: &str, names: &[&str]) -> Value {
     let entries = names.iter().map(|name| {
         if name.starts_with("claim") {

@@ -1,4 +1,5 @@
-//! Tests of the whole injection: the recorded cases, examples for each rule, and properties for all pods.
+//! Tests of the whole injection: the recorded cases, examples for each rule, and properties for all
+//! pods.
 
 mod claims;
 mod conformance;
@@ -16,7 +17,8 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{base::field_error::join_errors, settings::MULTUS_NAMESPACE};
 
-/// The NADs and the ConfigMap `nri-control-switches` of a small cluster, and the namespace of new pods.
+/// The NADs and the ConfigMap `nri-control-switches` of a small cluster, and the namespace of new
+/// pods.
 struct World {
     nads: Nads,
     control_switches: ControlSwitches,
@@ -24,8 +26,9 @@ struct World {
 }
 
 impl World {
-    /// Creates the NADs `foo` and `foo2` (resource `example.com/foo`), `bar`, `plain` without a resource, `tenant/foo`
-    /// (`example.com/tenant`) and `kube-system/cluster-wide` (`example.com/wide`). Enables hugepages.
+    /// Creates the NADs `foo` and `foo2` (resource `example.com/foo`), `bar`, `plain` without a
+    /// resource, `tenant/foo` (`example.com/tenant`) and `kube-system/cluster-wide`
+    /// (`example.com/wide`). Enables hugepages.
     fn new() -> Self {
         let mut world = Self {
             nads: Nads::default(),

@@ -1,5 +1,6 @@
-//! A second, simple implementation of the injection, which changes a typed pod. The property tests compare both implementations.
-//! This one supports only the networks, labels and resources of the property tests.
+//! A second, simple implementation of the injection, which changes a typed pod. The property tests
+//! compare both implementations. This one supports only the networks, labels and resources of the
+//! property tests.
 
 use k8s_openapi::{
     api::core::v1::{

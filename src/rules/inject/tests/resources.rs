@@ -4,7 +4,8 @@ use super::*;
 
 const FOO: &str = "example.com/foo";
 
-/// Creates a pod whose networks need two devices of `example.com/foo`, and whose containers have these resources.
+/// Creates a pod whose networks need two devices of `example.com/foo`, and whose containers have
+/// these resources.
 fn pod_with_resources(resources: &[Value]) -> Value {
     let containers = resources
         .iter()
@@ -43,7 +44,8 @@ fn the_first_container_gets_the_missing_devices() {
             json!({"limits": {"cpu": "1"}}),
             json!({"limits": {"cpu": "1", FOO: "2"}, "requests": {FOO: "2"}}),
         ),
-        // The API server denies different requests and limits, so that the injector does not change them.
+        // The API server denies different requests and limits, so that the injector does not change
+        // them.
         (
             json!({"requests": {FOO: "1"}, "limits": {FOO: "3"}}),
             json!({"requests": {FOO: "2"}, "limits": {FOO: "4"}}),

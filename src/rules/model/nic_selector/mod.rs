@@ -16,12 +16,15 @@ use crate::{
 
 /// The PCI vendor id of Mellanox.
 pub const MELLANOX: &str = "15b3";
-/// The most entries of `pfNames` and of `rootDevices`. The time to compare policies grows faster than this number.
+/// The most entries of `pfNames` and of `rootDevices`. The time to compare policies grows faster
+/// than this number.
 pub const MAX_ENTRIES: usize = 256;
-/// The number to which a policy can raise `totalvfs` in the firmware of a Mellanox NIC. A NIC can already have more.
+/// The number to which a policy can raise `totalvfs` in the firmware of a Mellanox NIC. A NIC can
+/// already have more.
 pub const MELLANOX_MAX_VFS: i64 = 128;
 
-/// A physical function of a node: the parts of an item of `status.interfaces` that admission and the controllers need.
+/// A physical function of a node: the parts of an item of `status.interfaces` that admission and
+/// the controllers need.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Nic {
@@ -54,7 +57,8 @@ fn net_filter<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<NetFilter
 }
 
 impl Nic {
-    /// Returns the name for messages: the name of the network device, or the PCI address if the device has no name.
+    /// Returns the name for messages: the name of the network device, or the PCI address if the
+    /// device has no name.
     pub fn label(&self) -> &str {
         if self.name.is_empty() {
             &self.pci_address
@@ -103,8 +107,9 @@ struct NamedClaims {
 }
 
 impl NicQuery {
-    /// Parses the selector of a policy with `num_vfs`. Returns the invalid parts, which the query ignores. If a field has no
-    /// valid part, the query matches no NIC, because it would match too many NICs without the field.
+    /// Parses the selector of a policy with `num_vfs`. Returns the invalid parts, which the query
+    /// ignores. If a field has no valid part, the query matches no NIC, because it would match too
+    /// many NICs without the field.
     pub fn new(selector: &NicSelector, num_vfs: u32) -> (Self, Vec<FieldError>) {
         for (field, list) in [
             ("pfNames", &selector.pf_names),
@@ -134,7 +139,8 @@ impl NicQuery {
         }
         let pf_names = group(pfs);
 
-        // With PF names, the addresses only filter the NICs. Without them, an address claims the whole NIC.
+        // With PF names, the addresses only filter the NICs. Without them, an address claims the
+        // whole NIC.
         let by_address = if is_set(&selector.pf_names) {
             None
         } else {
@@ -177,7 +183,8 @@ impl NicQuery {
         (query, errors)
     }
 
-    /// Returns false if the selector matches no NIC at all, because it is empty or a field has no valid part.
+    /// Returns false if the selector matches no NIC at all, because it is empty or a field has no
+    /// valid part.
     pub fn can_match(&self) -> bool {
         self.can_match
     }
@@ -209,9 +216,10 @@ impl NicQuery {
         }
     }
 
-    /// Returns true if the operator supports the NIC for this selector. The list must contain the NIC as a physical function. On
-    /// a virtual machine, the NIC can also be a virtual function in the list, if the `netFilter` selects the NIC and
-    /// `provider_id` of the node names the platform.
+    /// Returns true if the operator supports the NIC for this selector. The list must contain the
+    /// NIC as a physical function. On a virtual machine, the NIC can also be a virtual function in
+    /// the list, if the `netFilter` selects the NIC and `provider_id` of the node names the
+    /// platform.
     pub fn is_nic_supported(&self, nic: &Nic, provider_id: &str, ids: &NicIds) -> bool {
         ids.has_pf(&nic.vendor, &nic.device_id)
             || self.net_filter.as_ref().is_some_and(|filter| {
@@ -221,8 +229,8 @@ impl NicQuery {
             })
     }
 
-    /// Returns the virtual functions that the selector claims on a selected NIC. Returns `None` if no entry names the NIC,
-    /// because the selector matches it only by vendor, device or network.
+    /// Returns the virtual functions that the selector claims on a selected NIC. Returns `None` if
+    /// no entry names the NIC, because the selector matches it only by vendor, device or network.
     pub fn claimed_vfs(&self, nic: &Nic) -> Option<Cow<'_, VfClaims>> {
         if self.pf_names.is_empty() {
             return find(&self.root_devices, &nic.pci_address).map(|n| Cow::Borrowed(&n.claims));
@@ -242,7 +250,8 @@ impl NicQuery {
         })
     }
 
-    /// Returns the distinct PF names with their first entries, or the PCI addresses if there are no PF names.
+    /// Returns the distinct PF names with their first entries, or the PCI addresses if there are no
+    /// PF names.
     pub fn names(&self) -> impl Iterator<Item = (&str, NicEntry)> {
         let named = if self.pf_names.is_empty() {
             &self.root_devices
@@ -276,8 +285,9 @@ impl NicQuery {
             .map(|named| &named.claims)
     }
 
-    /// Returns the overlaps with another selector if both use the same names: the own claim and the range of the other one. Use
-    /// this for a node whose NICs are unknown. There, selectors with different vendors, devices or addresses do not overlap.
+    /// Returns the overlaps with another selector if both use the same names: the own claim and the
+    /// range of the other one. Use this for a node whose NICs are unknown. There, selectors with
+    /// different vendors, devices or addresses do not overlap.
     pub fn common_claims<'a>(
         &'a self,
         other: &'a Self,

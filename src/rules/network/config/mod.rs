@@ -1,7 +1,7 @@
 //! The CNI configuration of a network: from the spec to the text of `spec.config`.
 //!
-//! The order of keys and the layout are those of the upstream operator. Texts of users become checked JSON or encoded
-//! strings, so that none of them can add a key.
+//! The order of keys and the layout are those of the upstream operator. Texts of users become
+//! checked JSON or encoded strings, so that none of them can add a key.
 
 use serde_json::{Map, Value};
 
@@ -171,7 +171,8 @@ struct JsonFields<'a> {
 }
 
 impl<'a> JsonFields<'a> {
-    /// Checks the fields. `plugin_errors` gets the members of `ipam`, and returns the errors that only one CNI plugin finds.
+    /// Checks the fields. `plugin_errors` gets the members of `ipam`, and returns the errors that
+    /// only one CNI plugin finds.
     fn parse(
         fields: &CommonFields<'a>,
         plugin_errors: impl FnOnce(&Map<String, Value>) -> Vec<FieldError>,

@@ -1,4 +1,5 @@
-//! Tests the CNI configuration of each kind of network, the errors of each field, and unusual texts.
+//! Tests the CNI configuration of each kind of network, the errors of each field, and unusual
+//! texts.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};

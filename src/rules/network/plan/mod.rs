@@ -1,4 +1,5 @@
-//! Decides what a network needs, from the network and the `NetworkAttachmentDefinition`s of its name.
+//! Decides what a network needs, from the network and the `NetworkAttachmentDefinition`s of its
+//! name.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -34,7 +35,8 @@ pub(crate) struct NetworkView<'a> {
 pub(crate) struct StaleNad {
     pub(crate) namespace: String,
     pub(crate) uid: String,
-    /// The network does not name the namespace. A user of that namespace can have forged the object.
+    /// The network does not name the namespace. A user of that namespace can have forged the
+    /// object.
     pub(crate) is_leftover: bool,
 }
 
@@ -63,7 +65,8 @@ pub(crate) struct NetworkReady {
     pub(crate) message: String,
 }
 
-/// The changes for a network, in the order in which the controller makes them. The default changes nothing.
+/// The changes for a network, in the order in which the controller makes them. The default changes
+/// nothing.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct NetworkPlan {
     /// The controller removes the finalizer after everything else.
@@ -107,7 +110,8 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
             ..NetworkPlan::default()
         };
     };
-    // Kubernetes soon deletes everything in a terminating namespace. Remove the finalizer now, while the operator still runs.
+    // Kubernetes soon deletes everything in a terminating namespace. Remove the finalizer now,
+    // while the operator still runs.
     if object.is_terminating() || view.is_terminating(&view.network.namespace) {
         if !object.has_finalizer() {
             // The garbage collector deletes the NetworkAttachmentDefinition.
@@ -144,8 +148,8 @@ pub(crate) fn plan(view: &NetworkView<'_>) -> NetworkPlan {
 }
 
 impl NetworkView<'_> {
-    /// Returns whether the network can have a `NetworkAttachmentDefinition` in another namespace. Otherwise, the rights of a user in
-    /// one namespace would reach into others.
+    /// Returns whether the network can have a `NetworkAttachmentDefinition` in another namespace.
+    /// Otherwise, the rights of a user in one namespace would reach into others.
     fn can_reach_others(&self) -> bool {
         self.network.namespace == self.settings.operator_namespace
     }
@@ -159,9 +163,11 @@ impl NetworkView<'_> {
         nad.owner(self.network, uid, &self.settings.operator_namespace)
     }
 
-    /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in namespace `kept`.
+    /// Returns the `NetworkAttachmentDefinition`s that belong to the network, except the one in
+    /// namespace `kept`.
     fn own_nads(&self, kept: Option<&str>) -> Vec<StaleNad> {
-        // The annotations only name the namespaces to search. `owner` decides if an object belongs to the network.
+        // The annotations only name the namespaces to search. `owner` decides if an object belongs
+        // to the network.
         let named: Vec<&str> = self
             .object
             .into_iter()
@@ -249,8 +255,8 @@ impl NetworkView<'_> {
         }
     }
 
-    /// Returns the change of the annotation with which the upstream operator finds the `NetworkAttachmentDefinition`. Only networks in
-    /// the operator's namespace get the annotation.
+    /// Returns the change of the annotation with which the upstream operator finds the
+    /// `NetworkAttachmentDefinition`. Only networks in the operator's namespace get the annotation.
     fn last_namespace(
         &self,
         object: &StoredNetwork,

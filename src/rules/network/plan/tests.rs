@@ -76,7 +76,8 @@ impl World {
         self
     }
 
-    /// Adds the NetworkAttachmentDefinition that the operator creates for the network, after a merge patch with `change`.
+    /// Adds the NetworkAttachmentDefinition that the operator creates for the network, after a
+    /// merge patch with `change`.
     fn nad(mut self, namespace: &str, uid: &str, change: &Value) -> Self {
         let spec = json!({"resourceName": "r", "networkNamespace": namespace});
         let wanted = WantedNad::new(&network(NS), Some("n"), &spec, &settings()).unwrap();
@@ -290,7 +291,8 @@ fn a_change_of_the_namespace_deletes_the_old_nad() {
         )
     );
 
-    // The new namespace does not exist yet. The annotation is removed, because the old namespace contains no NetworkAttachmentDefinition any more.
+    // The new namespace does not exist yet. The annotation is removed, because the old namespace
+    // contains no NetworkAttachmentDefinition any more.
     let world = World::new(&["a"])
         .network("b", &last("a"))
         .nad("a", "d", &json!({}));
@@ -301,7 +303,8 @@ fn a_change_of_the_namespace_deletes_the_old_nad() {
         (None, &LastNamespaceChange::Remove)
     );
 
-    // The annotation does not name the old namespace. The operator deletes a NetworkAttachmentDefinition of an operator, but not the copy of a user.
+    // The annotation does not name the old namespace. The operator deletes a
+    // NetworkAttachmentDefinition of an operator, but not the copy of a user.
     for (manager, delete) in [
         ("sriov-operator", vec![leftover("c", "d")]),
         ("sriov-network-operator", vec![leftover("c", "d")]),
@@ -342,7 +345,8 @@ fn a_deleted_network_deletes_all_its_nads() {
     let world = world.nad("b", "d2", &json!({"metadata": {"deletionTimestamp": "x"}}));
     assert_eq!(world.plan().delete, [stale("a", "d1")]);
 
-    // Without the finalizer of the operator, the garbage collector deletes the NetworkAttachmentDefinitions.
+    // Without the finalizer of the operator, the garbage collector deletes the
+    // NetworkAttachmentDefinitions.
     let world = world.network("b", &terminating(json!({"finalizers": null})));
     assert_eq!(world.plan(), NetworkPlan::default());
 }

@@ -11,12 +11,14 @@ use crate::{
     base::text::non_empty,
 };
 
-/// The time limit for a config daemon to read a new spec. Until then, it reports the success of the older one.
+/// The time limit for a config daemon to read a new spec. Until then, it reports the success of the
+/// older one.
 pub const READ_WITHIN: Duration = Duration::from_secs(10);
 
 /// Returns the first setting of a node that differs from its spec, such as `ens1f0 numVfs: 0 -> 8`.
 ///
-/// Some changes show no difference, such as the removal of a NIC from the spec. So callers also wait for [`READ_WITHIN`].
+/// Some changes show no difference, such as the removal of a NIC from the spec. So callers also
+/// wait for [`READ_WITHIN`].
 pub fn first_difference(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,
@@ -31,8 +33,9 @@ pub fn first_difference(
     nic.or_else(|| rdma_difference(reported, spec))
 }
 
-/// Returns all settings of a node that differ from its spec, such as `ens1f0 numVfs: 0 -> 8, mtu: 1500 -> 9000`. After a failure, the config
-/// daemon deletes the VFs, so the first difference is rarely the cause.
+/// Returns all settings of a node that differ from its spec, such as
+/// `ens1f0 numVfs: 0 -> 8, mtu: 1500 -> 9000`. After a failure, the config daemon deletes the VFs,
+/// so the first difference is rarely the cause.
 pub(crate) fn all_differences(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,

@@ -13,7 +13,8 @@ pub enum NodeEffect {
     Nothing,
     /// The config daemon configures the node without a drain.
     Configure,
-    /// The config daemon configures the node after the eviction of the pods that use virtual functions.
+    /// The config daemon configures the node after the eviction of the pods that use virtual
+    /// functions.
     Drain,
     /// The config daemon restarts the node after the eviction of all pods.
     Restart,
@@ -58,8 +59,9 @@ impl NodeChange {
         Self::of_node(NodeEffect::Restart, "the NICs are not reported yet").uncertain()
     }
 
-    /// Returns the later change of an externally managed NIC that has only `existing` of the `needed` VFs. The spec changes as soon
-    /// as another tool creates them, and the config daemon then finds a NIC with VFs.
+    /// Returns the later change of an externally managed NIC that has only `existing` of the
+    /// `needed` VFs. The spec changes as soon as another tool creates them, and the config daemon
+    /// then finds a NIC with VFs.
     pub(crate) fn after_external_vfs(
         nic: &str,
         existing: i64,
@@ -107,7 +109,8 @@ pub fn certain_effect(changes: &[NodeChange]) -> NodeEffect {
         .unwrap_or_default()
 }
 
-/// Returns the most disruptive effect that is possible but not certain, if it is worse than the certain one.
+/// Returns the most disruptive effect that is possible but not certain, if it is worse than the
+/// certain one.
 pub fn possible_effect(changes: &[NodeChange]) -> Option<NodeEffect> {
     let worst = changes.iter().map(|change| change.effect).max();
     worst.filter(|worst| *worst > certain_effect(changes))

@@ -1,10 +1,13 @@
-//! The behavior of a config daemon while it has requested a drain. The rules hold for version 1.6 and later.
+//! The behavior of a config daemon while it has requested a drain. The rules hold for version 1.6
+//! and later.
 //!
-//! - The config daemon ends a request only after it has applied the spec to the drained node, also if the policy was reverted. If somebody
-//!   resets its request, it compares the node again, and repeats the request if it needs the drain.
-//! - If it has applied the spec before and the NICs match it again, it applies nothing, and never ends the request. A new config daemon
-//!   always applies the spec.
-//! - It writes a new report only if a PF has changed. So a VF that lacked its driver for a moment stays so in the report.
+//! - The config daemon ends a request only after it has applied the spec to the drained node, also
+//!   if the policy was reverted. If somebody resets its request, it compares the node again, and
+//!   repeats the request if it needs the drain.
+//! - If it has applied the spec before and the NICs match it again, it applies nothing, and never
+//!   ends the request. A new config daemon always applies the spec.
+//! - It writes a new report only if a PF has changed. So a VF that lacked its driver for a moment
+//!   stays so in the report.
 //! - Until the node is drained, it does not let a new pod of the device plugin start.
 
 use super::{
@@ -24,7 +27,8 @@ use crate::{
 pub(crate) enum DrainCause {
     /// The PFs differ from the spec, or they are unknown.
     Present,
-    /// The PFs match the spec, but the config daemon may have other work, such as the removal of VFs.
+    /// The PFs match the spec, but the config daemon may have other work, such as the removal of
+    /// VFs.
     Possible,
     Gone,
 }
@@ -71,8 +75,9 @@ pub(super) fn find_cause(
     }
 }
 
-/// Returns why the device plugin must not offer the VFs that exist before the drain, such as `ens1 driver of VFs 0-3: iavf -> vfio-pci`.
-/// Another number of VFs or another MTU is no reason, because pods can use the VFs as before.
+/// Returns why the device plugin must not offer the VFs that exist before the drain, such as
+/// `ens1 driver of VFs 0-3: iavf -> vfio-pci`. Another number of VFs or another MTU is no reason,
+/// because pods can use the VFs as before.
 pub(crate) fn find_unusable_vfs(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,
@@ -107,7 +112,8 @@ mod tests {
     use super::*;
     use crate::{api::SriovNetworkNodeStateStatus, rules::node::config_daemon::find_drain_cause};
 
-    /// Returns a node with one PF and two VFs, and its spec. The patches change the PF and its settings.
+    /// Returns a node with one PF and two VFs, and its spec. The patches change the PF and its
+    /// settings.
     fn node(status: &Value, settings: &Value) -> (ReportedNode, SriovNetworkNodeStateSpec) {
         let vfs =
             [0, 1].map(|id| json!({"vfID": id, "pciAddress": "v", "driver": "iavf", "mtu": 1500}));

@@ -1,4 +1,5 @@
-//! The signs of a config daemon that fails. In daemon mode, commit 249e2001 reports no error: the node state stays `InProgress`.
+//! The signs of a config daemon that fails. In daemon mode, commit 249e2001 reports no error: the
+//! node state stays `InProgress`.
 
 use std::time::Duration;
 
@@ -7,13 +8,16 @@ use jiff::Timestamp;
 use super::reported::ReportedNode;
 use crate::api::SriovNetworkNodeStateSpec;
 
-/// The number of new pods of the device plugin in one step that shows a failure. With `blockDevicePluginUntilConfigured`, each attempt
-/// to configure the NICs begins with the deletion of this pod. A healthy step can have three: the first pod, the pod of the attempt, and
-/// that of an update.
+/// The number of new pods of the device plugin in one step that shows a failure. With
+/// `blockDevicePluginUntilConfigured`, each attempt to configure the NICs begins with the deletion
+/// of this pod. A healthy step can have three: the first pod, the pod of the attempt, and that of
+/// an update.
 pub(crate) const FAILED_ATTEMPTS: u32 = 4;
-/// The number of reboots for one spec that shows a loop. The config daemon prepares all settings before its first reboot.
+/// The number of reboots for one spec that shows a loop. The config daemon prepares all settings
+/// before its first reboot.
 pub(crate) const LOOP_REBOOTS: u32 = 2;
-/// The number of drains or repairs after a success for the same spec that shows a loop. Two can have different causes.
+/// The number of drains or repairs after a success for the same spec that shows a loop. Two can
+/// have different causes.
 pub(crate) const LOOP_DRAINS: u32 = 3;
 /// The config daemon and the kubelet usually show a change within this time.
 pub(crate) const SETTLING: Duration = Duration::from_secs(60);
@@ -79,8 +83,9 @@ impl RebootCauses {
     }
 }
 
-/// Returns the number of reboots that the config daemon began after `since`, and that have ended. `events` has the last time and the count
-/// of each [`REBOOT_EVENT`]. `up_since` is the time since which the node is up.
+/// Returns the number of reboots that the config daemon began after `since`, and that have ended.
+/// `events` has the last time and the count of each [`REBOOT_EVENT`]. `up_since` is the time since
+/// which the node is up.
 pub(crate) fn ended_reboots(
     events: impl IntoIterator<Item = (Option<Timestamp>, u32)>,
     since: Option<Timestamp>,

@@ -1,4 +1,5 @@
-//! The rules for the firmware of Mellanox NICs. A change of the firmware applies when the node restarts.
+//! The rules for the firmware of Mellanox NICs. A change of the firmware applies when the node
+//! restarts.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use super::{
 };
 use crate::{api::node_state::Interface, base::text::non_empty};
 
-/// Returns the changes of the firmware. All ports of a card have the same number of virtual functions.
+/// Returns the changes of the firmware. All ports of a card have the same number of virtual
+/// functions.
 pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     if view.settings.disables_mellanox_plugin {
         return Vec::new();

@@ -1,7 +1,7 @@
 //! The settings that the config daemon (commit 249e2001) cannot give to a NIC.
 //!
-//! The daemon finds most of them only after the drain. It then repeats the attempt without end, and the device plugin of the node
-//! waits for it, so that the node offers no resource at all.
+//! The daemon finds most of them only after the drain. It then repeats the attempt without end, and
+//! the device plugin of the node waits for it, so that the node offers no resource at all.
 
 use super::reported::ReportedPf;
 use crate::{
@@ -155,7 +155,8 @@ impl<'a> PfLimits<'a> {
         if self.is_virtual {
             1
         } else if self.can_change_firmware() || (self.is_mellanox && request.is_external) {
-            // The tool that manages a NIC can also change its firmware. The config daemon has no limit of its own.
+            // The tool that manages a NIC can also change its firmware. The config daemon has no
+            // limit of its own.
             MELLANOX_MAX_VFS.max(self.total_vfs)
         } else {
             self.total_vfs
@@ -164,7 +165,8 @@ impl<'a> PfLimits<'a> {
 }
 
 impl PfLimit {
-    /// Returns the error of a policy. `nics` names the NICs, each with the result of [`PfLimits::describe`].
+    /// Returns the error of a policy. `nics` names the NICs, each with the result of
+    /// [`PfLimits::describe`].
     pub(crate) fn error(self, request: PfRequest<'_>, nics: &str) -> FieldError {
         let external =
             |setting: &str| format!("an externally managed PF must already have {setting}: {nics}");

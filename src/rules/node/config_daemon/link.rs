@@ -1,4 +1,5 @@
-//! Finds the NICs without a link. The config daemon reports the speed from sysfs, and does not compare it with anything.
+//! Finds the NICs without a link. The config daemon reports the speed from sysfs, and does not
+//! compare it with anything.
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, node_state::InterfaceStatus},

@@ -1,7 +1,8 @@
 //! Finds the cause of a failure in the log of a config daemon.
 //!
-//! An attempt of commit 249e2001 begins with the line `new generation`, and a failed one ends with `Reconciler error`. The first error
-//! in between is the cause, because each caller replaces it with a more general one. A healthy config daemon also logs errors.
+//! An attempt of commit 249e2001 begins with the line `new generation`, and a failed one ends with
+//! `Reconciler error`. The first error in between is the cause, because each caller replaces it
+//! with a more general one. A healthy config daemon also logs errors.
 
 use serde_json::Value;
 
@@ -18,7 +19,8 @@ const SUCCESSES: [&str; 4] = [
     "node drain still in progress",
     "reboot node",
 ];
-/// The beginnings of errors after which the config daemon continues. Most of them are about devices that no policy selects.
+/// The beginnings of errors after which the config daemon continues. Most of them are about devices
+/// that no policy selects.
 const HARMLESS: [&str; 16] = [
     "DiscoverSriovDevices()",
     "DiscoverSriovVirtualDevices()",
@@ -48,7 +50,8 @@ pub(crate) struct LastAttempt {
 }
 
 impl LastAttempt {
-    /// Reads the end of a log. `generation` is that of the node state, because a failure of an earlier spec does not count.
+    /// Reads the end of a log. `generation` is that of the node state, because a failure of an
+    /// earlier spec does not count.
     pub(crate) fn new(log: &str, generation: Option<i64>) -> Self {
         let mut failed = None;
         let mut errors = Vec::new();
@@ -84,7 +87,8 @@ impl LastAttempt {
     }
 }
 
-/// A line of the log. Tabs separate its fields. The last fields are the message and, as a JSON object, the details.
+/// A line of the log. Tabs separate its fields. The last fields are the message and, as a JSON
+/// object, the details.
 struct LogLine<'a> {
     is_error: bool,
     message: &'a str,

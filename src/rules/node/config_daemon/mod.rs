@@ -1,5 +1,5 @@
-//! Predicts what the config daemon does with a node after a change of its node state: nothing, a configuration without a drain, a
-//! drain, or a restart.
+//! Predicts what the config daemon does with a node after a change of its node state: nothing, a
+//! configuration without a drain, a drain, or a restart.
 //!
 //! ```text
 //! status of the node state -> ReportedNode --+
@@ -8,8 +8,8 @@
 //!
 //! # The rules
 //!
-//! The rules describe commit 249e2001 of the config daemon. It compares a node with its spec after each change of the spec, after
-//! its own start, and until both agree. Each rule is one function:
+//! The rules describe commit 249e2001 of the config daemon. It compares a node with its spec after
+//! each change of the spec, after its own start, and until both agree. Each rule is one function:
 //!
 //! | file | change | effect |
 //! | --- | --- | --- |

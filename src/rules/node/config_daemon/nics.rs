@@ -24,8 +24,8 @@ use crate::{
 /// The drivers for user space.
 const DPDK_DRIVERS: [&str; 3] = ["igb_uio", "vfio-pci", "uio_pci_generic"];
 
-/// Returns true if a node differs from its spec. The config daemon does not notice this for externally managed NICs, or in a
-/// virtual machine.
+/// Returns true if a node differs from its spec. The config daemon does not notice this for
+/// externally managed NICs, or in a virtual machine.
 pub(super) fn is_drifted(view: &RolloutView<'_>) -> bool {
     let mut pfs = view.reported.pfs.iter().filter(|pf| !pf.is_virtual);
     pfs.any(|pf| {
@@ -110,8 +110,9 @@ fn failures(pf: &ReportedPf, after: &Interface, settings: DaemonSettings) -> Vec
     exceeded.map(failure).collect()
 }
 
-/// Returns a new setting of a group whose current value the node does not report. The config daemon cannot read the MTU and the GUID
-/// of a virtual function that a pod uses, and compares them after the pod has ended.
+/// Returns a new setting of a group whose current value the node does not report. The config daemon
+/// cannot read the MTU and the GUID of a virtual function that a pod uses, and compares them after
+/// the pod has ended.
 fn possible_difference(
     pf: &ReportedPf,
     before: Option<&Interface>,
@@ -198,7 +199,8 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
     found
 }
 
-/// Returns the first setting of a group that differs, with all virtual functions of the group that have this difference.
+/// Returns the first setting of a group that differs, with all virtual functions of the group that
+/// have this difference.
 fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
     let range = VfRange::of_group(group)?;
     let mut differing = pf
@@ -225,7 +227,8 @@ fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
         .then(|| format!("GUID of VFs {}: zero -> set, for RDMA", range_list(&zero)))
 }
 
-/// Returns the first setting of virtual functions that differs from their group: its name, the old value and the new value.
+/// Returns the first setting of virtual functions that differs from their group: its name, the old
+/// value and the new value.
 pub(super) fn vf_difference(
     vfs: &ReportedVfs,
     group: &VfGroup,

@@ -16,7 +16,8 @@ use crate::{
 /// The driver and device type of virtual functions for user space.
 const VFIO: &str = "vfio-pci";
 
-/// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual machines ignores the mode.
+/// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual
+/// machines ignores the mode.
 pub(super) fn rdma_mode(view: &RolloutView<'_>, system: OperatingSystem) -> Option<NodeChange> {
     if view.reported.is_virtual() {
         return None;
@@ -41,7 +42,8 @@ pub(super) fn rdma_mode(view: &RolloutView<'_>, system: OperatingSystem) -> Opti
     })
 }
 
-/// Returns the change for the first virtual function with vfio-pci. The kernel of the node may lack the arguments for it.
+/// Returns the change for the first virtual function with vfio-pci. The kernel of the node may lack
+/// the arguments for it.
 pub(super) fn first_vfio(view: &RolloutView<'_>, system: OperatingSystem) -> Option<NodeChange> {
     let uses_vfio = |spec: &SriovNetworkNodeStateSpec| {
         let mut groups = spec.groups();
@@ -69,8 +71,8 @@ fn describe_loop(change: &str, system: OperatingSystem, step: &str) -> String {
     format!("{change}: endless reboots on {system}, unless you first {step}")
 }
 
-/// Returns the change for the first NIC in the mode switchdev. The config daemon adds the hardware offload to the service of Open
-/// vSwitch (`ovsServiceStateUpdate`), except on OpenShift.
+/// Returns the change for the first NIC in the mode switchdev. The config daemon adds the hardware
+/// offload to the service of Open vSwitch (`ovsServiceStateUpdate`), except on OpenShift.
 pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
     let uses_switchdev = |spec: &SriovNetworkNodeStateSpec| {
         spec.interfaces

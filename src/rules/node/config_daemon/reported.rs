@@ -1,5 +1,6 @@
-//! The state that the config daemon reports, cut down to the parts that decide about drains and restarts. A node state has a
-//! kilobyte for each virtual function, and a plan needs the states of all nodes.
+//! The state that the config daemon reports, cut down to the parts that decide about drains and
+//! restarts. A node state has a kilobyte for each virtual function, and a plan needs the states of
+//! all nodes.
 
 use crate::{
     api::{
@@ -37,7 +38,8 @@ pub struct ReportedPf {
     pub name: Box<str>,
     pub pci_address: Box<str>,
     pub is_mellanox: bool,
-    /// True if the node is a virtual machine. There, the config daemon changes no number of virtual functions.
+    /// True if the node is a virtual machine. There, the config daemon changes no number of virtual
+    /// functions.
     pub is_virtual: bool,
     pub is_down: bool,
     pub total_vfs: i64,
@@ -48,7 +50,8 @@ pub struct ReportedPf {
     pub vfs: Vec<ReportedVfs>,
     /// The virtual functions whose GUID is zero.
     pub zero_guids: Vec<VfRange>,
-    /// True if each virtual function reports a GUID. One that a pod uses, or that has no RDMA device, reports none.
+    /// True if each virtual function reports a GUID. One that a pod uses, or that has no RDMA
+    /// device, reports none.
     pub has_all_guids: bool,
 }
 
@@ -77,7 +80,8 @@ impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
 }
 
 impl ReportedNode {
-    /// Returns the probable state of a node with these NICs that the config daemon has configured with these interfaces.
+    /// Returns the probable state of a node with these NICs that the config daemon has configured
+    /// with these interfaces.
     pub fn assumed(nics: &[Nic], interfaces: &[Interface]) -> Self {
         let pfs = nics.iter().map(|nic| {
             let settings = interfaces
@@ -92,8 +96,9 @@ impl ReportedNode {
         }
     }
 
-    /// Leaves out the virtual functions that had no driver when the config daemon reported success. It never corrects this part of
-    /// its report, but begins another attempt if a driver is still missing.
+    /// Leaves out the virtual functions that had no driver when the config daemon reported success.
+    /// It never corrects this part of its report, but begins another attempt if a driver is still
+    /// missing.
     pub(crate) fn without_unbound_vfs(mut self) -> Self {
         for pf in &mut self.pfs {
             pf.vfs.retain(|vfs| !vfs.driver.is_empty());
@@ -181,7 +186,8 @@ impl ReportedPf {
     }
 }
 
-/// Returns the `count` virtual functions of a NIC in order. Those without a group have the driver of the kernel.
+/// Returns the `count` virtual functions of a NIC in order. Those without a group have the driver
+/// of the kernel.
 fn with_unassigned(mut assigned: Vec<ReportedVfs>, count: i64) -> Vec<ReportedVfs> {
     let Some(all) = u32::try_from(count).ok().and_then(VfRange::whole) else {
         return Vec::new();

@@ -1,6 +1,8 @@
-//! The rules of sriov-network-device-plugin v3.11.0: the configurations that end its process, and the devices that it selects.
+//! The rules of sriov-network-device-plugin v3.11.0: the configurations that end its process, and
+//! the devices that it selects.
 //!
-//! One process offers all resources of a node. If it rejects one resource, the node loses all of them.
+//! One process offers all resources of a node. If it rejects one resource, the node loses all of
+//! them.
 
 pub(crate) mod restart;
 pub(crate) mod selection;
@@ -15,7 +17,8 @@ const MAX_SOCKET_PATH: usize = 107;
 /// The path of the socket of a resource, without the prefix before the `_` and the name after it.
 const SOCKET_PATH: &str = "/var/lib/kubelet/plugins_registry/_.sock";
 
-/// Returns an error if the device plugin cannot create the socket of a resource (`NewResourceServer`).
+/// Returns an error if the device plugin cannot create the socket of a resource
+/// (`NewResourceServer`).
 pub(crate) fn socket_error(prefix: &str, name: &str) -> Option<FieldError> {
     let max = (MAX_SOCKET_PATH - SOCKET_PATH.len()).saturating_sub(prefix.len());
     (name.len() > max).then(|| {
@@ -45,7 +48,8 @@ pub(crate) enum DeviceFilter {
 }
 
 impl DeviceFilter {
-    /// Returns the filter that removes all VFs of `other` from a resource with the settings of `resource` (`GetFilteredDevices`).
+    /// Returns the filter that removes all VFs of `other` from a resource with the settings of
+    /// `resource` (`GetFilteredDevices`).
     pub(crate) fn removing(
         resource: &SriovNetworkNodePolicySpec,
         other: &SriovNetworkNodePolicySpec,

@@ -1,5 +1,5 @@
-//! Predicts what happens to the pod of the device plugin during a change. From its end until the node is configured, all SR-IOV
-//! resources of the node are 0. Running pods keep their VFs.
+//! Predicts what happens to the pod of the device plugin during a change. From its end until the
+//! node is configured, all SR-IOV resources of the node are 0. Running pods keep their VFs.
 
 use serde::Serialize;
 
@@ -15,8 +15,9 @@ pub(crate) enum PluginEffect {
 }
 
 impl PluginEffect {
-    /// Returns the effect on a device plugin that ran before the change, runs after it, or both. The config daemon (commit 249e2001)
-    /// deletes the pod each time that it applies a spec, also if no NIC changes.
+    /// Returns the effect on a device plugin that ran before the change, runs after it, or both.
+    /// The config daemon (commit 249e2001) deletes the pod each time that it applies a spec, also
+    /// if no NIC changes.
     pub(crate) fn predict(was_enabled: bool, is_enabled: bool) -> Option<Self> {
         match (was_enabled, is_enabled) {
             (false, false) => None,
@@ -26,7 +27,8 @@ impl PluginEffect {
         }
     }
 
-    /// Describes the effect on the program of a mode. The config daemon treats the DRA driver like the device plugin.
+    /// Describes the effect on the program of a mode. The config daemon treats the DRA driver like
+    /// the device plugin.
     pub(crate) fn text(self, program: AllocationMode) -> String {
         match self {
             Self::Start => format!("{program} starts"),

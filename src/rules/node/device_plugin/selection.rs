@@ -1,5 +1,6 @@
-//! Computes which devices of a node the device plugin v3.11.0 selects. A device must match all fields of the selectors. In a list of
-//! names or addresses, the first entry that is equal to the name decides.
+//! Computes which devices of a node the device plugin v3.11.0 selects. A device must match all
+//! fields of the selectors. In a list of names or addresses, the first entry that is equal to the
+//! name decides.
 
 use serde::Serialize;
 
@@ -9,7 +10,8 @@ use crate::rules::model::{
     vf_range::{VfRange, intersection, normalized},
 };
 
-/// Selects the devices of a resource. A device must match every field that is set, and one entry of each list.
+/// Selects the devices of a resource. A device must match every field that is set, and one entry of
+/// each list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Selectors {
@@ -43,8 +45,9 @@ pub struct Selectors {
 }
 
 impl Selectors {
-    /// Returns true if the selectors can also match NICs that the node state does not list. The device plugin offers each PF that
-    /// has no VFs and no default route, and only these fields exclude such a PF.
+    /// Returns true if the selectors can also match NICs that the node state does not list. The
+    /// device plugin offers each PF that has no VFs and no default route, and only these fields
+    /// exclude such a PF.
     pub(crate) fn can_select_unlisted_pfs(&self) -> bool {
         let lists = [
             &self.devices,
@@ -106,7 +109,8 @@ impl SelectorEntry {
 }
 
 impl ConfiguredNic<'_> {
-    /// Returns all virtual functions of the NIC. In a virtual machine, the NIC itself is the only one.
+    /// Returns all virtual functions of the NIC. In a virtual machine, the NIC itself is the only
+    /// one.
     pub(crate) fn all_vfs(&self) -> Vec<VfRange> {
         let count = if self.is_virtual() { 1 } else { self.num_vfs };
         let count = u32::try_from(count.max(0)).unwrap_or(u32::MAX);
@@ -144,7 +148,8 @@ impl ConfiguredNic<'_> {
         if !holds {
             return Vec::new();
         }
-        // The device of a virtual machine has no PF, so that no name and no address of a PF selects it.
+        // The device of a virtual machine has no PF, so that no name and no address of a PF selects
+        // it.
         let is_pf = |entry: &str, word: &str| {
             !is_virtual && !word.is_empty() && entry.eq_ignore_ascii_case(word)
         };

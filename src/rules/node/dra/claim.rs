@@ -1,4 +1,5 @@
-//! The objects of `resource.k8s.io/v1`, cut down while they are decoded, because users can write large ones.
+//! The objects of `resource.k8s.io/v1`, cut down while they are decoded, because users can write
+//! large ones.
 
 use std::collections::BTreeMap;
 
@@ -133,7 +134,8 @@ struct ConfigFields {
 #[derive(Deserialize)]
 struct OpaqueFields {
     driver: String,
-    /// The values are skipped, because the API server accepts any JSON object, and an error would hide the claim.
+    /// The values are skipped, because the API server accepts any JSON object, and an error would
+    /// hide the claim.
     #[expect(clippy::zero_sized_map_values, reason = "the JSON is an object")]
     parameters: Option<BTreeMap<String, IgnoredAny>>,
 }

@@ -11,12 +11,14 @@ use super::{
 pub(crate) use crate::api::labels::HOSTNAME_LABEL;
 use crate::{api::labels::DRA_RESOURCE_LABEL, base::fingerprint::stable_hash};
 
-/// The beginning of the name of each class of the operator. An admission policy of the chart allows no other names.
+/// The beginning of the name of each class of the operator. An admission policy of the chart allows
+/// no other names.
 pub(crate) const CLASS_PREFIX: &str = "sriov-operator-";
 /// The most characters of a resource in a name, which must also be a valid value of a label.
 const MAX_READABLE: usize = 36;
 
-/// Returns the name of the class and of the attributes of a resource. The hash tells `a_b` from `A-b`.
+/// Returns the name of the class and of the attributes of a resource. The hash tells `a_b` from
+/// `A-b`.
 pub(crate) fn object_name(resource: &str) -> String {
     let readable: String = resource
         .chars()
@@ -40,10 +42,12 @@ pub(crate) fn device_attributes(prefix: &str, resource: &str) -> Value {
     })
 }
 
-/// Returns the class with which pods request VFs by the name of the resource, as they do with the device plugin.
+/// Returns the class with which pods request VFs by the name of the resource, as they do with the
+/// device plugin.
 pub(crate) fn device_class(prefix: &str, resource: &str, settings: ClassSettings) -> Value {
     let full_name = format!("{prefix}/{resource}");
-    // A device without the attribute would make the expression fail, and with it the scheduling of the pod.
+    // A device without the attribute would make the expression fail, and with it the scheduling of
+    // the pod.
     let expression = format!(
         r#"device.driver == "{DRIVER}" && "resourceName" in device.attributes["k8s.cni.cncf.io"] && device.attributes["k8s.cni.cncf.io"].resourceName == {}"#,
         json!(full_name)
@@ -63,8 +67,9 @@ pub(crate) fn device_class(prefix: &str, resource: &str, settings: ClassSettings
     json!({ "metadata": { "name": object_name(resource) }, "spec": spec })
 }
 
-/// Returns the policy of a node. `resources` has the resource of each VF by its PCI address, because no other filter of the driver has
-/// ranges. The result is `None` without VFs, because an empty filter matches every VF.
+/// Returns the policy of a node. `resources` has the resource of each VF by its PCI address,
+/// because no other filter of the driver has ranges. The result is `None` without VFs, because an
+/// empty filter matches every VF.
 pub(crate) fn resource_policy(
     node: &str,
     hostname: &str,

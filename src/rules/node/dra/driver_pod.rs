@@ -1,7 +1,8 @@
 //! The DaemonSet of the driver.
 //!
-//! The driver finds VFs only at its start, and the config daemon restarts only pods with the label `app` of the device plugin. So the
-//! pods of the driver have the labels and the init container of the device plugin, and also its account and its placement.
+//! The driver finds VFs only at its start, and the config daemon restarts only pods with the label
+//! `app` of the device plugin. So the pods of the driver have the labels and the init container of
+//! the device plugin, and also its account and its placement.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::{Value, json};
@@ -56,7 +57,8 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
     driver.as_object_mut()?.retain(|_, value| !value.is_null());
     let of_plugin = spec.template.metadata.as_ref()?;
     let mut metadata = json!({ "labels": with(json!(of_plugin.labels), DRA_DRIVER_LABEL, "true") });
-    // Other annotations, such as that of `kubectl rollout restart`, are meant only for the device plugin.
+    // Other annotations, such as that of `kubectl rollout restart`, are meant only for the device
+    // plugin.
     if let Some(cpus) = of_plugin
         .annotations
         .as_ref()

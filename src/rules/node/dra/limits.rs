@@ -11,8 +11,9 @@ const MAX_DEVICES: u32 = 128;
 /// The longest value of an attribute.
 const MAX_ATTRIBUTE: usize = 64;
 
-/// From this minor version of Kubernetes, the driver ignores the [`ClassSettings`]. The scheduler clears `requests` of a configuration
-/// that applies to all requests, and the driver skips such a configuration.
+/// From this minor version of Kubernetes, the driver ignores the [`ClassSettings`]. The scheduler
+/// clears `requests` of a configuration that applies to all requests, and the driver skips such a
+/// configuration.
 pub(crate) const CLASS_IGNORED_FROM: u32 = 37;
 
 /// Returns why the driver cannot offer the VFs of a spec.
@@ -60,7 +61,8 @@ pub(crate) struct ClassSettings {
 }
 
 impl ClassSettings {
-    /// Returns the settings of the policies of a resource, or `None` without a policy. Fails if the policies differ.
+    /// Returns the settings of the policies of a resource, or `None` without a policy. Fails if the
+    /// policies differ.
     pub(crate) fn of_resource(cluster: &Cluster, resource: &str) -> Result<Option<Self>, String> {
         let policies = ClusterView::from(cluster).policies_except(DEFAULT_POLICY_NAME);
         let mut own = policies.filter(|policy| policy.spec().resource_name == resource);

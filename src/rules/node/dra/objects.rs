@@ -1,4 +1,5 @@
-//! Follows the claims of a pod to their classes, and counts the devices that they request for the networks of the pod.
+//! Follows the claims of a pod to their classes, and counts the devices that they request for the
+//! networks of the pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,8 @@ use super::{
 };
 use crate::rules::model::pod_claims::ClaimSource;
 
-/// The claims, templates and classes that somebody has read. An entry is `None` if the object does not exist.
+/// The claims, templates and classes that somebody has read. An entry is `None` if the object does
+/// not exist.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClaimObjects {
     /// By namespace and source.
@@ -41,7 +43,8 @@ pub(crate) struct ClaimedDevices {
 }
 
 impl ClaimObjects {
-    /// Adds an object of a file, if it is a claim, a template or a class. A malformed object stays unknown.
+    /// Adds an object of a file, if it is a claim, a template or a class. A malformed object stays
+    /// unknown.
     pub(crate) fn insert(&mut self, object: &Value) {
         if object["apiVersion"] != "resource.k8s.io/v1" {
             return;
@@ -88,7 +91,8 @@ impl ClaimObjects {
         })
     }
 
-    /// Returns the devices that the claims of one pod request. Each use of a template is another claim.
+    /// Returns the devices that the claims of one pod request. Each use of a template is another
+    /// claim.
     pub(crate) fn devices(&self, namespace: &str, sources: &[ClaimSource]) -> ClaimedDevices {
         let mut devices = ClaimedDevices::default();
         if self.lacks_api {
@@ -140,8 +144,8 @@ impl ClaimObjects {
         })
     }
 
-    /// Returns the resource of the devices of an option, `Some(None)` for any VF, and `None` if the devices are not for Multus or if the
-    /// resource is unclear.
+    /// Returns the resource of the devices of an option, `Some(None)` for any VF, and `None` if the
+    /// devices are not for Multus or if the resource is unclear.
     fn resource<'a>(&'a self, option: &'a RequestOption) -> Option<Option<&'a str>> {
         let class = self.class(option);
         let of_class = class.and_then(|class| {
@@ -172,9 +176,11 @@ impl ClaimObjects {
 }
 
 impl ClaimedDevices {
-    /// Subtracts the claimed devices from the `needed` ones, and removes the resources that need no more.
+    /// Subtracts the claimed devices from the `needed` ones, and removes the resources that need no
+    /// more.
     ///
-    /// Returns false if some VFs without a resource were not subtracted, because they could be for several of the resources.
+    /// Returns false if some VFs without a resource were not subtracted, because they could be for
+    /// several of the resources.
     pub(crate) fn subtract_from(&self, needed: &mut BTreeMap<&str, u64>) -> bool {
         let count = |resource| self.counts.get(&resource).copied().unwrap_or_default();
         needed.retain(|resource, needed| {

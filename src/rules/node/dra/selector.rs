@@ -1,4 +1,5 @@
-//! Finds out which devices CEL selectors choose. The operator does not evaluate CEL, and recognizes only comparisons that `&&` joins.
+//! Finds out which devices CEL selectors choose. The operator does not evaluate CEL, and recognizes
+//! only comparisons that `&&` joins.
 
 use serde::Deserialize;
 

@@ -64,7 +64,8 @@ impl From<SliceFields> for PublishedSlice {
     }
 }
 
-/// Returns the number of devices of each resource in the slices of one node. The scheduler uses only the newest generation.
+/// Returns the number of devices of each resource in the slices of one node. The scheduler uses
+/// only the newest generation.
 pub(crate) fn count_published(slices: &[&PublishedSlice]) -> BTreeMap<Box<str>, u32> {
     let newest = slices.iter().map(|slice| slice.generation).max();
     let mut counts = BTreeMap::new();

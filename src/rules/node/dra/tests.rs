@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::{testing::*, *};
 use crate::rules::model::pod_claims::ClaimSource;
 
-/// Returns the devices of `a` and `b` that a pod with this claim still needs, if its networks need two of `a` and `b` of `b`.
+/// Returns the devices of `a` and `b` that a pod with this claim still needs, if its networks need
+/// two of `a` and `b` of `b`.
 fn left(claim: Value, b: u64) -> [u64; 2] {
     let mut extended = class("extended", DRIVER);
     extended["spec"]["extendedResourceName"] = "a".into();

@@ -36,8 +36,8 @@ fn cluster_of(objects: &[Value]) -> Cluster {
     cluster
 }
 
-/// Returns the policy `priority/name`. If `nics` is a text or a list, it contains names of NICs. Otherwise, it is a NIC selector.
-/// The fields of `change` replace those of the spec.
+/// Returns the policy `priority/name`. If `nics` is a text or a list, it contains names of NICs.
+/// Otherwise, it is a NIC selector. The fields of `change` replace those of the spec.
 fn policy(id: &str, nics: Value, num_vfs: i64, resource: &str, change: Value) -> Value {
     let (priority, name) = id.split_once('/').unwrap();
     let selector = match nics {

@@ -85,7 +85,8 @@ fn a_resource_has_the_selectors_of_its_policy() {
         ),
         json!({"vendors": ["8086"], "pfNames": ["ens1f0#0-1", "ens9"]})
     );
-    // With only the vendor, the device plugin would also offer the PFs that the node state does not list.
+    // With only the vendor, the device plugin would also offer the PFs that the node state does not
+    // list.
     assert_eq!(
         one(json!({"vendor": "15b3"}), json!({})),
         json!({"pfNames": ["ens2f0", "ens2f1"]})

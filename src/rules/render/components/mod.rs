@@ -1,7 +1,8 @@
-//! The components that the config deploys. Each has a file with its objects, when it is enabled, and the few values that its
-//! templates cannot compute.
+//! The components that the config deploys. Each has a file with its objects, when it is enabled,
+//! and the few values that its templates cannot compute.
 //!
-//! To add a component, add a folder of templates, a file with its `mod`, and a line to the table here. Then run `make generate`.
+//! To add a component, add a folder of templates, a file with its `mod`, and a line to the table
+//! here. Then run `make generate`.
 
 mod config_daemon;
 mod device_plugin;
@@ -63,7 +64,8 @@ impl Component {
         self.definition().name
     }
 
-    /// Returns the name of the DaemonSet, if the component has one. Its pods have the label `app` with this value.
+    /// Returns the name of the DaemonSet, if the component has one. Its pods have the label `app`
+    /// with this value.
     pub fn daemon_set(self) -> Option<&'static str> {
         let daemon_set = self
             .objects()
@@ -77,7 +79,8 @@ impl Component {
         self.definition().former_objects
     }
 
-    /// Returns every object that the templates can create, in the order in which the operator applies them.
+    /// Returns every object that the templates can create, in the order in which the operator
+    /// applies them.
     pub const fn objects(self) -> &'static [ObjectName] {
         self.definition().objects
     }

@@ -44,7 +44,8 @@ impl Webhook<'_> {
         arguments.extend(input.tls().webhook_arguments());
         arguments.extend(self.arguments);
         let secret_name = self.secret_name;
-        // The component that issues the certificate and the one that sets `caBundle` look for these annotations.
+        // The component that issues the certificate and the one that sets `caBundle` look for these
+        // annotations.
         let (service_annotations, configuration_annotations) = match settings.certificate_mode() {
             CertificateMode::ServiceCa => (
                 json!({"service.alpha.openshift.io/serving-cert-secret-name": secret_name}),

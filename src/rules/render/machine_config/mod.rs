@@ -1,6 +1,8 @@
-//! OVS hardware offload on OpenShift: computes the MachineConfig for each MachineConfigPool that a `SriovNetworkPoolConfig` names.
+//! OVS hardware offload on OpenShift: computes the MachineConfig for each MachineConfigPool that a
+//! `SriovNetworkPoolConfig` names.
 //!
-//! The plan depends only on the existing objects. The operator deletes a MachineConfig if no pool names its MachineConfigPool.
+//! The plan depends only on the existing objects. The operator deletes a MachineConfig if no pool
+//! names its MachineConfigPool.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +12,8 @@ pub use crate::api::MACHINE_CONFIG_GROUP;
 pub use crate::api::labels::MACHINE_CONFIG_ROLE_LABEL as ROLE;
 use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, pool_config::CONTROL_PLANE_POOL};
 
-/// The drop-in of the systemd unit. The directive is the same as that of the upstream operator, because a change reboots the nodes.
+/// The drop-in of the systemd unit. The directive is the same as that of the upstream operator,
+/// because a change reboots the nodes.
 const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . other_config:hw-offload=true\n";
 
 /// The parts of a `SriovNetworkPoolConfig` that matter for hardware offload.
@@ -32,9 +35,11 @@ pub struct ExistingObjects<'a> {
     pub is_installed: bool,
     /// The pools in the namespace of the operator.
     pub pools: Vec<OffloadPool<'a>>,
-    /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the operator creates no MachineConfigs.
+    /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the
+    /// operator creates no MachineConfigs.
     pub machine_pools: Option<BTreeSet<&'a str>>,
-    /// The MachineConfigs that the operator manages, by name, and whether each of them [`is_current`].
+    /// The MachineConfigs that the operator manages, by name, and whether each of them
+    /// [`is_current`].
     pub machine_configs: BTreeMap<&'a str, bool>,
 }
 
@@ -109,7 +114,8 @@ pub fn machine_config_name(machine_pool: &str) -> String {
     format!("00-{machine_pool}-ovs-hw-offload")
 }
 
-/// Returns the MachineConfigPool of a MachineConfig, or `None` if the operator does not use this name.
+/// Returns the MachineConfigPool of a MachineConfig, or `None` if the operator does not use this
+/// name.
 pub fn machine_pool_of(machine_config: &str) -> Option<&str> {
     machine_config
         .strip_prefix("00-")?
@@ -130,8 +136,9 @@ pub fn machine_config(machine_pool: &str) -> Value {
     })
 }
 
-/// Returns whether a live MachineConfig has the effect of [`machine_config`]. Other labels and fields may differ, so that the operator
-/// does not change a MachineConfig of the upstream operator.
+/// Returns whether a live MachineConfig has the effect of [`machine_config`]. Other labels and
+/// fields may differ, so that the operator does not change a MachineConfig of the upstream
+/// operator.
 pub fn is_current(live: &Value, machine_pool: &str) -> bool {
     let role = live.pointer("/metadata/labels").map(|labels| &labels[ROLE]);
     role == Some(&json!(machine_pool)) && live.pointer("/spec/config") == Some(&config())

@@ -93,7 +93,8 @@ fn an_early_service_leads_to_the_port_of_its_server() {
     }
 }
 
-/// Returns a directory with these built-in files of the injector, each under the second name and with another timeout.
+/// Returns a directory with these built-in files of the injector, each under the second name and
+/// with another timeout.
 fn partial_copy(files: &[(&str, &str)]) -> tempfile::TempDir {
     let built_in = Path::new(env!("CARGO_MANIFEST_DIR")).join("templates/injector");
     let directory = tempfile::tempdir().unwrap();

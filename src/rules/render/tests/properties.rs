@@ -18,7 +18,8 @@ use crate::{
     settings::Settings,
 };
 
-/// Texts that break templates: quotes, escapes, things that look like other types, template syntax, line separators.
+/// Texts that break templates: quotes, escapes, things that look like other types, template syntax,
+/// line separators.
 fn text() -> impl Strategy<Value = String> {
     let words = prop::sample::select(vec![
         "true",

@@ -161,7 +161,8 @@ fn pods_of_a_daemon_set() {
     }
 }
 
-/// Returns the containers with limits. They have no requests, because the setting replaces the default.
+/// Returns the containers with limits. They have no requests, because the setting replaces the
+/// default.
 fn limited(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (_, outcome) in world.all() {

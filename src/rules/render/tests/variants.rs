@@ -1,4 +1,5 @@
-//! The variants that the golden files show: platforms, serving modes, certificate modes, gates, settings.
+//! The variants that the golden files show: platforms, serving modes, certificate modes, gates,
+//! settings.
 
 use serde_json::json;
 

@@ -1,4 +1,5 @@
-//! The current holds by annotations: pauses, invalid values and maintenance windows. They do not depend on the nodes.
+//! The current holds by annotations: pauses, invalid values and maintenance windows. They do not
+//! depend on the nodes.
 
 use std::sync::Arc;
 
@@ -42,13 +43,14 @@ impl<'a> CurrentHolds<'a> {
         }
     }
 
-    /// Returns the pools that select a node, as indexes. `label` returns the value of a label of the node.
+    /// Returns the pools that select a node, as indexes. `label` returns the value of a label of
+    /// the node.
     pub fn pools_of<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
         selecting_pools(self.pools, label)
     }
 
-    /// Returns why the change of a node in these pools waits, and the pool whose annotations hold it. The config comes first, because
-    /// it holds all nodes.
+    /// Returns why the change of a node in these pools waits, and the pool whose annotations hold
+    /// it. The config comes first, because it holds all nodes.
     pub fn hold(&self, pools: &[usize], needs_drain: bool) -> Option<(&Hold, Option<&Arc<str>>)> {
         let config = self.holds.last();
         let of_pools = pools.iter().filter_map(|index| self.holds.get(*index));
@@ -82,7 +84,8 @@ impl<'a> CurrentHolds<'a> {
 }
 
 impl CurrentHold {
-    /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not lose its pause, window or canaries.
+    /// The nodes of a pool with an invalid selector count as nodes without a pool. They must not
+    /// lose its pause, window or canaries.
     fn of_pool(pool: &Pool, now: Timestamp) -> Self {
         let settings = pool.rollout();
         let error = match pool.selector_error() {

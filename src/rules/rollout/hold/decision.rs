@@ -15,7 +15,8 @@ use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
 pub struct PendingChange {
     /// False if only the configuration of the device plugin changes.
     pub has_new_spec: bool,
-    /// True if the node drains or restarts. `None` if nobody has compared the node with the new spec yet.
+    /// True if the node drains or restarts. `None` if nobody has compared the node with the new
+    /// spec yet.
     pub needs_drain: Option<bool>,
 }
 
@@ -33,8 +34,9 @@ pub enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
-    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide again. Only the released
-    /// function in `compat.rs` sets it, because the judge has its own timer.
+    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide
+    /// again. Only the released function in `compat.rs` sets it, because the judge has its own
+    /// timer.
     Working { fails_at: Option<Timestamp> },
     /// The config daemon reports an error, or makes no progress.
     Failed { reason: String },
@@ -44,10 +46,12 @@ pub enum CanaryProgress {
 #[derive(Clone, Debug, Default)]
 pub struct RolloutNode<'a> {
     pub name: &'a str,
-    /// The pools that select the node, see [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
+    /// The pools that select the node, see
+    /// [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
     pub pools: Vec<usize>,
     pub change: Option<PendingChange>,
-    /// The hold by an invalid policy, see [`UsedPolicies::find_hold`](super::UsedPolicies::find_hold).
+    /// The hold by an invalid policy, see
+    /// [`UsedPolicies::find_hold`](super::UsedPolicies::find_hold).
     pub policy_hold: Option<Hold>,
     /// True if the config daemon asks for a drain that has not begun.
     pub waits_for_drain: bool,

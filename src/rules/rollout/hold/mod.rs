@@ -1,18 +1,19 @@
-//! Decides which nodes may change now, because an administrator can hold a rollout with annotations of a pool or the config. A mistake
-//! in a policy or a pool also holds nodes.
+//! Decides which nodes may change now, because an administrator can hold a rollout with annotations
+//! of a pool or the config. A mistake in a policy or a pool also holds nodes.
 //!
 //! ```text
 //! annotations -> cluster::RolloutSettings -> current: pause and window ------+
 //! nodes with a pending change, their canary marks and progress --------------+-> decide -> release or hold, marks, next time
 //! ```
 //!
-//! The config daemon acts only on the spec of its node state, so a node is held if the operator does not write the new spec. A drain
-//! that has not begun also waits, so that a pause stops a rollout whose node states are written already.
+//! The config daemon acts only on the spec of its node state, so a node is held if the operator
+//! does not write the new spec. A drain that has not begun also waits, so that a pause stops a
+//! rollout whose node states are written already.
 //!
 //! # The rules
 //!
-//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change must pass both. The annotation for
-//!   canaries on the config applies to the nodes without a pool.
+//! - The annotations of the config hold all nodes, and those of a pool hold its nodes. A change
+//!   must pass both. The annotation for canaries on the config applies to the nodes without a pool.
 //! - An invalid annotation pauses all nodes of its pool or config.
 //! - A pool with an invalid selector holds the nodes without a pool if
 //!   it has these annotations or allows no drain, because its nodes are among them.
@@ -23,7 +24,8 @@
 //! - With canaries, each unproven change reaches only that many nodes of a pool, until they have
 //!   been ready for some time. `trials` stores these nodes and the proven changes. The node states
 //!   of the canaries have marks with the times.
-//! - A node whose drain has begun does not wait for canaries. It may need the change to end its drain, and the canaries may need its share of `maxUnavailable`.
+//! - A node whose drain has begun does not wait for canaries. It may need the change to end its
+//!   drain, and the canaries may need its share of `maxUnavailable`.
 
 mod canaries;
 mod canary_mark;

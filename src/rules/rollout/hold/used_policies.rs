@@ -1,5 +1,6 @@
-//! Holds a node whose policy has become invalid. Without the policy, the config daemon would drain the node and delete its virtual
-//! functions. The operator webhook denies such a change, but the webhook is optional.
+//! Holds a node whose policy has become invalid. Without the policy, the config daemon would drain
+//! the node and delete its virtual functions. The operator webhook denies such a change, but the
+//! webhook is optional.
 
 use super::reason::Hold;
 use crate::{
@@ -37,7 +38,8 @@ impl UsedPolicies {
         self.names.iter().any(|name| other.names.contains(name))
     }
 
-    /// The policies of a node state that was deleted before this leader saw it. It may have used each policy.
+    /// The policies of a node state that was deleted before this leader saw it. It may have used
+    /// each policy.
     pub fn unknown() -> Self {
         Self {
             is_unknown: true,
@@ -57,7 +59,8 @@ impl UsedPolicies {
         Some(policy_hold(name, error))
     }
 
-    /// Returns the hold of a node if one of its policies is invalid, or exceeds a limit of these NICs.
+    /// Returns the hold of a node if one of its policies is invalid, or exceeds a limit of these
+    /// NICs.
     pub(crate) fn find_node_hold(
         &self,
         cluster: &Cluster,

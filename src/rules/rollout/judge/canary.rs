@@ -54,7 +54,8 @@ impl NodeVerdict {
         }
     }
 
-    /// The reason has only facts that last, because it becomes a part of the conditions of all nodes that wait.
+    /// The reason has only facts that last, because it becomes a part of the conditions of all
+    /// nodes that wait.
     pub(super) fn canary_progress(&self) -> CanaryProgress {
         let reason = match self.phase {
             NodePhase::Ready => return CanaryProgress::Ready,

@@ -28,7 +28,8 @@ impl NodeVerdict {
     ) -> Vec<Condition> {
         let wanted = self.wanted_conditions(name, hold, blocked);
         let mut conditions = state.conditions.next(&wanted, state.generation, now);
-        // The text of a failure can have facts that only the leader has seen, so the commands take it from here.
+        // The text of a failure can have facts that only the leader has seen, so the commands take
+        // it from here.
         let text = if self.phase.is_failure() {
             &*self.text
         } else {

@@ -1,4 +1,5 @@
-//! Counts the attempts, reboots and drains for one spec. Their repetition shows a failure that the config daemon does not report.
+//! Counts the attempts, reboots and drains for one spec. Their repetition shows a failure that the
+//! config daemon does not report.
 
 use super::observation::NodeObservation;
 use crate::{
@@ -23,7 +24,8 @@ pub(super) struct FailureEvidence {
     reboots: u32,
     /// The next boot can end a reboot for an earlier spec or config.
     skips_boot: bool,
-    /// The number of reported NICs, and the fingerprint of their settings that only a reboot changes.
+    /// The number of reported NICs, and the fingerprint of their settings that only a reboot
+    /// changes.
     firmware: (usize, u64),
     /// The config daemon has reported success since the last boot and the last relapse.
     has_succeeded: bool,

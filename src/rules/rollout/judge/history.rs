@@ -31,7 +31,8 @@ pub(crate) struct JudgeSettings<'a> {
     pub(crate) timeout: Option<Duration>,
     /// The prefix of the resources. Without it, any prefix matches.
     pub(crate) prefix: Option<&'a str>,
-    /// The settings of the config. Without them, only a stored phase shows that the config daemon does not wait for its drain.
+    /// The settings of the config. Without them, only a stored phase shows that the config daemon
+    /// does not wait for its drain.
     pub(crate) daemon: Option<DaemonSettings>,
 }
 
@@ -72,13 +73,15 @@ fn count_vfs(state: &NodeStateSummary) -> i64 {
     counts.fold(0, i64::saturating_add)
 }
 
-/// Returns true if the report lacks a NIC, and the spec will follow it. It follows neither an empty report nor that of a canary.
+/// Returns true if the report lacks a NIC, and the spec will follow it. It follows neither an empty
+/// report nor that of a canary.
 fn needs_other_spec(state: &NodeStateSummary) -> bool {
     !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
 }
 
 impl NodeHistory {
-    /// Continues the history in the conditions. `since` applies if they have no time for the current spec.
+    /// Continues the history in the conditions. `since` applies if they have no time for the
+    /// current spec.
     pub(crate) fn recover(
         node: &NodeSummary,
         state: &NodeStateSummary,
@@ -139,8 +142,8 @@ impl NodeHistory {
         self.seen.may_reboot() && (self.seen.skips_drains || self.seen.is_drained_for_reboot)
     }
 
-    /// Records the reboots that nobody has seen, from the time and the count of each Event of the config daemon. An operator on the
-    /// node itself sees none of them.
+    /// Records the reboots that nobody has seen, from the time and the count of each Event of the
+    /// config daemon. An operator on the node itself sees none of them.
     pub(crate) fn record_reboot_events(
         &mut self,
         events: impl IntoIterator<Item = (Option<Timestamp>, u32)>,
@@ -260,7 +263,8 @@ impl NodeHistory {
             phase if node.is_down => self.find_outage(phase),
             phase @ (NodePhase::WaitingForDrain | NodePhase::Draining) if !is_away => phase,
             _ if is_away => NodePhase::Away,
-            // A config daemon that needs a reboot waits for the end of the move, and shows nothing until then.
+            // A config daemon that needs a reboot waits for the end of the move, and shows nothing
+            // until then.
             NodePhase::Configuring
                 if self.seen.allocation.step.is_some()
                     && (!self.seen.has_request || *report == DaemonReport::Applied) =>
@@ -280,8 +284,9 @@ impl NodeHistory {
         }
     }
 
-    /// Returns true if a rollout waits for a config daemon that has left its node. The label of a driver container is missing for
-    /// minutes after each boot. But a node that was ready when it left is retired.
+    /// Returns true if a rollout waits for a config daemon that has left its node. The label of a
+    /// driver container is missing for minutes after each boot. But a node that was ready when it
+    /// left is retired.
     fn is_awaited(&self, state: &NodeStateSummary) -> bool {
         let was_busy = match self.activity {
             Some(activity) => !matches!(activity, NodePhase::Ready | NodePhase::Unselected),
@@ -310,8 +315,9 @@ impl NodeHistory {
         }
     }
 
-    /// Returns true if the node has to offer more of a resource. Soon after a change, a smaller number can be that of the earlier
-    /// spec. Later, it means that the device plugin leaves out some VFs, and pods can use the others.
+    /// Returns true if the node has to offer more of a resource. Soon after a change, a smaller
+    /// number can be that of the earlier spec. Later, it means that the device plugin leaves out
+    /// some VFs, and pods can use the others.
     fn is_missing(&self, short: &ShortResource, now: Timestamp) -> bool {
         let accepts_fewer = match self.activity {
             Some(NodePhase::Ready | NodePhase::NoRoom) => true,

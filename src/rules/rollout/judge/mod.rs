@@ -6,13 +6,15 @@
 //!                                                               '---- a new leader or a command recovers it ---'
 //! ```
 //!
-//! The config daemon reports neither the generation that it has read nor its failed attempts. So the leader passes each version of the
-//! objects to [`NodeHistory::judge`]. The conditions store the phase and its beginning, and [`NodeHistory::recover`] continues from there.
+//! The config daemon reports neither the generation that it has read nor its failed attempts. So
+//! the leader passes each version of the objects to [`NodeHistory::judge`]. The conditions store
+//! the phase and its beginning, and [`NodeHistory::recover`] continues from there.
 //!
 //! # The rules
 //!
 //! - Evidence makes a failure: an error, or repeated attempts, reboots or drains for one spec.
-//! - Time alone makes a failure only after the progress timeout, because real servers are slow. The time begins again with each step.
+//! - Time alone makes a failure only after the progress timeout, because real servers are slow. The
+//!   time begins again with each step.
 //! - A step is a sign of progress, such as a new drain phase, a boot or more VFs. A condition or a
 //!   mark that the operator writes is not a step.
 //! - A failure lasts until a success or a new spec, so that the next attempt does not hide it.

@@ -34,8 +34,8 @@ pub(super) struct NodeObservation {
     pub(super) error: u64,
 }
 
-/// Returns true if a node has VFs, or can have some, and offers none. A new pod of the device plugin
-/// can wait for the drain.
+/// Returns true if a node has VFs, or can have some, and offers none. A new pod of the device
+/// plugin can wait for the drain.
 fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     let may_have_vfs = state.vfs.iter().any(|(_, count)| *count > 0) || state.has_report_gaps();
     let mut resources = state.written.resources.with_former(node.former_resources());
@@ -70,7 +70,8 @@ impl NodeObservation {
         }
     }
 
-    /// Returns the drain as far as it delays the config daemon. With `disableDrain`, it ignores its own earlier request.
+    /// Returns the drain as far as it delays the config daemon. With `disableDrain`, it ignores its
+    /// own earlier request.
     pub(super) fn awaited_drain(&self) -> DrainPhase {
         match self.drain {
             DrainPhase::Requested if self.skips_drains && self.is_in_progress => DrainPhase::Idle,
@@ -89,7 +90,8 @@ impl NodeObservation {
         generations.is_some_and(|(before, after)| before != after)
     }
 
-    /// Returns true if the config daemon gets other settings, such as the plugin that changes firmware.
+    /// Returns true if the config daemon gets other settings, such as the plugin that changes
+    /// firmware.
     pub(super) fn has_new_daemon(&self, before: &Self) -> bool {
         let settings = before.daemon.zip(self.daemon);
         settings.is_some_and(|(before, after)| after.replaces_daemon(before))
@@ -104,7 +106,8 @@ impl NodeObservation {
         boots.is_some_and(|(before, after)| before != after)
     }
 
-    /// Returns true if the node has advanced. A report with other details, such as the names of VFs, is no step.
+    /// Returns true if the node has advanced. A report with other details, such as the names of
+    /// VFs, is no step.
     pub(super) fn has_step(&self, before: &Self) -> bool {
         self.drain != before.drain
             || self.allocation != before.allocation

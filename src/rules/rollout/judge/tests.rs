@@ -23,7 +23,8 @@ const SETTINGS: JudgeSettings<'_> = JudgeSettings {
     daemon: None,
 };
 
-/// A node whose history the leader follows. It has finished its first spec an hour before the time 0.
+/// A node whose history the leader follows. It has finished its first spec an hour before the
+/// time 0.
 struct Followed {
     node: Value,
     state: Value,
@@ -147,7 +148,8 @@ impl Followed {
         degraded.status.then_some(degraded.message)
     }
 
-    /// Writes the conditions, and replaces the leader. The config daemon has written last at `reported`.
+    /// Writes the conditions, and replaces the leader. The config daemon has written last at
+    /// `reported`.
     fn change_leader(&mut self, seconds: i64, reported: i64) {
         let verdict = self.verdict(seconds);
         let (_, state) = summaries(&self.node, &self.state);

@@ -16,7 +16,8 @@ use crate::{
     },
 };
 
-/// The result of the judge. It changes only if something about the node has changed, so that readers can compare it.
+/// The result of the judge. It changes only if something about the node has changed, so that
+/// readers can compare it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodeVerdict {
     pub(crate) phase: NodePhase,
@@ -56,7 +57,8 @@ pub(crate) struct ShortResource {
     pub(crate) existing: u32,
 }
 
-/// Returns the resources that the node does not offer completely. Without `prefix`, any prefix matches.
+/// Returns the resources that the node does not offer completely. Without `prefix`, any prefix
+/// matches.
 pub(crate) fn short_resources(
     node: &NodeSummary,
     state: &NodeStateSummary,
@@ -76,7 +78,8 @@ pub(crate) fn short_resources(
         .collect()
 }
 
-/// Returns true if a canary has finished, but lacks a NIC. Only a person can tell if the change has cost the NIC.
+/// Returns true if a canary has finished, but lacks a NIC. Only a person can tell if the change has
+/// cost the NIC.
 fn is_canary_without_nic(state: &NodeStateSummary, report: &DaemonReport) -> bool {
     matches!(report, DaemonReport::Differing(_))
         && state.written.canary.is_some()
@@ -123,7 +126,8 @@ impl NodeVerdict {
         }
     }
 
-    /// `activity` is the phase without a failure. `is_settled` is true if the node has had some time since its last step.
+    /// `activity` is the phase without a failure. `is_settled` is true if the node has had some
+    /// time since its last step.
     pub(super) fn add_findings(
         &mut self,
         node: &NodeSummary,
@@ -138,7 +142,8 @@ impl NodeVerdict {
             NodePhase::Down if !state.written.configures && self.drain == DrainPhase::Idle => {}
             NodePhase::Down | NodePhase::Interrupted => findings.push(NodeFinding::Down),
             NodePhase::Offering | NodePhase::Ready => {
-                // The config daemon reports a NIC before its link is negotiated, and reports again only after 30 seconds.
+                // The config daemon reports a NIC before its link is negotiated, and reports again
+                // only after 30 seconds.
                 if is_settled {
                     findings.extend(state.details.without_link.clone().map(NodeFinding::NoLink));
                 }
@@ -152,7 +157,8 @@ impl NodeVerdict {
         findings.extend(problem.map(|problem| NodeFinding::NotMoved(problem.into())));
     }
 
-    /// Adds the facts about the node to the text. `lost_settings` are those for which the node has drained again.
+    /// Adds the facts about the node to the text. `lost_settings` are those for which the node has
+    /// drained again.
     pub(super) fn add_facts(
         &mut self,
         node: &NodeSummary,
@@ -243,7 +249,8 @@ impl NodeVerdict {
         }
     }
 
-    /// Returns true if the holds and the conditions count the node: it runs the config daemon, or a rollout waits for its return.
+    /// Returns true if the holds and the conditions count the node: it runs the config daemon, or a
+    /// rollout waits for its return.
     pub(crate) fn is_in_rollout(&self) -> bool {
         self.phase != NodePhase::Unselected
     }

@@ -17,8 +17,8 @@ use crate::{
     },
 };
 
-/// The problem of a node for which there is no driver. This is a stored value of an annotation, which the commands of other releases
-/// compare. So it must not change.
+/// The problem of a node for which there is no driver. This is a stored value of an annotation,
+/// which the commands of other releases compare. So it must not change.
 pub(crate) const NO_DRIVER: &str = "the DRA driver is not deployed. It needs the chart value dra.enabled, and Kubernetes with the feature DRAExtendedResource; see the Events of the SriovOperatorConfig";
 
 /// The problem of a node whose pods would start without `/dev/vfio` or `/dev/vhost-net`.
@@ -46,7 +46,8 @@ pub(crate) struct ModeChoice {
     pub(crate) problem: Option<String>,
 }
 
-/// Returns the mode that a node should have. A mistake never moves a node, but a policy that only the device plugin can serve does.
+/// Returns the mode that a node should have. A mistake never moves a node, but a policy that only
+/// the device plugin can serve does.
 pub(crate) fn choose_mode(input: &ModeInput<'_>) -> ModeChoice {
     let current = input.node.allocation().mode;
     let chosen = wanted_mode(input).and_then(|(mode, problem)| {
@@ -101,7 +102,8 @@ fn wanted_mode(input: &ModeInput<'_>) -> Result<(AllocationMode, Option<String>)
     Ok((AllocationMode::Dra, None))
 }
 
-/// Returns true if the driver ignores the settings of its classes. Without the version of Kubernetes, the last decision stays.
+/// Returns true if the driver ignores the settings of its classes. Without the version of
+/// Kubernetes, the last decision stays.
 fn ignores_classes(input: &ModeInput<'_>) -> bool {
     match input.cluster.installation().kubernetes_minor {
         Some(minor) => minor >= CLASS_IGNORED_FROM,
@@ -175,8 +177,8 @@ pub(crate) fn is_used(node: &NodeSummary, state: &NodeStateSummary) -> bool {
             .is_serving(node.labels.get(DEVICE_PLUGIN_LABEL))
 }
 
-/// Returns true if a move can begin now. A config daemon with work would use the drain of the move without a request, and a node that
-/// is down would keep its share of `maxUnavailable`.
+/// Returns true if a move can begin now. A config daemon with work would use the drain of the move
+/// without a request, and a node that is down would keep its share of `maxUnavailable`.
 pub(crate) fn can_begin(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     is_used(node, state)
         && !node.is_down

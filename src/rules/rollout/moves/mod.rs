@@ -1,5 +1,5 @@
-//! Moves a node between the device plugin and the DRA driver. The two do not know each other's VFs, so only one of them may run, and
-//! no pod may keep a VF of the other one.
+//! Moves a node between the device plugin and the DRA driver. The two do not know each other's VFs,
+//! so only one of them may run, and no pod may keep a VF of the other one.
 //!
 //! ```text
 //!           controller of policies    controller of drains, on the drained node
@@ -8,8 +8,8 @@
 //! program   old ---------------------------------------> none ---------> new
 //! ```
 //!
-//! Each step is one write of the Node, for the version on which it is based. The label follows from the annotations, also for that
-//! version. So a leader can stop anywhere, and its late writes fail.
+//! Each step is one write of the Node, for the version on which it is based. The label follows from
+//! the annotations, also for that version. So a leader can stop anywhere, and its late writes fail.
 
 mod choice;
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Moves a node while leaders stop, write late and change their minds, and while pods ignore the cordon. No VF may get two owners.
+//! Moves a node while leaders stop, write late and change their minds, and while pods ignore the
+//! cordon. No VF may get two owners.
 
 use proptest::{prelude::*, test_runner::RngSeed};
 

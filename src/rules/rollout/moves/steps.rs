@@ -9,7 +9,8 @@ use crate::{
     },
 };
 
-/// The facts about a drained node. Those about pods must come from one list that is newer than the Node.
+/// The facts about a drained node. Those about pods must come from one list that is newer than the
+/// Node.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct MoveFacts<'a> {
@@ -50,8 +51,9 @@ pub(crate) fn next_step(
         Some(MoveStep::Stop) if facts.has_program || facts.label != Some(PLUGIN_DISABLED) => {
             Err(MoveWait::OldProgram)
         }
-        // Without a driver, a slice gives no pod a VF. If `dra.enabled` of the chart was turned off before the move, nobody removes
-        // the annotation `dra-devices`, so the node seems to offer VFs without end.
+        // Without a driver, a slice gives no pod a VF. If `dra.enabled` of the chart was turned off
+        // before the move, nobody removes the annotation `dra-devices`, so the node seems to offer
+        // VFs without end.
         Some(MoveStep::Stop)
             if facts.offers_any && !(facts.is_late && node.mode == AllocationMode::Dra) =>
         {
@@ -87,7 +89,8 @@ pub(crate) fn next_step(
     }
 }
 
-/// Returns the state of a node whose move must end at `wanted`. No hold delays this, because it undoes a change that has begun.
+/// Returns the state of a node whose move must end at `wanted`. No hold delays this, because it
+/// undoes a change that has begun.
 pub(crate) fn redirect(node: NodeAllocation, wanted: AllocationMode) -> NodeAllocation {
     match node.step {
         _ if node.target() == wanted => node,

@@ -24,7 +24,8 @@ pub(super) enum EditAction {
 }
 
 impl PluginEdit {
-    /// Returns the change of a node from its `stored` configuration to these resources. `None` if both are the same.
+    /// Returns the change of a node from its `stored` configuration to these resources. `None` if
+    /// both are the same.
     pub(crate) fn of_resources(
         node: &str,
         resources: &[Resource],
@@ -39,8 +40,8 @@ impl PluginEdit {
         Some(Self::put(node, full, terse, restart))
     }
 
-    /// Sets the configuration of the node. `terse` means the same as `full`, in fewer bytes. `restart` says whether the device plugin
-    /// has to restart.
+    /// Sets the configuration of the node. `terse` means the same as `full`, in fewer bytes.
+    /// `restart` says whether the device plugin has to restart.
     pub(crate) fn put(node: &str, full: String, terse: String, restart: bool) -> Self {
         let action = EditAction::Put {
             full,

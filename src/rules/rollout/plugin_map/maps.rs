@@ -35,7 +35,8 @@ impl<'a> PluginMaps<'a> {
             .rposition(|map| map.is_some_and(|map| map.get(node).is_some()))
     }
 
-    /// Returns the name of the ConfigMap with the key of a node. Without a key, it is the first one.
+    /// Returns the name of the ConfigMap with the key of a node. Without a key, it is the first
+    /// one.
     pub(crate) fn name_of(&self, node: &str) -> &'static str {
         PLUGIN_MAPS[self.index_of(node).unwrap_or_default()]
     }

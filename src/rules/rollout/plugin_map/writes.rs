@@ -2,7 +2,8 @@
 //!
 //! A key stays in its ConfigMap while it fits, and otherwise goes to a later one. The kubelet
 //! prefers the later one, so a move is one write, and the node has a key at each moment. The old
-//! key goes with a later write. In the first ConfigMap it stays, because an old pod mounts no other.
+//! key goes with a later write. In the first ConfigMap it stays, because an old pod mounts no
+//! other.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +37,8 @@ pub(crate) struct PluginWrites<'a> {
 }
 
 impl<'a> PluginWrites<'a> {
-    /// Plans the writes. An extensible volume must be extended before a further ConfigMap is written.
+    /// Plans the writes. An extensible volume must be extended before a further ConfigMap is
+    /// written.
     pub(crate) fn new(
         maps: &PluginMaps<'a>,
         edits: &'a [PluginEdit],

@@ -1,6 +1,7 @@
 //! The conditions of a policy that may exist before its nodes.
 //!
-//! Without nodes, the policy waits, which is no failure. A node that does not fit is one, because admission would have denied the policy.
+//! Without nodes, the policy waits, which is no failure. A node that does not fit is one, because
+//! admission would have denied the policy.
 
 use super::{
     ConditionKind::{Degraded, Progressing, Ready},
@@ -148,7 +149,8 @@ mod tests {
         testing::policy_spec,
     };
 
-    /// Returns the conditions as text. Each node has a name, and the status of its node state if it has one.
+    /// Returns the conditions as text. Each node has a name, and the status of its node state if it
+    /// has one.
     fn conditions(
         annotation: Option<&str>,
         is_external: bool,

@@ -35,8 +35,9 @@ impl ConditionKind {
         }
     }
 
-    /// Returns true for the conditions that the upstream operator writes to node states. This operator overwrites them. It does not
-    /// overwrite the other conditions if the config daemon writes them.
+    /// Returns true for the conditions that the upstream operator writes to node states. This
+    /// operator overwrites them. It does not overwrite the other conditions if the config daemon
+    /// writes them.
     pub(super) fn is_about_drain(self) -> bool {
         matches!(
             self,

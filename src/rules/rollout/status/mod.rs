@@ -1,4 +1,5 @@
-//! Computes how far a rollout is: the conditions of a node state, and the counts and conditions of a policy or a pool.
+//! Computes how far a rollout is: the conditions of a node state, and the counts and conditions of
+//! a policy or a pool.
 //!
 //! ```text
 //! verdict of the judge, hold -+-> conditions of the node state -----------+
@@ -8,11 +9,15 @@
 //!
 //! # The rules
 //!
-//! - A node is ready if it is up, its config daemon reports success for this spec, the NICs have its settings, and no drain runs.
+//! - A node is ready if it is up, its config daemon reports success for this spec, the NICs have
+//!   its settings, and no drain runs.
 //! - A node is degraded if its phase is a failure.
-//! - A held node waits for an administrator: it is neither ready nor progressing. A change that runs already continues.
-//! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds the rules for resources. It is progressing or degraded if one of them is.
-//! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does not fit a node.
+//! - A held node waits for an administrator: it is neither ready nor progressing. A change that
+//!   runs already continues.
+//! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds
+//!   the rules for resources. It is progressing or degraded if one of them is.
+//! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does
+//!   not fit a node.
 //! - A condition that another field manager applies belongs to that field manager.
 
 mod awaited_nodes;
@@ -35,6 +40,6 @@ pub use progress_timeout::{ProgressTimeout, last_change};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
 
-/// The field manager of the conditions and counts. It is not the field manager of the specs, because an apply removes the fields that
-/// it leaves out.
+/// The field manager of the conditions and counts. It is not the field manager of the specs,
+/// because an apply removes the fields that it leaves out.
 pub const STATUS_MANAGER: &str = "sriov-operator-status";

@@ -14,7 +14,8 @@ pub enum DaemonReport {
     Outdated,
     /// The config daemon has applied the spec.
     Applied,
-    /// The config daemon reports success, but the NICs have other settings. Contains the first difference.
+    /// The config daemon reports success, but the NICs have other settings. Contains the first
+    /// difference.
     Differing(Box<str>),
     /// The config daemon configures the node. Contains the error of the last attempt.
     InProgress(Option<Box<str>>),
@@ -31,7 +32,8 @@ impl DaemonReport {
         }
     }
 
-    /// Describes a config daemon that has to do the next step, but has not changed the node state since this time.
+    /// Describes a config daemon that has to do the next step, but has not changed the node state
+    /// since this time.
     pub fn stalled_text(&self, since: Timestamp) -> String {
         match self {
             Self::Differing(difference) => format!(
@@ -60,7 +62,8 @@ impl DrainPhase {
         matches!(self, Self::Draining | Self::Drained)
     }
 
-    /// Returns the phase by the request of the config daemon and the progress of the operator, which are annotations.
+    /// Returns the phase by the request of the config daemon and the progress of the operator,
+    /// which are annotations.
     pub fn new(wanted: Option<&str>, current: Option<&str>) -> Self {
         if current == Some(DRAIN_COMPLETE) {
             Self::Drained
@@ -113,7 +116,8 @@ pub(crate) enum NodeMotion {
 }
 
 impl NodeReadiness {
-    /// The readiness of a node whose node state the operator has not compared with the policies yet.
+    /// The readiness of a node whose node state the operator has not compared with the policies
+    /// yet.
     pub const UNCHECKED: Self = Self {
         motion: NodeMotion::Progressing,
         is_degraded: false,
@@ -129,8 +133,8 @@ impl NodeReadiness {
         self.motion == NodeMotion::Ready
     }
 
-    /// Returns the hold that the conditions name. A node that is changing does not wait for its next
-    /// change yet, but a failed node can need that change.
+    /// Returns the hold that the conditions name. A node that is changing does not wait for its
+    /// next change yet, but a failed node can need that change.
     pub(crate) fn shown_hold(self, hold: Option<NodeHold<'_>>) -> Option<NodeHold<'_>> {
         if self.is_begun && !self.is_degraded {
             None

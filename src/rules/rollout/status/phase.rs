@@ -1,10 +1,12 @@
-//! The phases of a node, and the table of their limits. `docs/develop/architecture.md` has a diagram.
+//! The phases of a node, and the table of their limits. `docs/develop/architecture.md` has a
+//! diagram.
 
 use crate::api::condition_reason::{
     CONFIGURATION_FAILED, DRAIN_LOOP, PLUGIN_CONFIG_FULL, REBOOT_LOOP, RESOURCE_NOT_OFFERED,
 };
 
-/// The type of the condition that stores the phase of a node as its reason, and the beginning of the phase as its time.
+/// The type of the condition that stores the phase of a node as its reason, and the beginning of
+/// the phase as its time.
 pub(crate) const PHASE: &str = "Phase";
 
 const LOST_VFS: &str =
@@ -46,7 +48,8 @@ pub(crate) enum NodePhase {
 enum PhaseLimit {
     /// The node gets this phase after the progress timeout.
     Timeout(NodePhase),
-    /// The phase has no limit of its own. The comment in the table names the limit, or the condition that calls a person.
+    /// The phase has no limit of its own. The comment in the table names the limit, or the
+    /// condition that calls a person.
     Open,
     /// The node is `Degraded` with this reason, until a success or a new spec.
     Failure(&'static str),
@@ -99,7 +102,8 @@ impl NodePhase {
                 stalls,
                 "the config daemon configures the node",
             ),
-            // A free place in the pool. `Progressing` names a hold, and `DrainDegraded` each other lasting cause.
+            // A free place in the pool. `Progressing` names a hold, and `DrainDegraded` each other
+            // lasting cause.
             Self::WaitingForDrain => (
                 "WaitingForDrain",
                 Open,
@@ -113,12 +117,14 @@ impl NodePhase {
             Self::OfferLost => ("OfferLost", Failure(RESOURCE_NOT_OFFERED), LOST_OFFER),
             // Room in a ConfigMap of the device plugin.
             Self::NoRoom => ("NoRoom", Failure(PLUGIN_CONFIG_FULL), NO_ROOM),
-            // The end of the last pod, or the `drain-timeout` of the pool. `DrainDegraded` names a pod that stays.
+            // The end of the last pod, or the `drain-timeout` of the pool. `DrainDegraded` names a
+            // pod that stays.
             Self::Draining => ("Draining", Open, "the operator drains the node"),
             // A ready Node.
             Self::Rebooting => ("Rebooting", stalls, "the config daemon reboots the node"),
-            // The last step of the move. After the progress timeout, the move ends or `DrainDegraded` names the cause.
-            // A new program that lacks a resource makes it `NotOffered`.
+            // The last step of the move. After the progress timeout, the move ends or
+            // `DrainDegraded` names the cause. A new program that lacks a resource makes it
+            // `NotOffered`.
             Self::Moving => ("Moving", Open, "the node moves"),
             // The next comparison of the config daemon.
             Self::Differing => (
@@ -126,7 +132,8 @@ impl NodePhase {
                 stalls,
                 "the NICs do not have the new settings yet",
             ),
-            // The return of the NIC, or a spec without it after 5 minutes. `Progressing` names a hold of that spec.
+            // The return of the NIC, or a spec without it after 5 minutes. `Progressing` names a
+            // hold of that spec.
             Self::Incomplete => (
                 "Incomplete",
                 Open,

@@ -8,21 +8,23 @@ use kube::core::ObjectMeta;
 use super::STATUS_MANAGER;
 use crate::base::time::span;
 
-/// The time for which a config daemon may leave its node state unchanged. Only the released functions in `compat.rs` take it.
+/// The time for which a config daemon may leave its node state unchanged. Only the released
+/// functions in `compat.rs` take it.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct ProgressTimeout(pub Duration);
 
 impl ProgressTimeout {
-    /// Returns the time until a config daemon is stalled, or `None` if it is stalled now. `since` is the time of its last change.
+    /// Returns the time until a config daemon is stalled, or `None` if it is stalled now. `since`
+    /// is the time of its last change.
     pub fn time_left(self, since: Timestamp, now: Timestamp) -> Option<Duration> {
         let idle = span(since, now);
         self.0.checked_sub(idle).filter(|left| !left.is_zero())
     }
 }
 
-/// Returns when a node state was changed last. `changes` has the last change of each field manager. The conditions of the operator
-/// do not count, because they only describe the state.
+/// Returns when a node state was changed last. `changes` has the last change of each field manager.
+/// The conditions of the operator do not count, because they only describe the state.
 pub fn last_change<'a>(
     created: Option<Timestamp>,
     changes: impl Iterator<Item = (&'a str, Option<Timestamp>)>,

@@ -38,7 +38,8 @@ struct HeldCount {
 }
 
 impl SelectedNodes {
-    /// Adds a node. Add the nodes in the order of their names, so that the messages do not change without a reason.
+    /// Adds a node. Add the nodes in the order of their names, so that the messages do not change
+    /// without a reason.
     pub fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
         let hold = readiness.shown_hold(hold);
         self.matched += 1;
@@ -57,7 +58,8 @@ impl SelectedNodes {
         }
     }
 
-    /// Adds a node like [`Self::add`], with a text that says what the node lacks if it is not ready.
+    /// Adds a node like [`Self::add`], with a text that says what the node lacks if it is not
+    /// ready.
     pub(crate) fn add_with_text(
         &mut self,
         name: &str,
@@ -193,7 +195,8 @@ mod tests {
         text: "pool a is paused",
     };
 
-    /// Returns the nodes of a rollout, with one letter for each: ready, progressing, failed or held.
+    /// Returns the nodes of a rollout, with one letter for each: ready, progressing, failed or
+    /// held.
     fn nodes(letters: &str) -> SelectedNodes {
         let mut nodes = SelectedNodes::default();
         for (number, letter) in letters.chars().enumerate() {

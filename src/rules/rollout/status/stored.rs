@@ -32,7 +32,8 @@ pub struct StoredConditions {
     pub(crate) verdict: StoredVerdict,
 }
 
-/// The verdict in the conditions of a node state, from which the commands and the next leader continue.
+/// The verdict in the conditions of a node state, from which the commands and the next leader
+/// continue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StoredVerdict {
     /// The generation that the conditions describe.
@@ -62,7 +63,8 @@ impl StoredVerdict {
         match &*condition.reason {
             SPEC_NOT_READ => self.is_spec_unread = true,
             DRAIN_PENDING => self.has_pending_drain = true,
-            // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must last.
+            // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must
+            // last.
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
@@ -118,7 +120,8 @@ fn field_of(kind: ConditionKind) -> String {
 }
 
 impl StoredConditions {
-    /// Remembers the conditions of an object. `applied` contains the fields of each field manager that uses server-side apply.
+    /// Remembers the conditions of an object. `applied` contains the fields of each field manager
+    /// that uses server-side apply.
     pub fn new<'a>(
         conditions: &[Condition],
         applied: impl IntoIterator<Item = (&'a str, &'a OwnedFields)>,
@@ -183,7 +186,8 @@ impl StoredConditions {
             .map(|(_, status, _)| *status)
     }
 
-    /// Returns the time since which a condition of the operator has this status, or `None` if it has another one.
+    /// Returns the time since which a condition of the operator has this status, or `None` if it
+    /// has another one.
     pub(crate) fn since(&self, kind: ConditionKind, status: bool) -> Option<Timestamp> {
         let found = self
             .transitions
@@ -192,8 +196,8 @@ impl StoredConditions {
         found.map(|(_, _, since)| *since)
     }
 
-    /// Returns the conditions to apply. They keep the time of the last transition, and do not contain the types that belong to other
-    /// field managers.
+    /// Returns the conditions to apply. They keep the time of the last transition, and do not
+    /// contain the types that belong to other field managers.
     pub fn next(
         &self,
         wanted: &[WantedCondition],

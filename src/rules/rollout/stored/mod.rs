@@ -1,4 +1,5 @@
-//! Node states, policies and pools as they are stored in the cluster, cut down to the fields that the rules use.
+//! Node states, policies and pools as they are stored in the cluster, cut down to the fields that
+//! the rules use.
 
 mod drain_annotations;
 mod node_state;

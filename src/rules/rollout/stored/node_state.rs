@@ -1,5 +1,5 @@
-//! Node states as admission and the controllers use them, small enough for thousands of nodes. The cache keeps a hash of the spec, and
-//! nodes that report the same NICs share them.
+//! Node states as admission and the controllers use them, small enough for thousands of nodes. The
+//! cache keeps a hash of the spec, and nodes that report the same NICs share them.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -40,8 +40,8 @@ use crate::{
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
 pub const KEEP_UNTIL: &str = crate::api::KEEP_STATE_UNTIL;
-/// The annotation with the time until which the operator waits for a config daemon that has left its node, in RFC 3339. The operator
-/// removes it at this time, so that its readers need no clock.
+/// The annotation with the time until which the operator waits for a config daemon that has left
+/// its node, in RFC 3339. The operator removes it at this time, so that its readers need no clock.
 pub(crate) const AWAY_UNTIL: &str = crate::api::DAEMON_AWAY_UNTIL;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
@@ -49,9 +49,11 @@ pub(crate) const AWAY_UNTIL: &str = crate::api::DAEMON_AWAY_UNTIL;
 pub struct NodeStateSummary {
     /// The NICs that the node reports, by PCI address.
     pub nics: Arc<[Nic]>,
-    /// The config daemon is configuring the node. Unlike `report`, this does not change when the operator writes a new spec.
+    /// The config daemon is configuring the node. Unlike `report`, this does not change when the
+    /// operator writes a new spec.
     pub is_in_progress: bool,
-    /// The time when the node state was changed last, if the config daemon has not finished, or if the NICs have other settings.
+    /// The time when the node state was changed last, if the config daemon has not finished, or if
+    /// the NICs have other settings.
     #[doc(hidden)]
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, see [`retain_usable`].
@@ -143,7 +145,8 @@ struct NodeStateOwner {
 }
 
 impl WrittenState {
-    /// Returns the content of a node state that the operator writes with this spec. `owner` is the uid of the config.
+    /// Returns the content of a node state that the operator writes with this spec. `owner` is the
+    /// uid of the config.
     pub fn new(spec: &SriovNetworkNodeStateSpec, spec_hash: u64, owner: Option<Box<str>>) -> Self {
         Self {
             spec_hash,
@@ -203,8 +206,8 @@ impl NodeStateMetadata {
         WriteTimes::new(entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)))
     }
 
-    /// Returns true unless the config daemon writes the condition `Degraded`. A config daemon that only copies the conditions of
-    /// the operator does not use server-side apply.
+    /// Returns true unless the config daemon writes the condition `Degraded`. A config daemon that
+    /// only copies the conditions of the operator does not use server-side apply.
     fn has_own_degraded(&self) -> bool {
         let is_other = |(manager, fields): (&str, &OwnedFields)| {
             manager != STATUS_MANAGER && fields.has_condition(ConditionKind::Degraded)
@@ -232,7 +235,8 @@ impl NodeStateSummary {
         })
     }
 
-    /// Decodes a node state. `share` sorts the NICs, and can return a list that other nodes use too.
+    /// Decodes a node state. `share` sorts the NICs, and can return a list that other nodes use
+    /// too.
     pub(crate) fn decode(
         text: &str,
         share: impl FnOnce(Vec<Nic>) -> Arc<[Nic]>,
@@ -317,8 +321,8 @@ impl NodeStateSummary {
         }
     }
 
-    /// Returns the state after the operator has written `written`. A drain can have begun in between, so its progress comes from the
-    /// `answer`.
+    /// Returns the state after the operator has written `written`. A drain can have begun in
+    /// between, so its progress comes from the `answer`.
     #[must_use]
     pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
         let annotations = answer.annotations.as_ref();
@@ -370,8 +374,8 @@ impl NodeStateSummary {
         Some((phase, stored.since))
     }
 
-    /// Returns the request of the config daemon. The Node has the original, and the node state has a copy.
-    /// The operator raises only the copy if it expects a reboot.
+    /// Returns the request of the config daemon. The Node has the original, and the node state has
+    /// a copy. The operator raises only the copy if it expects a reboot.
     pub(crate) fn drain_request<'a>(&'a self, node: Option<&'a NodeSummary>) -> Option<&'a str> {
         let original = node.and_then(NodeSummary::drain_request);
         match (original, self.drain.request.as_deref()) {
@@ -395,7 +399,8 @@ impl NodeStateSummary {
         self.drain.left_pool.as_deref()
     }
 
-    /// Returns true if the config no longer selects the node, but the operator still expects the config daemon back.
+    /// Returns true if the config no longer selects the node, but the operator still expects the
+    /// config daemon back.
     pub(crate) fn is_daemon_away(&self) -> bool {
         self.written.keep_until.is_some() && self.written.away_until.is_some()
     }
@@ -428,7 +433,8 @@ impl NodeStateSummary {
         self.vfs.iter().any(|(_, count)| *count == 0)
     }
 
-    /// Returns true if a rollout waits for this node, because it drains, is a canary or is being configured.
+    /// Returns true if a rollout waits for this node, because it drains, is a canary or is being
+    /// configured.
     pub(crate) fn is_awaited(&self) -> bool {
         is_draining_or_drained(self.drain_progress())
             || self.written.canary.is_some()

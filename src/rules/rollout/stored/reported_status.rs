@@ -1,6 +1,8 @@
-//! Decodes the status of a node state: the NICs, the conditions, and whether the node has the settings of the spec.
+//! Decodes the status of a node state: the NICs, the conditions, and whether the node has the
+//! settings of the spec.
 //!
-//! The comparison with the spec happens here, so that no cache keeps the virtual functions, which are most of a node state.
+//! The comparison with the spec happens here, so that no cache keeps the virtual functions, which
+//! are most of a node state.
 
 use serde::Deserialize;
 
@@ -53,8 +55,8 @@ impl ReportedStatus {
         Ok(status.transpose()?.unwrap_or_default())
     }
 
-    /// Returns the error that the config daemon reports. Newer config daemons report it in the condition `Degraded`, which
-    /// otherwise belongs to the operator.
+    /// Returns the error that the config daemon reports. Newer config daemons report it in the
+    /// condition `Degraded`, which otherwise belongs to the operator.
     pub(super) fn error(&self, is_degraded_own: bool) -> Option<Box<str>> {
         let degraded = if is_degraded_own {
             None

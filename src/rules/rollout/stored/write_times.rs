@@ -1,5 +1,5 @@
-//! The times at which the operator and the config daemon wrote a node state. They come from `managedFields`, so all of them are from
-//! the clock of the API server.
+//! The times at which the operator and the config daemon wrote a node state. They come from
+//! `managedFields`, so all of them are from the clock of the API server.
 
 use jiff::Timestamp;
 

@@ -1,4 +1,5 @@
-//! Replays the recordings of a real node in `tests/data/recordings`, for the tests of the conditions and of the commands.
+//! Replays the recordings of a real node in `tests/data/recordings`, for the tests of the
+//! conditions and of the commands.
 
 mod replay;
 
@@ -8,8 +9,9 @@ use serde_json::Value;
 
 pub(crate) use self::replay::{Moment, NODE};
 
-/// The faults of the broken recordings. Each has the seconds during which a report may have a problem. Then follow the seconds during which it
-/// must name a cause. In all other recordings and seconds, nothing is wrong.
+/// The faults of the broken recordings. Each has the seconds during which a report may have a
+/// problem. Then follow the seconds during which it must name a cause. In all other recordings and
+/// seconds, nothing is wrong.
 const FAULTS: [Fault; 8] = [
     ("02", 10.9..44.4, &[(10.9..44.4, "enp1s0 has no link")]),
     ("07", 54.8..76.0, &[(54.8..76.0, "NotReady")]),
@@ -81,7 +83,8 @@ impl Recording {
             .map(|(_, cause)| *cause)
     }
 
-    /// Asserts that a command finds no problem in a healthy moment, and that it names the cause of a broken one.
+    /// Asserts that a command finds no problem in a healthy moment, and that it names the cause of
+    /// a broken one.
     pub(crate) fn check(&self, mut find_problems: impl FnMut(&Moment) -> Vec<String>) {
         for moment in &self.moments {
             let problems = find_problems(moment);

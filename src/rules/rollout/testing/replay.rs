@@ -1,5 +1,5 @@
-//! Builds the objects of a cluster at each moment of a recording. The config daemon, the kubelet and the drains act as recorded, and the
-//! rules compute the specs and the conditions.
+//! Builds the objects of a cluster at each moment of a recording. The config daemon, the kubelet
+//! and the drains act as recorded, and the rules compute the specs and the conditions.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -57,7 +57,8 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Returns the moments of a recording: after each change, and every five seconds until six minutes after the last change.
+/// Returns the moments of a recording: after each change, and every five seconds until six minutes
+/// after the last change.
 pub(super) fn moments(recording: &Value) -> Vec<Moment> {
     let entries = ["change", "observed"].map(|list| recording[list].as_array().unwrap());
     let mut steps: Vec<(f64, Option<&Value>)> = entries
@@ -142,7 +143,8 @@ impl Moment {
         for (name, spec) in before["policies"].as_object().unwrap() {
             moment.set_policy(name, Some(spec));
         }
-        // A recording names a pod only when it changes. A pod that is not pending at its first change is older than the recording.
+        // A recording names a pod only when it changes. A pod that is not pending at its first
+        // change is older than the recording.
         let mut first: BTreeMap<&str, &str> = BTreeMap::new();
         for entry in recording["observed"].as_array().unwrap() {
             if let Some(name) = text(&entry["object"]).strip_prefix("pod/") {
@@ -251,7 +253,8 @@ impl Moment {
         }
     }
 
-    /// Sets the status of a NIC. A recording has only the different drivers and MTUs of the VFs, and the first VFs have the largest MTU.
+    /// Sets the status of a NIC. A recording has only the different drivers and MTUs of the VFs,
+    /// and the first VFs have the largest MTU.
     fn set_nic(&mut self, name: &str, recorded: &Value) {
         let nic = self
             .nics

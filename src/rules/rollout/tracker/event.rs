@@ -46,7 +46,8 @@ pub(crate) enum RolloutEvent<'a> {
     },
     /// The holds have decided about all nodes. A node without a decision is not held.
     Decided(&'a BTreeMap<&'a str, HoldDecision>),
-    /// The node state lacks the spec of the policies. `has_request` is true if the config daemon requests a drain.
+    /// The node state lacks the spec of the policies. `has_request` is true if the config daemon
+    /// requests a drain.
     SpecFound { node: &'a str, has_request: bool },
     /// The node state has the spec of the policies.
     SpecWritten(&'a str),

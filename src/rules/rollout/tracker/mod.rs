@@ -1,7 +1,8 @@
-//! The state of a rollout that no object contains: which nodes wait for a reconcile, for a decision or for an administrator.
+//! The state of a rollout that no object contains: which nodes wait for a reconcile, for a decision
+//! or for an administrator.
 //!
-//! [`RolloutTracker`] takes a [`RolloutEvent`] and the time, and returns what the controllers have to do next. Besides it, the
-//! controllers share only the caches and the verdicts about the nodes.
+//! [`RolloutTracker`] takes a [`RolloutEvent`] and the time, and returns what the controllers have
+//! to do next. Besides it, the controllers share only the caches and the verdicts about the nodes.
 //!
 //! ```text
 //! Queued -> ReconcileBegan -> ChangeFound -> ReconcileEnded -> Decided -+-> held, until another decision
@@ -18,7 +19,8 @@
 //! | the drain request can be for an earlier spec | `policies` | `drain` |
 //! | the drain is blocked | `drain` | `drain`, `rollout_status` |
 //!
-//! A new leader finds the facts again when it reconciles the nodes, except for the time of the last spec.
+//! A new leader finds the facts again when it reconciles the nodes, except for the time of the last
+//! spec.
 
 mod event;
 mod node;
@@ -46,7 +48,8 @@ pub(crate) struct RolloutTracker {
     nodes: BTreeMap<Box<str>, NodeRolloutFacts>,
     /// `None` while this replica is not the leader.
     reconciles: Option<Reconciles>,
-    /// The nodes that were not reconciled since the start of this leadership. `None` before [`RolloutEvent::NodesListed`].
+    /// The nodes that were not reconciled since the start of this leadership. `None` before
+    /// [`RolloutEvent::NodesListed`].
     unchecked: Option<BTreeSet<Box<str>>>,
     /// The last time at which there was a backlog.
     backlog_at: Option<Instant>,
@@ -140,7 +143,8 @@ impl RolloutTracker {
         self.nodes.get(name).cloned().unwrap_or_default()
     }
 
-    /// Returns true if the operator may still change the node state without an administrator. Such a node is not ready.
+    /// Returns true if the operator may still change the node state without an administrator. Such
+    /// a node is not ready.
     pub(crate) fn is_pending(&self, name: &str) -> bool {
         let node = self.nodes.get(name);
         let reconciles = self.reconciles.as_ref();
@@ -171,7 +175,8 @@ impl RolloutTracker {
             .is_some_and(Reconciles::has_backlog)
     }
 
-    /// Returns true if config daemons may still be reading the specs of a backlog. Its last specs are written after its end.
+    /// Returns true if config daemons may still be reading the specs of a backlog. Its last specs
+    /// are written after its end.
     pub(crate) fn had_backlog(&self, now: Instant) -> bool {
         self.backlog_at
             .is_some_and(|at| now.duration_since(at) < 2 * READ_WITHIN)
@@ -182,8 +187,8 @@ impl RolloutTracker {
         self.unchecked.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Returns true while the first reconcile of a node is still to come. A node whose reconcile fails does not count, because it must
-    /// not stop the others.
+    /// Returns true while the first reconcile of a node is still to come. A node whose reconcile
+    /// fails does not count, because it must not stop the others.
     pub(crate) fn awaits_nodes(&self) -> bool {
         let (Some(reconciles), Some(unchecked)) = (&self.reconciles, &self.unchecked) else {
             return true;

@@ -8,8 +8,8 @@ use crate::rules::rollout::{
     status::NodeHold,
 };
 
-/// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not report which spec it has read. Newer
-/// config daemons keep their request.
+/// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not
+/// report which spec it has read. Newer config daemons keep their request.
 pub(super) const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
 
 /// The facts about one node.
@@ -49,7 +49,8 @@ pub(crate) enum ChangeRelease {
 /// A spec that the config daemon may not know yet.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum NewSpec {
-    /// The node state does not have the spec. `has_request` is true if the config daemon requests a drain.
+    /// The node state does not have the spec. `has_request` is true if the config daemon requests a
+    /// drain.
     Unwritten { has_request: bool },
     /// The node state got the spec at this time, after the request.
     Written(Instant),
@@ -93,8 +94,8 @@ impl NodeRolloutFacts {
         }
     }
 
-    /// Returns true if a drain request can be for an earlier spec. After a revert of a policy, such a drain would evict pods for
-    /// nothing, or let the node apply the reverted settings.
+    /// Returns true if a drain request can be for an earlier spec. After a revert of a policy, such
+    /// a drain would evict pods for nothing, or let the node apply the reverted settings.
     pub(crate) fn has_outdated_request(&self, now: Instant) -> bool {
         self.new_spec.is_some_and(|spec| match spec {
             NewSpec::Unwritten { .. } => true,

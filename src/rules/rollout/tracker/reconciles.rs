@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::event::ReconcileStep;
 
-/// The number of waiting nodes above which there is a backlog. So many writes keep the API server busy for seconds.
+/// The number of waiting nodes above which there is a backlog. So many writes keep the API server
+/// busy for seconds.
 const BACKLOG: usize = 100;
 /// Stands for the reconcile of all nodes. No node can have this name.
 const ALL_NODES: &str = "*";
@@ -58,7 +59,8 @@ impl Reconciles {
         self.failed.contains(node)
     }
 
-    /// Returns true while many nodes wait for a worker or for their write. Returns false if as many have failed, because such a backlog may never end.
+    /// Returns true while many nodes wait for a worker or for their write. Returns false if as many
+    /// have failed, because such a backlog may never end.
     pub(super) fn has_backlog(&self) -> bool {
         self.queued.len() + self.running.len() > BACKLOG && self.failed.len() < BACKLOG
     }

@@ -15,8 +15,8 @@ pub struct NicClaim {
     pub pci_address: String,
     #[serde(serialize_with = "as_texts")]
     pub vfs: Vec<VfRange>,
-    /// True if a PF name or a PCI address names the NIC. Otherwise a policy with a higher priority can claim the same virtual
-    /// functions.
+    /// True if a PF name or a PCI address names the NIC. Otherwise a policy with a higher priority
+    /// can claim the same virtual functions.
     pub named: bool,
 }
 
@@ -24,7 +24,8 @@ fn as_texts<S: serde::Serializer>(ranges: &[VfRange], to: S) -> Result<S::Ok, S:
     to.collect_seq(ranges.iter().map(ToString::to_string))
 }
 
-/// Returns the claims of a policy on all supported NICs that it selects, sorted by node and PCI address.
+/// Returns the claims of a policy on all supported NICs that it selects, sorted by node and PCI
+/// address.
 pub fn claims(
     policy: &ParsedPolicy,
     view: ClusterView<'_>,

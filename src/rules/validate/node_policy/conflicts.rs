@@ -1,7 +1,8 @@
 //! Conflicts between policies, and between the entries of one policy.
 //!
-//! The node state resolves names to NICs, so that a conflict does not depend on the name or address that a policy uses. A policy
-//! that selects a NIC only by vendor, device or network does not claim the NIC by name. There, the priority decides.
+//! The node state resolves names to NICs, so that a conflict does not depend on the name or address
+//! that a policy uses. A policy that selects a NIC only by vendor, device or network does not claim
+//! the NIC by name. There, the priority decides.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -22,8 +23,8 @@ use crate::{
     },
 };
 
-/// The most overlaps that are compared. One overlap denies the policy, so that more of them do not change the decision. In a large
-/// cluster, a hostile policy can have millions.
+/// The most overlaps that are compared. One overlap denies the policy, so that more of them do not
+/// change the decision. In a large cluster, a hostile policy can have millions.
 const MAX_OVERLAPS: usize = 20_000;
 
 /// A setting that applies to a whole NIC, so that policies that share the NIC should agree.
@@ -49,7 +50,8 @@ pub(crate) struct Conflicts<'a> {
     externally_managed: BTreeMap<&'a str, ShortList>,
     exclude_topology: BTreeMap<&'a str, ShortList>,
     settings: BTreeMap<(&'a str, SharedSetting), ShortList>,
-    /// The policies whose VFs overlap without a name of the NIC, each with true if that policy wins.
+    /// The policies whose VFs overlap without a name of the NIC, each with true if that policy
+    /// wins.
     overruled: BTreeMap<(&'a str, bool), ShortList>,
 }
 
@@ -88,8 +90,8 @@ impl<'a> Conflicts<'a> {
         self.compared > MAX_OVERLAPS
     }
 
-    /// Compares `excludeTopology` with the policies of the same resource on a node, because the device plugin has one setting for
-    /// each resource.
+    /// Compares `excludeTopology` with the policies of the same resource on a node, because the
+    /// device plugin has one setting for each resource.
     pub(crate) fn compare_resources(&mut self, node: &str, others: &[&'a ParsedPolicy]) {
         for other in others {
             if other.spec().resource_name == self.policy.spec().resource_name
@@ -108,8 +110,8 @@ impl<'a> Conflicts<'a> {
         }
         let selector = self.policy.nics();
         let own = selector.claimed_vfs(place.nic);
-        // `consistency` already compares the entries with the same name. The claims are `Cow::Owned` only if several
-        // names of the NIC match.
+        // `consistency` already compares the entries with the same name. The claims are
+        // `Cow::Owned` only if several names of the NIC match.
         if let Some(Cow::Owned(claims)) = &own {
             for (earlier, later) in claims.overlaps() {
                 self.count_overlap();
@@ -199,7 +201,8 @@ impl<'a> Conflicts<'a> {
         }
     }
 
-    /// Compares the names of NICs on a node that has not reported its NICs. Equal names mean the same NIC there.
+    /// Compares the names of NICs on a node that has not reported its NICs. Equal names mean the
+    /// same NIC there.
     pub(crate) fn compare_names(&mut self, node: &str, others: &[&'a ParsedPolicy]) {
         for other in others {
             for (own, range) in self.policy.nics().common_claims(other.nics()) {
@@ -280,7 +283,8 @@ impl<'a> Conflicts<'a> {
     }
 }
 
-/// Returns true if both policies get virtual functions of a NIC. If their claims overlap, only one of the policies gets any.
+/// Returns true if both policies get virtual functions of a NIC. If their claims overlap, only one
+/// of the policies gets any.
 fn has_shared_nic(
     policy: &ParsedPolicy,
     own: Option<&VfClaims>,

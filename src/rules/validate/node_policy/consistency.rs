@@ -1,4 +1,5 @@
-//! Checks that the fields of a policy fit together. From the cluster, only the supported NICs and the settings are used.
+//! Checks that the fields of a policy fit together. From the cluster, only the supported NICs and
+//! the settings are used.
 
 use crate::{
     api::{
@@ -109,7 +110,8 @@ fn check_selector(
     validation.add_errors(errors.iter().cloned());
 }
 
-/// Checks that the vendor and the device are PCI ids, and that the NIC is supported unless the operator is in development mode.
+/// Checks that the vendor and the device are PCI ids, and that the NIC is supported unless the
+/// operator is in development mode.
 fn check_ids(
     selector: &NicSelector,
     ids: &NicIds,
@@ -233,8 +235,8 @@ fn check_ranges(
     }
 }
 
-/// Checks a policy with a `netFilter`. On virtual machines, the network is the only criterion, and the config daemon cannot
-/// change the embedded switch.
+/// Checks a policy with a `netFilter`. On virtual machines, the network is the only criterion, and
+/// the config daemon cannot change the embedded switch.
 fn check_net_filter(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
     let selector = &spec.nic_selector;
     if non_empty(selector.net_filter.as_ref()).is_none() {

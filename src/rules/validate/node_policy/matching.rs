@@ -1,7 +1,9 @@
-//! Checks that the selected nodes and NICs exist, and that the NICs support the settings of a policy.
+//! Checks that the selected nodes and NICs exist, and that the NICs support the settings of a
+//! policy.
 //!
-//! One loop over the selected nodes also finds the `conflicts` with other policies. A check that has found nothing so far skips all nodes
-//! of a group except the first. After a finding it sees each node, because its message names and counts them.
+//! One loop over the selected nodes also finds the `conflicts` with other policies. A check that
+//! has found nothing so far skips all nodes of a group except the first. After a finding it sees
+//! each node, because its message names and counts them.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +31,8 @@ use crate::{
     },
 };
 
-/// The most searches for a name on a node. They only cause warnings, and a hostile policy could need a second for them.
+/// The most searches for a name on a node. They only cause warnings, and a hostile policy could
+/// need a second for them.
 const MAX_SEARCHES: usize = 100_000;
 
 pub(crate) fn check<'a>(
@@ -220,7 +223,8 @@ struct NameCount<'a> {
 }
 
 impl<'a> NamePresence<'a> {
-    /// Creates a counter for each name, or no counters if the searches would exceed [`MAX_SEARCHES`].
+    /// Creates a counter for each name, or no counters if the searches would exceed
+    /// [`MAX_SEARCHES`].
     fn new(selector: &'a NicQuery, nodes: usize) -> Self {
         let names: Vec<_> = selector
             .names()
@@ -246,7 +250,8 @@ impl<'a> NamePresence<'a> {
         }
     }
 
-    /// Adds a warning for each name that is missing on one of the `nodes`, in the order of the entries.
+    /// Adds a warning for each name that is missing on one of the `nodes`, in the order of the
+    /// entries.
     fn report(mut self, nodes: usize, validation: &mut Validation) {
         self.0.sort_unstable_by_key(|count| count.entry);
         for count in self.0.iter().filter(|count| count.missing_count > 0) {

@@ -1,7 +1,8 @@
 //! Rules of `SriovNetworkNodePolicy`.
 //!
 //! - `consistency`: the fields of the spec fit together.
-//! - `matching`: the selected nodes and NICs exist, and the NICs support the settings. `no_match` explains why nothing matches.
+//! - `matching`: the selected nodes and NICs exist, and the NICs support the settings. `no_match`
+//!   explains why nothing matches.
 //! - `conflicts`: no two policies claim the same virtual function.
 //! - `shared_resource`: the policies of one resource fit together.
 //! - `without_nodes`: replaces `matching` for a policy that waits for its nodes.

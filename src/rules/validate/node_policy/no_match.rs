@@ -1,4 +1,5 @@
-//! Errors for a policy that selects no node or no NIC. They name what exists instead, and the field that does not match.
+//! Errors for a policy that selects no node or no NIC. They name what exists instead, and the field
+//! that does not match.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +69,8 @@ pub(super) fn describe_no_node(selector: &BTreeMap<String, String>, nodes: &Node
     }
 }
 
-/// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected nodes that have reported.
+/// Adds the errors for a policy that matches no NIC of a selected node. `nodes` are the selected
+/// nodes that have reported.
 pub(crate) fn add_no_nic_errors(
     spec: &SriovNetworkNodePolicySpec,
     policy: &ParsedPolicy,

@@ -1,5 +1,5 @@
-//! Compares a policy with the other policies of its resource. The device plugin of a node has one setting for the whole resource,
-//! which comes from the strongest policy with VFs on this node.
+//! Compares a policy with the other policies of its resource. The device plugin of a node has one
+//! setting for the whole resource, which comes from the strongest policy with VFs on this node.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,12 @@ use crate::{
     },
 };
 
-/// The most merges of two policies, so that a review stays fast. The condition of a policy names a conflict on the other nodes.
+/// The most merges of two policies, so that a review stays fast. The condition of a policy names a
+/// conflict on the other nodes.
 const MAX_MERGES: usize = 1_000;
 
-/// The policies of the same resource with other settings, each with the nodes on which both policies have VFs.
+/// The policies of the same resource with other settings, each with the nodes on which both
+/// policies have VFs.
 pub(super) struct SharedResource<'a> {
     policy: &'a ParsedPolicy,
     others: BTreeMap<&'a str, (&'a ParsedPolicy, ShortList)>,
@@ -39,7 +41,8 @@ impl<'a> SharedResource<'a> {
         !self.others.is_empty()
     }
 
-    /// Compares the policy with the others that select a node. One resource can have other settings on other hardware.
+    /// Compares the policy with the others that select a node. One resource can have other settings
+    /// on other hardware.
     pub(super) fn compare(&mut self, node: &str, nics: &'a [Nic], others: &[&'a ParsedPolicy]) {
         let own = self.policy;
         for other in others {
@@ -62,7 +65,8 @@ impl<'a> SharedResource<'a> {
         }
     }
 
-    /// Denies the policy if the resource would lose the VFs of one policy, and warns about other differences.
+    /// Denies the policy if the resource would lose the VFs of one policy, and warns about other
+    /// differences.
     pub(super) fn report(&self, validation: &mut Validation) {
         let own = self.policy;
         for (other, nodes) in self.others.values() {

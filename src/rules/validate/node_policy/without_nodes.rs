@@ -1,7 +1,8 @@
 //! Checks a policy that waits for its nodes, with the rules that hold for each node that can join.
 //!
-//! If one node selector contains all labels of another one, both policies select the nodes of the longer selector. So a conflict between
-//! them is certain. `node_state::misfit` finds the other conflicts when a node joins.
+//! If one node selector contains all labels of another one, both policies select the nodes of the
+//! longer selector. So a conflict between them is certain. `node_state::misfit` finds the other
+//! conflicts when a node joins.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,8 @@ use crate::{
 /// The words after "node" in an error about a node that does not exist yet.
 const FUTURE_NODE: &str = "selected by both policies";
 
-/// Returns why a policy waits for nodes. Returns `None` if it may not wait, or if the config daemon runs on one of its nodes.
+/// Returns why a policy waits for nodes. Returns `None` if it may not wait, or if the config daemon
+/// runs on one of its nodes.
 pub(crate) fn find_wait(policy: &ParsedPolicy, cluster: &Cluster) -> Option<String> {
     if !policy.may_wait_for_nodes() {
         return None;

@@ -68,7 +68,8 @@ fn run(file: &str) {
         }
         let object = object_of(case);
         let validation = object.validation(&cluster, &rules());
-        // The API server denies these objects before it calls the webhooks, so that only a panic would be wrong.
+        // The API server denies these objects before it calls the webhooks, so that only a panic
+        // would be wrong.
         if expect["by"] == "apiserver" {
             continue;
         }

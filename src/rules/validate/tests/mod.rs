@@ -1,4 +1,5 @@
-//! Tests of all rules together: the recorded admission cases, rules for all kinds, and properties of a validation.
+//! Tests of all rules together: the recorded admission cases, rules for all kinds, and properties
+//! of a validation.
 
 mod configs;
 mod conformance;

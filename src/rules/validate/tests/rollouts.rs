@@ -11,7 +11,8 @@ use crate::{
     testing::{merged, reported_nic},
 };
 
-/// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of `nic` replace those of the NIC.
+/// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of
+/// `nic` replace those of the NIC.
 fn cluster(nodes: usize, nic: impl Fn(usize) -> Value) -> Cluster {
     let mut cluster = Cluster::default();
     cluster.set_nic_ids(world().nic_ids().clone());

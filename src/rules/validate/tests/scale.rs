@@ -1,5 +1,5 @@
-//! The cost of a validation depends on the selected nodes, not on the size of the cluster. The tests count comparisons instead of
-//! time.
+//! The cost of a validation depends on the selected nodes, not on the size of the cluster. The
+//! tests count comparisons instead of time.
 
 use serde_json::{Value, json};
 
@@ -14,7 +14,8 @@ use crate::{
 
 const SELECTED: usize = 125;
 
-/// Returns a cluster of `size` nodes with four PFs each. Pool `a` has 125 nodes and 20 stored policies.
+/// Returns a cluster of `size` nodes with four PFs each. Pool `a` has 125 nodes and 20 stored
+/// policies.
 fn cluster(size: usize) -> Cluster {
     let mut cluster = Cluster::default();
     cluster.set_nic_ids(world().nic_ids().clone());

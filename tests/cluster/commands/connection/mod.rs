@@ -43,7 +43,8 @@ impl Desk {
         self.directory.path().join("config")
     }
 
-    /// Writes a kubeconfig for an administrator with an X.509 v1 certificate. The arguments change its cluster and its user.
+    /// Writes a kubeconfig for an administrator with an X.509 v1 certificate. The arguments change
+    /// its cluster and its user.
     fn write(&self, cluster: &Value, user: &Value) -> Result<()> {
         let pki = self.scene.cluster.pki();
         let mut config = json!({
@@ -77,7 +78,8 @@ impl Desk {
         Ok(String::from_utf8([output.stdout, output.stderr].concat())?)
     }
 
-    /// Asks for a node that does not exist, with these flags before the command. The output must contain `expected`.
+    /// Asks for a node that does not exist, with these flags before the command. The output must
+    /// contain `expected`.
     async fn prints(&self, flags: &str, variables: &[(&str, &str)], expected: &str) -> Result<()> {
         let line = format!("-n {NAMESPACE} {flags} explain node/missing");
         let output = self.run(binary()?, &line, variables).await?;

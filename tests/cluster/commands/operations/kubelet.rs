@@ -1,4 +1,5 @@
-//! A stand-in for the scheduler, the kubelet and Multus. It runs the container of a pod as a process on the loopback interface.
+//! A stand-in for the scheduler, the kubelet and Multus. It runs the container of a pod as a
+//! process on the loopback interface.
 
 use std::{collections::BTreeMap, path::PathBuf, process::Stdio, time::Duration};
 

@@ -1,5 +1,5 @@
-//! Installations on a cluster with another operator. The operator adopts the objects of the upstream operator, but not those of
-//! another installation of this operator.
+//! Installations on a cluster with another operator. The operator adopts the objects of the
+//! upstream operator, but not those of another installation of this operator.
 
 mod way_back;
 
@@ -54,8 +54,8 @@ pub(crate) async fn create_upstream_objects(
     Ok(stored)
 }
 
-/// Creates an object like the upstream operator: a POST for a new object, and otherwise an update that keeps labels and
-/// annotations.
+/// Creates an object like the upstream operator: a POST for a new object, and otherwise an update
+/// that keeps labels and annotations.
 pub(crate) async fn create_like_upstream(
     admin: &User,
     mut object: Value,
@@ -135,7 +135,8 @@ async fn to_workloads(scene: &mut Scene) -> Result<Workloads> {
     })
 }
 
-/// Sends a policy repeatedly. Returns how often each webhook has denied it, and fails if no webhook responds.
+/// Sends a policy repeatedly. Returns how often each webhook has denied it, and fails if no webhook
+/// responds.
 async fn count_denials(
     admin: User,
     until: tokio::sync::watch::Receiver<bool>,
@@ -265,7 +266,8 @@ async fn the_wait_for_the_ca_bundle_has_its_own_reason() -> Result<()> {
         .map(drop)
 }
 
-/// Checks that the old webhook continues until the Secret can be replaced, and that the condition explains the solution.
+/// Checks that the old webhook continues until the Secret can be replaced, and that the condition
+/// explains the solution.
 async fn upstream_webhook_continues(scene: &Scene, left: &[Value]) -> Result<()> {
     scene
         .is_not_ready(
@@ -291,7 +293,8 @@ async fn upstream_webhook_continues(scene: &Scene, left: &[Value]) -> Result<()>
     Ok(())
 }
 
-/// Checks that the pods of the config daemon continue, because the template is the same, and that no old fields are left.
+/// Checks that the pods of the config daemon continue, because the template is the same, and that
+/// no old fields are left.
 async fn has_no_old_fields(scene: &Scene, was: &Value) -> Result<()> {
     let is = scene
         .admin()
@@ -408,7 +411,8 @@ async fn the_workload_of_the_upstream_webhook_is_replaced_pod_by_pod() -> Result
         .await?;
     ensure!(reply.code == 200, "{}", reply.head);
     ensure!(reply.body["response"]["allowed"] == false, "{}", reply.body);
-    // The old CA stays as long as an old pod runs. Here, this takes longer than the time limit for CAs of other issuers.
+    // The old CA stays as long as an old pod runs. Here, this takes longer than the time limit for
+    // CAs of other issuers.
     tokio::time::sleep(SETTLE * 4 + Duration::from_secs(2)).await;
     for kind in [MUTATING, VALIDATING] {
         let both = bundle(&scene.admin().must_get(kind, configuration).await?)?;
@@ -465,8 +469,8 @@ async fn the_serving_mode_changes_without_a_failed_call() -> Result<()> {
     let (stop, until) = tokio::sync::watch::channel(false);
     let denials = tokio::spawn(count_denials(scene.admin().clone(), until));
 
-    // The change to dedicated serving. The process continues until the new server responds. Replicas overlap as in a rolling
-    // update.
+    // The change to dedicated serving. The process continues until the new server responds.
+    // Replicas overlap as in a rolling update.
     let Workloads {
         operator: mut next,
         injector,

@@ -1,4 +1,5 @@
-//! The move back: the upstream operator adopts the objects of this operator, as `docs/install/migrate.md` describes.
+//! The move back: the upstream operator adopts the objects of this operator, as
+//! `docs/install/migrate.md` describes.
 
 use std::time::Duration;
 
@@ -74,8 +75,8 @@ async fn the_upstream_operator_adopts_the_objects_without_a_failed_call() -> Res
         "the webhooks denied {by_old} and {by_new} policies"
     );
 
-    // The objects have the specs of the upstream operator, without fields of this operator. Only the upstream operator writes
-    // them.
+    // The objects have the specs of the upstream operator, without fields of this operator. Only
+    // the upstream operator writes them.
     for object in &written {
         let kind = Kind::of(object)?;
         let now = scene
@@ -87,8 +88,8 @@ async fn the_upstream_operator_adopts_the_objects_without_a_failed_call() -> Res
     }
     scene.has_webhooks(&BOTH_WEBHOOKS).await?;
 
-    // The upstream operator removes the finalizer of its config after it has deleted the webhook configurations. Nothing of this
-    // operator blocks this.
+    // The upstream operator removes the finalizer of its config after it has deleted the webhook
+    // configurations. Nothing of this operator blocks this.
     scene.admin().delete(CONFIG, "default").await?;
     for (kind, name) in [
         (MUTATING, "network-resources-injector-config"),
@@ -101,7 +102,8 @@ async fn the_upstream_operator_adopts_the_objects_without_a_failed_call() -> Res
     marked["metadata"]["finalizers"] = json!([]);
     scene.admin().replace(&marked).await?;
     scene.is_deleted(CONFIG, "default").await?;
-    // The garbage collector deletes the owned objects. Only the Lease remains, as the documentation says.
+    // The garbage collector deletes the owned objects. Only the Lease remains, as the documentation
+    // says.
     let uid = &config["metadata"]["uid"];
     for kind in [DAEMON_SET, SERVICE, SECRET] {
         for object in scene.admin().list(kind).await? {

@@ -1,4 +1,5 @@
-//! Tests the errors of an apply, and their places. `tests/cluster/commands/kubectl.rs` compares the results with those of kubectl.
+//! Tests the errors of an apply, and their places. `tests/cluster/commands/kubectl.rs` compares the
+//! results with those of kubectl.
 
 use super::*;
 use crate::testing::merged;

@@ -25,7 +25,8 @@ use crate::{
     settings::DEFAULT_RESOURCE_PREFIX,
 };
 
-/// The reason why the device plugin does not offer the virtual functions: the reason, the field and the next command.
+/// The reason why the device plugin does not offer the virtual functions: the reason, the field and
+/// the next command.
 type AllocatableCause = (&'static str, Evidence, String);
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -197,7 +198,8 @@ fn lacks_rdma(facts: &NodeFacts, resource: &str) -> bool {
             .any(|it| it.is_rdma == Some(true) && it.resource_name.as_deref() == Some(resource))
 }
 
-/// Returns whether the configuration of the device plugin contains a resource, or `None` if it cannot be read.
+/// Returns whether the configuration of the device plugin contains a resource, or `None` if it
+/// cannot be read.
 fn is_configured(facts: &NodeFacts, resource: &str) -> Option<bool> {
     let config = PluginMaps::new(facts.plugin_config.read()?).get(&facts.name);
     let config: Value = serde_json::from_str(config.unwrap_or("{}")).ok()?;

@@ -44,7 +44,8 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
                 "sriov-operator nics".to_owned(),
             ));
         }
-        // The label of a driver container is missing after each boot, and the rollout waits for its return.
+        // The label of a driver container is missing after each boot, and the rollout waits for its
+        // return.
         let is_away = facts
             .judged()
             .is_some_and(|node| node.state.is_daemon_away() && node.verdict.is_in_rollout());

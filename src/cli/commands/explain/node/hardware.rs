@@ -19,7 +19,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let unable = wanted.filter_map(|wanted| {
         let nic = reported.into_iter().flatten().find(|nic| nic.pci_address == wanted.pci_address)?;
         let is_able = nic.total_vfs.is_some_and(|total| total > 0) || nic.num_vfs.is_some_and(|vfs| vfs > 0);
-        // The config daemon enables SR-IOV in the firmware of a Mellanox NIC, which reports no VFs until the reboot.
+        // The config daemon enables SR-IOV in the firmware of a Mellanox NIC, which reports no VFs
+        // until the reboot.
         let can_become_able = nic.vendor.as_deref() == Some(MELLANOX) && !facts.judged().is_some_and(NodeWithVerdict::is_settled);
         if is_able || can_become_able || wanted.num_vfs.unwrap_or_default() == 0 {
             return None;

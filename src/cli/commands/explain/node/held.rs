@@ -1,4 +1,5 @@
-//! Explains why the change of the node waits: for the end of a hold, or for something that is missing.
+//! Explains why the change of the node waits: for the end of a hold, or for something that is
+//! missing.
 
 use super::facts::NodeFacts;
 use crate::{

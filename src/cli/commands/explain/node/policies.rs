@@ -1,4 +1,5 @@
-//! Names the policy that provides the virtual functions of a NIC, and the policies without an effect.
+//! Names the policy that provides the virtual functions of a NIC, and the policies without an
+//! effect.
 
 use serde_json::json;
 
@@ -137,7 +138,8 @@ fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
     )
 }
 
-/// Explains which of the matching policies have virtual functions of the NIC. The strongest policy comes first.
+/// Explains which of the matching policies have virtual functions of the NIC. The strongest policy
+/// comes first.
 fn explain_nic(
     facts: &NodeFacts,
     state: &SriovNetworkNodeState,

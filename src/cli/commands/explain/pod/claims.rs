@@ -58,7 +58,8 @@ fn explain_claim(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> 
             vec![Evidence::new(&format!("DeviceClass {class}"), "metadata.name", "missing")],
             "kubectl get deviceclasses".to_owned(),
         )),
-        // The scheduler allocates a claim only together with a node, so the claim may not be the cause.
+        // The scheduler allocates a claim only together with a node, so the claim may not be the
+        // cause.
         (Allocation::Pending, None) => objects.requests_vfs(claim).then(|| {
             Explanation::information(
                 &format!(

@@ -50,7 +50,8 @@ pub(crate) struct PodFacts {
     pub(super) extended_classes: Vec<DeviceClass>,
     /// The node state of the node of a pod with devices or claims.
     pub(super) node_state: Option<SriovNetworkNodeState>,
-    /// The problems of the other pods of its node, if the pod does not start. They can keep the VF that it has got.
+    /// The problems of the other pods of its node, if the pod does not start. They can keep the VF
+    /// that it has got.
     pub(super) neighbors: Vec<Explanation>,
     /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,

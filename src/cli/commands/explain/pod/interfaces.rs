@@ -1,4 +1,5 @@
-//! Checks that Multus has added the interfaces of the networks to a running pod, and that the pod still has their VFs.
+//! Checks that Multus has added the interfaces of the networks to a running pod, and that the pod
+//! still has their VFs.
 
 use super::facts::{PodFacts, annotation};
 use crate::{

@@ -41,7 +41,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     }).collect()
 }
 
-/// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows this.
+/// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows
+/// this.
 fn is_used(facts: &PodFacts, state: &SriovNetworkNodeState, nic: &InterfaceStatus) -> bool {
     if facts.claimed_vfs().any(|vf| has_vf(nic, &vf.pci_address)) {
         return true;

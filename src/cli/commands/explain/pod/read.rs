@@ -100,7 +100,8 @@ impl PodFacts {
     }
 }
 
-/// Reads the resources of the networks that the pod selects. A pod can select a network several times.
+/// Reads the resources of the networks that the pod selects. A pod can select a network several
+/// times.
 async fn read_networks(
     reader: &FactReader<'_>,
     pod: &Pod,
@@ -182,8 +183,9 @@ async fn read_claim_objects(
     objects
 }
 
-/// Reads the classes that offer an extended resource, if a pod with devices waits for a node. An error is not reported, because most
-/// clusters have no such class, and few users may list the classes.
+/// Reads the classes that offer an extended resource, if a pod with devices waits for a node. An
+/// error is not reported, because most clusters have no such class, and few users may list the
+/// classes.
 async fn read_extended_classes(reader: &FactReader<'_>, pod: &Pod) -> Vec<DeviceClass> {
     if node_of(pod).is_some() || requested_devices(pod).is_empty() {
         return Vec::new();

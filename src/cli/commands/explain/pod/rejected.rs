@@ -1,4 +1,5 @@
-//! Explains a pod that has failed. After a reboot, a node rejects a pod whose device is still missing.
+//! Explains a pod that has failed. After a reboot, a node rejects a pod whose device is still
+//! missing.
 
 use super::{facts::PodFacts, starting::stopped_containers};
 use crate::cli::commands::explain::explanation::{Evidence, Explanation};

@@ -1,4 +1,5 @@
-//! Explains why the pod does not start on its node, or does not return. A pod that has run once keeps the phase Running.
+//! Explains why the pod does not start on its node, or does not return. A pod that has run once
+//! keeps the phase Running.
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
@@ -77,7 +78,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     answers
 }
 
-/// Returns the reason and the message of the last warning of the node for each reason. The newest one comes first.
+/// Returns the reason and the message of the last warning of the node for each reason. The newest
+/// one comes first.
 fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
     let events = facts.events.read().into_iter().flatten();
     let mut events: Vec<&Event> = events

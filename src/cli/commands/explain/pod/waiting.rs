@@ -55,14 +55,16 @@ fn unscheduled(facts: &PodFacts) -> Option<&PodCondition> {
         .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
 }
 
-/// Explains why no node has enough devices of a resource: the reason, the fields and the next command.
+/// Explains why no node has enough devices of a resource: the reason, the fields and the next
+/// command.
 fn explain_resource(
     facts: &PodFacts,
     nodes: &[OfferingNode],
     resource: &str,
     count: i64,
 ) -> Option<(String, Vec<Evidence>, String)> {
-    // The devices of a DRA driver are not in `status.allocatable`. Only those of DRA pools are known.
+    // The devices of a DRA driver are not in `status.allocatable`. Only those of DRA pools are
+    // known.
     let mut classes = facts
         .extended_classes
         .iter()

@@ -1,4 +1,5 @@
-//! Compares the plan and the warnings of the webhook with what the real programs did in each recording of `tests/data/recordings`.
+//! Compares the plan and the warnings of the webhook with what the real programs did in each
+//! recording of `tests/data/recordings`.
 
 use serde_json::{Value, json};
 
@@ -68,7 +69,8 @@ fn cluster(moment: &Value) -> ClusterState {
     }
     state.insert(&node_state);
     for (name, spec) in moment["policies"].as_object().unwrap() {
-        // The recorded policies came from `kubectl apply`, so a later file removes the fields that it lacks.
+        // The recorded policies came from `kubectl apply`, so a later file removes the fields that
+        // it lacks.
         let mut policy = policy(name, spec);
         let applied =
             json!({"kubectl.kubernetes.io/last-applied-configuration": policy.to_string()});
@@ -151,7 +153,8 @@ fn count(recording: &Value, field: &str, value: impl Fn(&Value) -> bool) -> usiz
         .count()
 }
 
-/// Returns the moment before the first step with a policy. In one recording, an administrator has created VFs until then.
+/// Returns the moment before the first step with a policy. In one recording, an administrator has
+/// created VFs until then.
 fn start(recording: &Value) -> Value {
     let mut moment = recording["before"].clone();
     let applied_at = steps(recording)

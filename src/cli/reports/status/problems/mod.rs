@@ -1,5 +1,5 @@
-//! Finds the problems of an installation, and says what the user can do. The most important problems come first. A part that the user
-//! may not read is no problem.
+//! Finds the problems of an installation, and says what the user can do. The most important
+//! problems come first. A part that the user may not read is no problem.
 
 mod workloads;
 
@@ -449,7 +449,8 @@ impl Problems<'_> {
         }
     }
 
-    /// Finds networks whose pods would stay pending. Another device plugin can offer a resource without a policy.
+    /// Finds networks whose pods would stay pending. Another device plugin can offer a resource
+    /// without a policy.
     fn check_network_resources(&mut self) {
         let (Some(policies), Some(offered)) = (
             self.report.policies.read(),

@@ -81,7 +81,8 @@ impl Problems<'_> {
         policies.peek().is_some() && policies.all(|policy| policy.reason == WAITING_FOR_NODES)
     }
 
-    /// Returns the number of pods of a component that a reboot or a change of a node keeps from being ready.
+    /// Returns the number of pods of a component that a reboot or a change of a node keeps from
+    /// being ready.
     fn excused_pods(&self, component: &str, workload: &WorkloadStatus) -> i32 {
         if workload
             .failing_pod

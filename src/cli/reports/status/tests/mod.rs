@@ -69,7 +69,8 @@ fn operator_pod() -> Value {
     })
 }
 
-/// An installation without problems. The operator serves the operator webhook, and the injector is disabled.
+/// An installation without problems. The operator serves the operator webhook, and the injector is
+/// disabled.
 fn world() -> StatusObjects {
     let issuer = ca();
     let serving = serving_certificate(&issuer);

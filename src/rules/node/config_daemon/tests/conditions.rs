@@ -1,4 +1,5 @@
-//! The rules that depend on the settings of the config daemon, on the limits of a NIC, or on something that the cluster does not show.
+//! The rules that depend on the settings of the config daemon, on the limits of a NIC, or on
+//! something that the cluster does not show.
 
 use serde_json::{Value, json};
 

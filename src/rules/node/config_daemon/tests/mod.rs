@@ -434,7 +434,8 @@ fn a_node_is_compared_with_its_spec() {
         json!({"pciAddress": "0000:af:00.0"}),
         missing,
     );
-    // Others create the virtual functions of an externally managed NIC, and there can be more of them.
+    // Others create the virtual functions of an externally managed NIC, and there can be more of
+    // them.
     let external = |vfs: u8| json!({"externallyManaged": true, "numVfs": vfs});
     expect(nic(json!({})), external(2), None);
     expect(nic(json!({})), external(8), numbers);

@@ -65,7 +65,8 @@ fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> Rol
     }
 }
 
-/// Returns the decisions, such as `a canary, b release, c Paused`, the changes of marks and the next time.
+/// Returns the decisions, such as `a canary, b release, c Paused`, the changes of marks and the
+/// next time.
 fn decide_at(pool: &Pool, nodes: &[RolloutNode<'_>], now: &str) -> Value {
     let config = no_config();
     let decisions = decide(&RolloutState {

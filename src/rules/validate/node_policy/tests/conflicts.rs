@@ -188,7 +188,8 @@ fn entries_with_different_names_of_one_nic_cannot_overlap() {
         ],
     );
     assert_eq!(validation.errors().len(), 1);
-    // An overlap of entries with the same name is one error, also if the NIC has another name in the list.
+    // An overlap of entries with the same name is one error, also if the NIC has another name in
+    // the list.
     let names = json!(["ens1f0#0-1", "ens1f0#1-2", "lan-a#3-3"]);
     let validation = validated(json!({"nicSelector": {"pfNames": names}}));
     assert_denied(&validation, &["pfNames[1]", "overlap VFs 0-1"]);

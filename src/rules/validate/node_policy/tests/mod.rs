@@ -28,7 +28,8 @@ use crate::rules::{
     },
 };
 
-/// Returns a valid spec for one PF of `bm-0` after the fields in `change` are replaced. Null removes a field.
+/// Returns a valid spec for one PF of `bm-0` after the fields in `change` are replaced. Null
+/// removes a field.
 fn spec(change: Value) -> Value {
     let spec = json!({
         "resourceName": "res",

@@ -1,4 +1,5 @@
-//! Policies that would stop the device plugin, fail after the drain, or contain a field without an effect.
+//! Policies that would stop the device plugin, fail after the drain, or contain a field without an
+//! effect.
 
 use serde_json::{Value, json};
 

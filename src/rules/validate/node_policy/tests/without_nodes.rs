@@ -160,7 +160,8 @@ fn a_policy_can_change_while_its_pool_is_empty() {
     assert_allowed(&leaving.validation(&cluster, &rules()), &[WAITS, "drain"]);
 }
 
-/// Admission and the controllers have separate code for the conflicts, because admission lists all of them.
+/// Admission and the controllers have separate code for the conflicts, because admission lists all
+/// of them.
 #[test]
 fn a_node_that_joins_gets_the_policy_only_if_admission_would_allow_it() {
     let on = |nic: &str, change| {
