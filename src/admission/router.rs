@@ -14,7 +14,7 @@ use std::{
 
 use axum::{
     Router,
-    body::{Body, Bytes},
+    body::Body,
     extract::State,
     response::{IntoResponse, Response},
     routing::any,

@@ -257,9 +257,8 @@ mod tests {
         let policies: String = (0..4_000).map(policy).collect();
         let selectors = format!("kind: List\na: &a {{x: y, z: w}}\nitems:\n{policies}");
         assert!(parse(&selectors).is_ok());
-        let doubled: String = (1..40)
-            .map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1))
-            .collect();
+        let level = |n: usize| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1);
+        let doubled: String = (1..40).map(level).collect();
         assert!(parse(&format!("kind: List\na0: &a0 [x, x]\n{doubled}")).is_err());
     }
 

@@ -316,7 +316,7 @@ mod tests {
                     }
                 }
                 "items" | "additionalProperties" => {
-                    found.extend(unsupported_keywords(value, &path))
+                    found.extend(unsupported_keywords(value, &path));
                 }
                 _ if is_supported(schema, keyword) => {}
                 _ => found.push(path),

@@ -120,7 +120,7 @@ impl RolloutTracker {
             RolloutEvent::Decided(decisions) => self.decide(decisions, &mut next),
             RolloutEvent::SpecFound { node, has_request } => {
                 self.update(node, &mut next, |node| {
-                    node.record_unwritten_spec(has_request)
+                    node.record_unwritten_spec(has_request);
                 });
             }
             RolloutEvent::SpecWritten(node) => {
