@@ -42,7 +42,7 @@ struct ClientMemory {
     bodies: BTreeMap<u64, (usize, CancellationToken)>,
 }
 
-/// The share of a body or a response.
+/// The bytes that one body or response has reserved in a [`BodyBudget`]. `drop` releases them.
 struct MemoryShare {
     budget: BodyBudget,
     client: IpAddr,
@@ -110,8 +110,8 @@ impl MemoryUse {
         self.by_client.entry(client).or_default().bytes += bytes;
     }
 
-    /// Returns the oldest body of the client that uses the most memory, if `client` uses less even
-    /// with `bytes` more.
+    /// Returns a body to evict, which is the oldest body of the client that uses the most memory.
+    /// Returns `None` if `client` would use at least as much memory after it reserves `bytes`.
     fn find_body_of_others(&self, client: IpAddr, bytes: usize) -> Option<(IpAddr, u64)> {
         let wanted = self.used(client).saturating_add(bytes);
         let largest = self.by_client.iter().max_by_key(|(_, memory)| memory.bytes);
@@ -183,6 +183,7 @@ impl Drop for MemoryShare {
     fn drop(&mut self) {
         let mut memory = self.budget.0.lock();
         if self.eviction.is_cancelled() {
+            // `evict` has already released the bytes.
             return;
         }
         if let Some((client, number)) = memory.by_client.get_mut(&self.client).zip(self.body) {

@@ -10,12 +10,14 @@ use crate::{
     k8s::{call::CallError, health::LASTING_AFTER},
 };
 
-/// A denial that is repeated after this time lasts until somebody changes something.
+/// The time after which a repeated denial counts as a lasting error. The time is short, because a
+/// retry rarely fixes a request that the API server denies.
 const DENIAL_LASTS_AFTER: Duration = Duration::from_secs(10);
 /// The longest error that is shown, so that the condition has room for several controllers.
 const MAX_ERROR_BYTES: usize = 600;
 
-/// The failing keys of each controller, by its duty. Clones share them.
+/// The keys whose reconciles fail, grouped by `Controller::DUTY`, such as "drain nodes". Clones
+/// share the same map.
 #[derive(Clone, Default)]
 pub(super) struct ReconcileFailures(Arc<Mutex<BTreeMap<&'static str, FailingKeys>>>);
 
@@ -28,7 +30,8 @@ struct FailingKey {
 }
 
 impl ReconcileFailures {
-    /// Records a failed reconcile. Returns true if the error lasts.
+    /// Records a failed reconcile. Returns true if the error is lasting, which means that the key
+    /// has been failing for at least [`lasts_after`].
     pub(super) fn record(&self, duty: &'static str, key: &impl Debug, error: &CallError) -> bool {
         let mut duties = self.0.lock();
         let failing = duties
@@ -74,7 +77,8 @@ impl ReconcileFailures {
     }
 }
 
-/// Returns the time after which an error lasts. Conflicts and outages usually end by themselves.
+/// Returns how long a key must fail before `Degraded` shows this error. Conflicts and outages get
+/// more time, because they usually end by themselves.
 fn lasts_after(error: &CallError) -> Duration {
     let is_denial = error
         .status()

@@ -71,7 +71,7 @@ pub(super) fn write_intent(world: &World, before: &Intent, intent: &Intent) {
     let writer = world.api.writer(ADMIN);
     for server in world.members() {
         let name = &server.name;
-        // The labels follow the intent.
+        // Wake the server, so that it updates the labels of its Node from the new intent.
         server.wake();
         let cordons = intent.cordoned.contains(name);
         if cordons != before.cordoned.contains(name)
@@ -112,7 +112,8 @@ pub(super) async fn delete_config(world: &World) {
         .writer("helm")
         .merge(CONFIGS, "default", &finalizer);
     world.api.writer(ADMIN).delete(CONFIGS, "default", None);
-    // The finalizer shares its caches with the other controllers, so it cannot be ahead of them.
+    // Wait until the controllers have seen the deletion. The real finalizer shares their caches, so
+    // it never sees the deletion before they do.
     while !world.operator.is_current_for(Duration::from_secs(1)) {
         sleep(Duration::from_secs(1)).await;
     }
@@ -382,7 +383,7 @@ pub(super) fn daemon_pod(daemon_set: &Value, name: &str, node: &str) -> Value {
     pod
 }
 
-/// Returns a pod of a user. The budget of the node protects only a pod with a VF.
+/// Returns a pod of a user. The `PodDisruptionBudget` for the node selects only pods with a VF.
 pub(super) fn workload_pod(world: &World, server: &Server, resource: Option<&str>) -> Value {
     let node = server.name.as_str();
     let app = if resource.is_some() { node } else { "web" };

@@ -16,14 +16,14 @@ use crate::{
 pub(super) struct VfPods {
     /// The pods with a VF.
     pub(super) users: ShortList,
-    /// True if a drain evicts one of them.
+    /// True if a drain evicts at least one of the pods in `users`.
     pub(super) can_evict: bool,
     /// The name of a pod of the device plugin or of the driver.
     pub(super) program: Option<Box<str>>,
 }
 
 impl DrainController {
-    /// Lists the pods, because a watch could lack the last one that got a VF.
+    /// Lists the pods from the API server, because a cache could miss a pod that has just got a VF.
     pub(super) async fn read_vf_pods(
         &self,
         name: &str,

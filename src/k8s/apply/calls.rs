@@ -22,7 +22,8 @@ impl ApplierCalls {
         call_for_object("read", object, self.api(object).get_opt(&object.name)).await
     }
 
-    /// Creates an object that belongs to the users from then on. Succeeds if it exists.
+    /// Creates an object with initial content, which users manage afterwards. Also succeeds if the
+    /// object already exists.
     pub(super) async fn create(&self, object: &ObjectRef, rendering: &Value) -> Result<(), Error> {
         let body: DynamicObject = serde_json::from_value(rendering.clone())
             .map_err(|error| CallError::new("create", object, kube::Error::SerdeError(error)))?;
@@ -58,8 +59,9 @@ impl ApplierCalls {
         adopted.map(drop)
     }
 
-    /// Checks that the rendered content is allowed without the fields that others have added.
-    /// Changes nothing.
+    /// Checks with a dry run that the API server allows the rendered object. The patch replaces
+    /// whole top-level fields such as `spec`, so that it drops the additions of other field
+    /// managers.
     pub(super) async fn check(&self, object: &ObjectRef, rendering: &Value) -> Result<(), Error> {
         let operations: Value = rendering
             .as_object()

@@ -1,8 +1,9 @@
-//! Adopts the fields of an object that a restore has created from a copy. Pure.
+//! Adopts the fields of a copy, which is an object that a tool has restored from a backup. The
+//! functions send no requests.
 //!
-//! The field manager of the restore owns all fields of such an object. An apply would only share
-//! them. So the operator could never remove a field again, and the reference to the former owner
-//! would stay beside the new one.
+//! The field manager of the restore tool owns all fields of a copy. A server-side apply would only
+//! share that ownership. So the operator could never remove a field again, and the old owner
+//! reference would stay beside the new one.
 
 use json_patch::Patch;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry, ObjectMeta};
@@ -15,10 +16,11 @@ use super::{
 };
 use crate::api::{MANAGED_BY_LABEL, UPSTREAM_FIELD_MANAGER};
 
-/// The label or annotation by which the operator recognizes an object. Another field manager that
-/// has written the same value has created a copy.
+/// The label or annotation by which the operator recognizes its objects. An object is a copy if its
+/// mark has the rendered value but belongs to another field manager.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Mark {
+    /// The field of `metadata` that contains the key: `labels` or `annotations`.
     map: &'static str,
     key: &'static str,
 }
@@ -46,8 +48,8 @@ impl Mark {
     }
 }
 
-/// Like [`adoption`], and also adopts the fields of a copy that the operator is responsible for
-/// with this rendering.
+/// Returns the patch of [`adoption`]. If the object is a copy, the patch also adopts the fields
+/// that `is_adopted` selects. `rendering` is the object that the operator wants to apply.
 pub(crate) fn adoption_with_copies(
     metadata: &ObjectMeta,
     fields: AdoptedFields,
@@ -110,7 +112,7 @@ fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
     let part = |element: &str, whole: &Value| FieldSetElement::parse(element)?.part(whole).cloned();
     let rendered = &rendering["metadata"];
     match path {
-        // The owner has a new uid.
+        // Compare the kind and the name, because a restored owner has a new uid.
         ["f:metadata", "f:ownerReferences", key, ..] => part(key, &live["ownerReferences"])
             .is_some_and(|former| {
                 rendered["ownerReferences"]
@@ -122,8 +124,9 @@ fn is_adopted(path: &[&str], live: &Value, rendering: &Value) -> bool {
         ["f:metadata", map, key] => part(map, rendered)
             .and_then(|map| part(key, &map))
             .is_some(),
-        // Another issuer can write the bundle, and calls would fail without it. The removal of the
-        // annotation of `kubectl rollout restart` would restart the pods.
+        // The next apply removes each adopted field that is not rendered. Webhook calls would fail
+        // without the `caBundle` of another issuer, and pods would restart without the annotation
+        // of `kubectl rollout restart`.
         ["f:metadata", ..] | [.., "f:caBundle" | "f:kubectl.kubernetes.io/restartedAt"] | [] => {
             false
         }

@@ -19,7 +19,7 @@ pub(crate) struct CheckReport {
     /// True if the objects were checked without a cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) offline: bool,
-    /// The namespace of the operator. Without a cluster, it follows from the files.
+    /// The namespace of the operator. Without a cluster, the command infers it from the files.
     namespace: String,
     pub(crate) objects: Vec<CheckedObject>,
     /// The states of the nodes that the objects affect.

@@ -84,7 +84,7 @@ pub(crate) struct PlanCommand {
 }
 
 impl PlanCommand {
-    /// Runs the command. Prints an error.
+    /// Runs the command, and prints the error if the command fails.
     pub(crate) fn run(&self) -> ExitCode {
         let (error, code) = match self.read_files() {
             Ok((documents, dump)) => match self.print_plan(&documents, dump) {
@@ -152,6 +152,8 @@ impl PlanCommand {
     /// the objects.
     fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
         let mut before = Baseline::new(&state);
+        // If the cluster denies the files without the deletions, the user must delete first. The
+        // config daemon then acts on the state between both steps, so the plan includes that state.
         let needs_deletions = !self.deletions.is_empty() && !documents.is_empty() && {
             let mut checker = Checker::new(state.clone()).applying(&self.apply);
             checker.check_all(documents).iter().any(|it| !it.allowed)

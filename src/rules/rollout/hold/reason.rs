@@ -44,7 +44,8 @@ pub struct Hold {
 }
 
 impl Hold {
-    /// Creates a hold that no maintenance window and no canary ends.
+    /// Creates a `Paused` hold. It continues even if a maintenance window opens or the canaries
+    /// become ready.
     pub(crate) fn paused(text: String) -> Self {
         Self {
             reason: HoldReason::Paused,
@@ -53,11 +54,12 @@ impl Hold {
     }
 }
 
-/// Each reason why a node keeps its settings. The released [`HoldReason`] cannot get new variants.
+/// The reason why a node keeps its settings. This type extends [`HoldReason`], because a new
+/// variant in that public enum would be a breaking change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WaitReason {
     Held(HoldReason),
-    /// The Node lacks the key of a label by which a policy or a pool selected it.
+    /// A policy or a pool selected the Node by a label, and the Node no longer has that label key.
     LabelMissing,
     /// A policy or a pool of the node is deleted.
     ObjectMissing,
@@ -82,8 +84,9 @@ impl WaitReason {
         Self::all().find(|known| known.as_str() == reason)
     }
 
-    /// Returns true if this wait makes a node without its VFs `Degraded`. A deleted object does
-    /// not, because each intended deletion has this wait of a few seconds.
+    /// Returns true if a node that loses its VFs during this wait becomes `Degraded`.
+    /// `ObjectMissing` does not count, because each intended deletion causes that wait for a few
+    /// seconds.
     pub(crate) fn is_hold(self) -> bool {
         !matches!(self, Self::ObjectMissing | Self::PluginConfigFull)
     }

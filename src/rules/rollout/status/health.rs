@@ -1,6 +1,6 @@
 //! Sums up the stored conditions of an object for the metrics.
 //!
-//! An object that is not `Ready` has no problem while a rollout runs or waits for an administrator.
+//! `Ready=False` counts as a problem unless a rollout is running or waits for an administrator.
 
 use super::{ConditionKind, StoredConditions};
 use crate::api::Condition;

@@ -52,8 +52,8 @@ pub struct NodeStateSummary {
     /// The config daemon is configuring the node. Unlike `report`, this does not change when the
     /// operator writes a new spec.
     pub is_in_progress: bool,
-    /// The time when the node state was changed last, if the config daemon has not finished, or if
-    /// the NICs have other settings.
+    /// The time of the last change of the node state. Set only while the config daemon has not
+    /// finished, or while the reported NICs differ from the spec.
     #[doc(hidden)]
     pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, see [`retain_usable`].
@@ -74,7 +74,8 @@ pub struct NodeStateSummary {
     pub(crate) details: NodeDetails,
     /// The number of existing VFs of each resource in the spec.
     pub(crate) vfs: Box<[(Box<str>, u32)]>,
-    /// The stored origin of the spec. Without one, the facts that the spec itself shows.
+    /// The annotation `spec-origin`. If it is missing or invalid, the origin is derived from the
+    /// spec.
     pub(crate) origin: Arc<SpecOrigin>,
     drain: DrainAnnotations,
 }
@@ -94,8 +95,9 @@ pub struct WrittenState {
     pub resources: ResourceNames,
     /// The RDMA mode of its spec.
     pub rdma_mode: Option<Box<str>>,
-    /// The uid of the config, if the config is the only owner, with the right fields. A node state
-    /// with settings must have no owner, so any owner counts there.
+    /// The uid of the owner. Without settings in the spec, it is set only if the config is the only
+    /// owner, with `controller` and `blockOwnerDeletion`. With settings, it is the first owner of
+    /// any kind, so that the operator notices and removes that owner.
     pub owner: Option<Box<str>>,
     /// The annotation [`KEEP_UNTIL`].
     pub keep_until: Option<Box<str>>,
@@ -168,7 +170,8 @@ impl WrittenState {
         self.configures || self.rdma_mode.is_some()
     }
 
-    /// Returns the owner that the node state may have. Kubernetes deletes an object with its owner.
+    /// Returns the owner that the node state may have. A node state with settings must have none,
+    /// because Kubernetes would delete the node state together with its owner.
     pub(crate) fn allowed_owner(&self) -> Option<Box<str>> {
         if self.has_settings() {
             return None;
@@ -206,8 +209,9 @@ impl NodeStateMetadata {
         WriteTimes::new(entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)))
     }
 
-    /// Returns true unless the config daemon writes the condition `Degraded`. A config daemon that
-    /// only copies the conditions of the operator does not use server-side apply.
+    /// Returns true if the operator has written conditions, and no other field manager applies
+    /// `Degraded`. Only server-side apply counts, because a config daemon that only copies the
+    /// conditions of the operator does not use it.
     fn has_own_degraded(&self) -> bool {
         let is_other = |(manager, fields): (&str, &OwnedFields)| {
             manager != STATUS_MANAGER && fields.has_condition(ConditionKind::Degraded)
@@ -249,7 +253,7 @@ impl NodeStateSummary {
         let mut status = ReportedStatus::decode(text).map_err(|error| error.to_string())?;
         let (report, details) = status.compare(&spec, text);
         let is_unfinished = match report {
-            // No config daemon runs for a node state that is only kept.
+            // With `KEEP_UNTIL`, the node has no config daemon, so no report is expected.
             DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
             DaemonReport::InProgress(_) | DaemonReport::Failed(_) | DaemonReport::Differing(_) => {
                 true
@@ -321,8 +325,9 @@ impl NodeStateSummary {
         }
     }
 
-    /// Returns the state after the operator has written `written`. A drain can have begun in
-    /// between, so its progress comes from the `answer`.
+    /// Returns the state after the operator has written `written`. The drain annotations come from
+    /// `answer`, the response of the API server, because a drain may have begun since `self` was
+    /// cached.
     #[must_use]
     pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
         let annotations = answer.annotations.as_ref();
@@ -374,8 +379,9 @@ impl NodeStateSummary {
         Some((phase, stored.since))
     }
 
-    /// Returns the request of the config daemon. The Node has the original, and the node state has
-    /// a copy. The operator raises only the copy if it expects a reboot.
+    /// Returns the drain request of the config daemon. The Node has the original, and the node
+    /// state has a copy. If the operator expects a reboot, it changes only the copy to
+    /// `Reboot_Required`, so that value overrides `Drain_Required` on the Node.
     pub(crate) fn drain_request<'a>(&'a self, node: Option<&'a NodeSummary>) -> Option<&'a str> {
         let original = node.and_then(NodeSummary::drain_request);
         match (original, self.drain.request.as_deref()) {
@@ -425,6 +431,7 @@ impl NodeStateSummary {
     pub(crate) fn has_vfs(&self) -> bool {
         self.nics
             .iter()
+            // A NIC with `net_filter` belongs to a virtual machine, and is itself a VF.
             .any(|nic| nic.num_vfs > 0 || nic.net_filter.is_some())
     }
 

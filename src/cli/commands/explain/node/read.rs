@@ -24,20 +24,25 @@ impl NodeFacts {
         let nodes = Collection::of::<Node>(None);
         let pods = cluster.collection::<Pod>();
         let daemons = format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})");
-        let about = format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
+        let event_selector =
+            format!("involvedObject.kind=SriovNetworkNodeState,involvedObject.name={name}");
         let parts = [
             held_nodes::PARTS.as_slice(),
             &[Part::ConfigDaemon, Part::PluginConfig],
         ]
         .concat();
-        let (kept, is_operator_stopped, node, state, placed, unplaced, events) = tokio::join!(
+        let (snapshot, is_operator_stopped, node, state, placed, unplaced, events) = tokio::join!(
             FactReader::keeping(cluster, &parts),
             installation::is_stopped(reader),
             reader.get(&nodes, name),
             reader.get_own(name),
             reader.list_first(pods.clone().with_field("spec.nodeName", name)),
+            // A DaemonSet pod has no `spec.nodeName` until the scheduler places it.
             reader.list_first(pods.with_field("spec.nodeName", "").selected_by(daemons)),
-            read_events(reader, cluster.collection::<Event>().with_fields(about)),
+            read_events(
+                reader,
+                cluster.collection::<Event>().with_fields(event_selector)
+            ),
         );
         if let Readable::Read(None) = node {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");
@@ -48,10 +53,10 @@ impl NodeFacts {
             namespace: reader.cluster.namespace.clone(),
             node,
             state,
-            config: kept.one(Part::Config).await,
-            policies: kept.all(Part::POLICIES).await,
-            daemon_set: kept.one(Part::ConfigDaemon).await,
-            plugin_config: kept.all(Part::PluginConfig).await,
+            config: snapshot.one(Part::Config).await,
+            policies: snapshot.all(Part::POLICIES).await,
+            daemon_set: snapshot.one(Part::ConfigDaemon).await,
+            plugin_config: snapshot.all(Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {
                 unplaced.map(|unplaced| {
                     placed.extend(unplaced);
@@ -72,12 +77,12 @@ impl NodeFacts {
         facts.held = match facts.judged() {
             Some(node) if node.shows_hold() => node.hold.clone(),
             // Ignore an error, because the reader has recorded its reason for the report.
-            _ => held_nodes::read(&kept)
+            _ => held_nodes::read(&snapshot)
                 .await
                 .ok()
                 .and_then(|mut all| all.remove(name)),
         };
-        for reason in kept.unreadable() {
+        for reason in snapshot.unreadable() {
             reader.record(reason);
         }
         facts.log = facts.read_log(reader).await;

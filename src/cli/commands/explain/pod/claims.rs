@@ -58,8 +58,8 @@ fn explain_claim(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> 
             vec![Evidence::new(&format!("DeviceClass {class}"), "metadata.name", "missing")],
             "kubectl get deviceclasses".to_owned(),
         )),
-        // The scheduler allocates a claim only together with a node, so the claim may not be the
-        // cause.
+        // The scheduler allocates a claim only when it finds a node for the pod. The pod can be
+        // unschedulable for another reason, so a pending claim is not reported as a problem.
         (Allocation::Pending, None) => objects.requests_vfs(claim).then(|| {
             Explanation::information(
                 &format!(
@@ -78,7 +78,8 @@ fn class_names(claim: &ResourceClaim) -> String {
     Vec::from_iter(names).join(", ")
 }
 
-/// Explains that a network gets no device from a claim that the pod names.
+/// Explains that Multus may not find the devices of a claim that the pod references with
+/// `resourceClaimName` instead of a template.
 fn explain_multus(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> {
     if facts.phase() != "Pending" || !facts.claims.named.contains(source) {
         return None;

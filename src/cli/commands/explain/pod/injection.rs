@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// The reason why the injector did not add the devices: the reason, the field and the next command.
+/// The cause of a missing injection: the text for the user, the evidence, and the command to run.
 type InjectionCause = (String, Evidence, String);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -36,7 +36,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         .claim_objects
         .devices(&facts.namespace, &facts.claims.own());
     claimed.subtract_from(&mut missing);
-    // An unknown claim can have the missing devices.
+    // If the devices of a claim are unknown, they can be the missing ones, so report no problem.
     if missing.is_empty() || !claimed.gaps.is_empty() {
         return Vec::new();
     }
@@ -79,7 +79,8 @@ fn needed_devices(facts: &PodFacts) -> DeviceCounts {
     needed
 }
 
-/// Returns `None` if the user may not read the webhook configuration.
+/// Returns the reason why the injector did not add the devices. Returns `None` if the answer needs
+/// the webhook configuration and the user cannot read it.
 fn cause(facts: &PodFacts) -> Option<InjectionCause> {
     let config = facts.config.read().and_then(Option::as_ref);
     if let Some(config) = config.filter(|config| !Component::Injector.is_enabled(&config.spec)) {
@@ -122,7 +123,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
             ),
         ));
     }
-    let again = facts.kubectl(&format!("delete pod {}", facts.name));
+    let delete_command = facts.kubectl(&format!("delete pod {}", facts.name));
     if let Some((pod, webhook)) =
         creation_times(facts, configuration).filter(|(pod, webhook)| pod < webhook)
     {
@@ -131,14 +132,14 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
                 "The pod is older than the webhook: it was created at {pod}. Create the pod again."
             ),
             Evidence::new(&object, "metadata.creationTimestamp", webhook),
-            again,
+            delete_command,
         ));
     }
     let policy = webhook.and_then(|webhook| webhook.failure_policy.as_deref());
     Some((
         "The webhook did not answer when the pod was created, or the network was changed later. Create the pod again.".to_owned(),
         Evidence::new(&object, "webhooks[0].failurePolicy", policy.unwrap_or("Fail")),
-        again,
+        delete_command,
     ))
 }
 
