@@ -46,6 +46,11 @@ impl Call {
                 .contains("fieldManager=sriov-operator-webhook-test")
     }
 
+    /// Returns true if the API server has failed to call a webhook for a dry run of the operator.
+    pub(crate) fn is_failed_webhook_test(&self) -> bool {
+        self.code == 500 && self.uri.contains("sriov-operator-webhook-test")
+    }
+
     /// Returns true if a role does not allow the request.
     pub(crate) fn is_forbidden(&self) -> bool {
         self.code == 403

@@ -344,13 +344,14 @@ impl Scene {
     }
 
     /// Returns the requests of the operator, except watches, requests for Leases, and writes of
-    /// Events.
+    /// Events. Failed tests of a webhook do not count either, because the operator repeats them.
     pub(crate) fn requests(&self) -> Result<Vec<Call>> {
         let mut calls = self.cluster.calls()?;
         calls.retain(|call| {
             call.verb != "watch"
                 && !call.uri.contains("/leases")
                 && !(call.is_write() && call.uri.contains("/events"))
+                && !call.is_failed_webhook_test()
         });
         Ok(calls)
     }

@@ -76,8 +76,9 @@ async fn a_reader_gets_the_answers_of_an_administrator() -> Result<()> {
     ] {
         // The operator can change an object between the two runs.
         eventually(PATIENCE, "the same answers", async || {
-            let wanted = cli::run(&admin, command).await?;
-            let got = cli::run(&reader, command).await?;
+            // An answer can contain an age in seconds, so both commands run at the same time.
+            let (wanted, got) =
+                tokio::try_join!(cli::run(&admin, command), cli::run(&reader, command))?;
             ensure!(!wanted.out.is_empty(), "{command:?}: {wanted:?}");
             ensure!(
                 (got.code, &got.out, &got.err) == (wanted.code, &wanted.out, &wanted.err),
