@@ -41,14 +41,17 @@ impl Call {
             self.verb.as_str(),
             "create" | "update" | "patch" | "delete" | "deletecollection"
         ) && !self.uri.contains("/leases")
-            && !self
-                .uri
-                .contains("fieldManager=sriov-operator-webhook-test")
+            && !self.is_webhook_test()
+    }
+
+    fn is_webhook_test(&self) -> bool {
+        self.uri
+            .contains("fieldManager=sriov-operator-webhook-test")
     }
 
     /// Returns true if the API server has failed to call a webhook for a dry run of the operator.
     pub(crate) fn is_failed_webhook_test(&self) -> bool {
-        self.code == 500 && self.uri.contains("sriov-operator-webhook-test")
+        self.code == 500 && self.is_webhook_test()
     }
 
     /// Returns true if a role does not allow the request.

@@ -41,6 +41,8 @@ pub(crate) struct Scene {
     pub(crate) operator: Operator,
     proxy: ServiceProxy,
     pub(crate) cluster: Cluster,
+    /// Whether the test runs no webhook server, so that the operator repeats its dry runs.
+    pub(crate) lacks_webhook_server: bool,
 }
 
 impl Scene {
@@ -92,6 +94,7 @@ impl Scene {
             operator,
             proxy,
             cluster,
+            lacks_webhook_server: false,
         })
     }
 
@@ -344,15 +347,17 @@ impl Scene {
     }
 
     /// Returns the requests of the operator, except watches, requests for Leases, and writes of
-    /// Events. Failed tests of a webhook do not count either, because the operator repeats them.
+    /// Events. Without a webhook server, the failed tests of the webhooks do not count either.
     pub(crate) fn requests(&self) -> Result<Vec<Call>> {
         let mut calls = self.cluster.calls()?;
         calls.retain(|call| {
             call.verb != "watch"
                 && !call.uri.contains("/leases")
                 && !(call.is_write() && call.uri.contains("/events"))
-                && !call.is_failed_webhook_test()
         });
+        if self.lacks_webhook_server {
+            calls.retain(|call| !call.is_failed_webhook_test());
+        }
         Ok(calls)
     }
 

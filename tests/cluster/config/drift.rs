@@ -132,6 +132,7 @@ async fn everything() -> Result<Scene> {
     let mut scene = Scene::installed().await?;
     chart::grant(scene.admin(), "dedicated").await?;
     scene.operator.set("ADMISSION_SERVING", "dedicated");
+    scene.lacks_webhook_server = true;
     scene.operator.set_exporter_images();
     scene.operator.start()?;
     let mut spec = both_webhooks();
