@@ -132,7 +132,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             (HoldReason::CanaryFailed, text)
         } else if canaries.is_empty() {
             let text = format!(
-                "the canaries of {owner} for {change} were deleted or relabeled before they passed: {}. Correct the change, or remove the key {} from the ConfigMap {TRIALS} to start a new trial",
+                "the canaries of {owner} for {change} were deleted, relabeled or given another policy before they passed: {}. Correct the change, or remove the key {} from the ConfigMap {TRIALS} to start a new trial",
                 trials.testers(change).collect::<ShortList>().join(", "),
                 key_of(self.name)
             );

@@ -84,9 +84,11 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             return true;
         }
         if !member.is_marked() {
-            // Either a person has removed the mark, or the node never got the change.
-            if record.marked_node.as_ref() == Some(&member.uid) {
-                record.changes.retain(|change| member.wants(change));
+            // The mark comes with the change. Until then, the earlier trials of the node count.
+            let awaits_mark = record.changes.iter().any(|change| member.wants(change));
+            if !awaits_mark && record.marked_node.as_ref() == Some(&member.uid) {
+                // Either a person has removed the mark, or the node never got the change.
+                return false;
             }
             return !record.changes.is_empty();
         }

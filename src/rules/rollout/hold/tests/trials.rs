@@ -227,6 +227,18 @@ fn a_canary_that_is_deleted_or_relabeled_still_counts() {
 }
 
 #[test]
+fn a_lost_canary_still_counts_when_it_tests_another_change() {
+    let mut pool = TestPool::with_failed_canary();
+    pool.member("a").origin = origin(&versions("y1")).into();
+    pool.member("a").node.progress = CanaryProgress::Ready;
+    pool.decide_later();
+    assert_eq!(pool.member("a").node.canary, None);
+    pool.want("a", "y2");
+    assert_eq!(pool.decide(), "canary a, CanaryFailed bcd");
+    assert_eq!(pool.decide_later(), "CanaryFailed bcd");
+}
+
+#[test]
 fn a_correction_gets_a_new_trial_after_the_loss_of_the_canary() {
     let mut pool = TestPool::with_failed_canary();
     pool.members.remove(0);
