@@ -166,6 +166,20 @@ fn a_node_waits_only_for_a_missing_key_that_selected_it() {
 }
 
 #[test]
+fn a_node_that_has_lost_labels_also_waits_for_the_key_of_an_edited_selector() {
+    let mut test = TestNode::new();
+    test.policy(
+        "fast",
+        &json!({"nodeSelector": {"nic": null, "new": "yes"}}),
+    );
+    assert_eq!(test.wait(), "none");
+    test.label(&json!({"nic": null}));
+    assert_eq!(test.wait(), "LabelMissing 120s");
+    test.label(&json!({"new": "no"}));
+    assert_eq!(test.wait(), "none");
+}
+
+#[test]
 fn a_node_does_not_join_a_pool_by_the_loss_of_a_label() {
     let mut test = TestNode::new();
     let lacks_label = json!({"matchExpressions": [{"key": "other", "operator": "DoesNotExist"}]});

@@ -120,6 +120,14 @@ impl CurrentObjects<'_> {
 
     /// Returns the missing keys with which the node would have other policies or pools.
     fn missing_labels<'s>(&'s self, stored: &'s SelectedBy) -> BTreeSet<&'s str> {
+        // The origin has only the keys that the selectors used at its time. If the node has lost
+        // one of those, it may also have lost a key that an edited selector needs.
+        let has_lost_label = stored
+            .labels
+            .keys()
+            .any(|key| self.labels.get(key).is_none());
+        // A spec without a stored origin does not show which labels the node had.
+        let may_have_lost_any = has_lost_label || stored.installation.is_none();
         let mut keys = BTreeSet::new();
         for policy in stored
             .policies
@@ -127,13 +135,13 @@ impl CurrentObjects<'_> {
             .filter_map(|name| self.cluster.policy(name))
         {
             let selector = policy.node_selector();
-            let would_match = selector.iter().all(|(key, wanted)| {
-                match stored.kept_label(self.labels, key) {
-                    Some(value) => value == wanted,
-                    // A spec without a stored origin does not show which labels the node had.
-                    None => stored.installation.is_none(),
-                }
-            });
+            let would_match =
+                selector
+                    .iter()
+                    .all(|(key, wanted)| match stored.kept_label(self.labels, key) {
+                        Some(value) => value == wanted,
+                        None => may_have_lost_any,
+                    });
             if would_match {
                 keys.extend(selector.keys().map(String::as_str));
             }
