@@ -22,7 +22,8 @@ pub(super) struct FailureEvidence {
     attempts: u32,
     /// The number of reboots that have changed nothing.
     reboots: u32,
-    /// The next boot can end a reboot for an earlier spec or config.
+    /// The next boot can end a reboot for an earlier spec or config, or an outage that the config
+    /// daemon has not caused.
     skips_boot: bool,
     /// The number of reported NICs, and the fingerprint of their settings that only a reboot
     /// changes.
@@ -115,6 +116,7 @@ impl FailureEvidence {
         if has_new_firmware || !seen.is_in_progress {
             self.reboots = 0;
         }
+        self.skips_boot |= before.is_down && !before.may_reboot();
         self.skips_boot &= seen.may_reboot();
         if seen.has_booted(before) && seen.may_reboot() {
             if self.skips_boot {

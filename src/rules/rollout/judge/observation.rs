@@ -28,6 +28,7 @@ pub(super) struct NodeObservation {
     /// `disableDrain` is true, or seems to be.
     pub(super) skips_drains: bool,
     pub(super) allocation: NodeAllocation,
+    pub(super) is_down: bool,
     pub(super) boot: Option<u64>,
     /// The fingerprint and the time of the report.
     pub(super) report: (u64, Option<Timestamp>),
@@ -64,6 +65,7 @@ impl NodeObservation {
             daemon,
             skips_drains: daemon.map_or(skipped_drains, |it| it.disables_drain),
             allocation: node.allocation(),
+            is_down: node.is_down,
             boot: node.boot,
             report: (state.details.report_id, state.times.report),
             error: fingerprint(&state.error),

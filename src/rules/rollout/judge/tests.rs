@@ -390,6 +390,20 @@ fn a_reboot_for_the_earlier_spec_is_no_part_of_a_loop() {
 }
 
 #[test]
+fn an_outage_that_began_before_the_drain_is_no_part_of_a_loop() {
+    let mut node = Followed::working();
+    node.drain(1, REBOOT_REQUIRED, "Idle");
+    node.set_ready(10, "Unknown");
+    node.drain(20, REBOOT_REQUIRED, "DrainComplete");
+    node.boot(100);
+    node.set_ready(100, "True");
+    node.boot(200);
+    assert_eq!(node.degraded(201), None);
+    node.boot(300);
+    assert_eq!(node.phase(301), NodePhase::RebootLoop);
+}
+
+#[test]
 fn a_command_knows_a_reboot_that_began_before_the_spec() {
     let mut node = Followed::working();
     node.set_ready(50, "False");
