@@ -8,10 +8,9 @@ use tokio::time::Instant;
 
 use super::{
     intent::NodeGroup,
-    kubelet::is_workload,
     objects::{
         ALLOCATION_MOVE, CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE, DRAIN_COMPLETE,
-        NODES, ObjectFields,
+        NODES, ObjectFields, is_workload,
     },
     server::Server,
     world::World,
@@ -35,7 +34,7 @@ pub(super) struct NodeActivity {
     pub(super) last_in_drain: Option<Instant>,
     pub(super) last_degraded: Option<Instant>,
 
-    pub(super) last_label_change: Option<Instant>,
+    pub(super) lost_daemon_label_at: Option<Instant>,
     pub(super) registered_at: Option<Instant>,
     /// The write that has cordoned the Node came from the operator.
     pub(super) has_our_cordon: bool,
@@ -73,10 +72,10 @@ impl Activity {
             }
             // The deletion of a Node is the way to end the wait for it.
             if before.is_null() {
-                node.last_label_change = None;
+                node.lost_daemon_label_at = None;
                 node.registered_at = now;
-            } else if before.label(DAEMON_LABEL) != after.label(DAEMON_LABEL) {
-                node.last_label_change = now;
+            } else if before.label(DAEMON_LABEL) == "true" && after.label(DAEMON_LABEL) != "true" {
+                node.lost_daemon_label_at = now;
             }
         } else if kind == "sriovnetworknodestates" {
             node.record_state(change);

@@ -5,9 +5,9 @@ use std::rc::Rc;
 
 use super::{
     faults::{Fault, break_server},
-    kubelet::{is_workload, key},
+    kubelet::key,
     machine_pool,
-    objects::{DESIRED_STATE, IDLE, NODES, ObjectFields, PODS},
+    objects::{DESIRED_STATE, IDLE, NODES, ObjectFields, PODS, is_workload},
     server::{Membership, Server, ServerFault},
     world::World,
 };

@@ -22,7 +22,7 @@ use super::{
     installation,
     objects::{
         CONFIG_DAEMON, DAEMON_SETS, DEVICE_PLUGIN, NODES, ObjectFields, PODS, RESOURCE_PREFIX,
-        WAIT_FOR_CONFIG, annotation_patch, interface, now_text,
+        WAIT_FOR_CONFIG, annotation_patch, interface, is_workload, now_text, owner,
     },
     offers::{self, RunningPlugin},
     server::{Membership, Server, ServerFault},
@@ -380,17 +380,8 @@ pub(super) fn key(pod: &Value) -> String {
     format!("{}/{}", pod["metadata"]["namespace"].text(), pod.name())
 }
 
-fn owner(pod: &Value) -> &Value {
-    &pod["metadata"]["ownerReferences"][0]
-}
-
 fn is_terminating(pod: &Value) -> bool {
     pod["metadata"]["deletionTimestamp"].is_string()
-}
-
-/// Returns true for a pod of a user, which a drain can evict.
-pub(super) fn is_workload(pod: &Value) -> bool {
-    owner(pod)["kind"] == "ReplicaSet"
 }
 
 pub(super) fn requested_resource(pod: &Value) -> Option<&str> {

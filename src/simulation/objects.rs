@@ -166,3 +166,12 @@ pub(super) fn annotation_patch(key: &str, value: impl Into<Value>) -> Value {
 pub(super) fn now_text() -> String {
     time::annotation_text(time::now())
 }
+
+pub(super) fn owner(pod: &Value) -> &Value {
+    &pod["metadata"]["ownerReferences"][0]
+}
+
+/// Returns true for a pod of a user, which a drain can evict.
+pub(super) fn is_workload(pod: &Value) -> bool {
+    owner(pod)["kind"] == "ReplicaSet"
+}

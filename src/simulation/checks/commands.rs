@@ -75,7 +75,10 @@ async fn read_status(world: &World) -> Value {
         "status",
         format_args!("{} {}", status["verdict"], status["problems"]),
     );
-    if status["verdict"] == "Unhealthy" && is_all_well(world) {
+    if status["verdict"] == "Unhealthy"
+        && is_all_well(world)
+        && !reports_only_lost_canary(world, &status)
+    {
         world.journal.fail(
             5,
             "status calls a healthy cluster Unhealthy",
@@ -83,6 +86,19 @@ async fn read_status(world: &World) -> Value {
         );
     }
     status
+}
+
+/// Returns true if the only complaint of `status` is a trial whose canaries can have left. Such a
+/// trial needs a person, although each server is healthy.
+fn reports_only_lost_canary(world: &World, status: &Value) -> bool {
+    let mut waiting = status["heldNodes"]
+        .items()
+        .iter()
+        .filter(|group| group["reason"] == "CanaryFailed")
+        .flat_map(|group| group["nodes"].items());
+    status["problems"].items().is_empty()
+        && status["summary"].text().contains("the canaries of")
+        && waiting.any(|name| can_have_failed_canary(world, world.server(name.text()).unwrap()))
 }
 
 /// Returns true if no server is disturbed, each policy has an effect, and nothing blocks a change.
@@ -110,11 +126,7 @@ fn is_all_well(world: &World) -> bool {
         // The operator reports an evicted pod that needs more than 90 seconds to stop.
         let waits_for_slow_pod =
             server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
-        // A trial whose canaries have left needs a person, although each server is healthy.
-        let has_lost_canary = world.state(server).reason("Progressing") == "CanaryFailed"
-            && can_have_failed_canary(world, server);
         server.truth().is_undisturbed()
-            && !has_lost_canary
             && !waits_for_slow_pod
             && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
             && is_healthy(world, server)

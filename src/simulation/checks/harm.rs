@@ -8,8 +8,7 @@ use crate::{
     simulation::{
         activity::{Activity, is_by_operator, is_eviction, node_of},
         journal::describe,
-        kubelet::is_workload,
-        objects::{DEVICE_PLUGIN, DRA_LABEL, ObjectFields},
+        objects::{DEVICE_PLUGIN, DRA_LABEL, ObjectFields, is_workload},
         server::Server,
         world::World,
     },

@@ -70,7 +70,7 @@ pub(super) fn unmet_policies(world: &World, activity: &Activity, server: &Server
     let state = world.state(server);
     let node = world.node(server);
     let has_left_at_work = state["status"]["syncStatus"] == "InProgress"
-        && is_within(activity.nodes[&server.name].last_label_change, AWAITED);
+        && is_within(activity.nodes[&server.name].lost_daemon_label_at, AWAITED);
     if node.is_null() || node.label(DAEMON_LABEL) != "true" && !has_left_at_work {
         return Vec::new();
     }
