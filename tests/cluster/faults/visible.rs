@@ -381,7 +381,7 @@ impl Site {
                 Step::Create(object) => drop(admin.create(object).await?),
                 Step::Merge(kind, name, patch) => drop(admin.merge(*kind, name, patch).await?),
                 Step::Status(kind, name, status) => {
-                    drop(admin.merge_status(*kind, name, status).await?)
+                    admin.merge_status(*kind, name, status).await?;
                 }
                 Step::Delete(kind, name) => admin.delete(*kind, name).await?,
                 Step::AwaitDenial(object) => {
