@@ -30,8 +30,9 @@ use crate::{
 /// The number of policies. One of them selects every node, and each other one selects the nodes of
 /// one rack.
 const POLICIES: usize = 100;
+const RACKS: usize = POLICIES - 1;
 /// The policy that selects every node.
-const EVERYWHERE: &str = "all";
+pub(crate) const EVERYWHERE: &str = "all";
 /// The number of concurrent requests of the plain client.
 const PLAIN_WRITERS: usize = 16;
 /// The time after which a new leader has listed the nodes again. The audit log shows no write for
@@ -41,23 +42,28 @@ const LEADS: Duration = Duration::from_secs(30);
 const RECONCILES: &str =
     r#"controller_runtime_reconcile_time_seconds_count{controller="sriovnetworknodepolicy"}"#;
 
-pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -> Result<()> {
-    report.section("Node policies");
-    let mut scene = sizes::scene().await?;
+/// Creates the Nodes, the policies and the config. The operator is not started.
+pub(crate) async fn scene(nodes: usize) -> Result<Scene> {
+    let scene = sizes::scene().await?;
     let admin = scene.admin().clone();
-    // Each rack has a policy.
-    let racks = POLICIES - 1;
-    let rack = |node: usize| format!("rack-{:02}", node % racks);
+    let rack = |node: usize| format!("rack-{:02}", node % RACKS);
     create(&admin, (0..nodes).map(|node| in_rack(node, &rack(node)))).await?;
     create(
         &admin,
-        (0..racks).map(|number| policy(&format!("p{number:02}"), &rack(number), 50, 4)),
+        (0..RACKS).map(|number| policy(&format!("p{number:02}"), &rack(number), 50, 4)),
     )
     .await?;
     create(&admin, std::iter::once(policy(EVERYWHERE, "", 60, 4))).await?;
     scene
         .configure(&json!({ "enableInjector": false, "enableOperatorWebhook": false }))
         .await?;
+    Ok(scene)
+}
+
+pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -> Result<()> {
+    report.section("Node policies");
+    let mut scene = scene(nodes).await?;
+    let admin = scene.admin().clone();
     let of = format!("{nodes} nodes, {POLICIES} policies");
 
     scene.operator.start()?;
@@ -83,7 +89,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     );
     report.add_without_limit(format!("{of}: highest memory until now"), most, "MiB");
 
-    let in_one_rack = (0..nodes).filter(|node| node % racks == 0).count();
+    let in_one_rack = (0..nodes).filter(|node| node % RACKS == 0).count();
     let (mtu, priority) = (json!({ "mtu": 9000 }), json!({ "priority": 61 }));
     let mut change = async |report: &mut Report, what, policy, spec: &Value, nodes| {
         let (before, began) = (written.states, Instant::now());

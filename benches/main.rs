@@ -13,6 +13,7 @@
 //! leases       measures validations while many Leases are written
 //! fleet        measures how a large cluster follows its policies, and the idle operator
 //! gpu_fleet    measures the same for nodes with eight NICs and eight resources
+//! released     compares the CPU time for a changed node with that of a release
 //! written      counts the writes of the operator
 //! fill         creates the generated objects
 //! operator     reads the webhooks, the memory and the processor time of the operator
@@ -24,7 +25,8 @@
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
 //! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000` and `-- endpoints` run only these parts,
-//! and `-- offline` the parts without an API server.
+//! and `-- offline` the parts without an API server. Only `-- released PROGRAM` compares with a
+//! release.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -50,13 +52,14 @@ mod load;
 mod operator;
 mod plot;
 mod pure;
+mod released;
 mod report;
 mod served;
 mod sizes;
 mod world;
 mod written;
 
-use std::process::ExitCode;
+use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
 
@@ -78,6 +81,7 @@ fn main() -> ExitCode {
         ["gpu-fleet", ref more @ ..] => bench(&Part::GpuFleet(
             more.first().and_then(|nodes| nodes.parse().ok()),
         )),
+        ["released", program, ..] => bench(&Part::Released(program.into())),
         ["endpoints", ..] => bench(&Part::Endpoints),
         ["offline", ..] => bench(&Part::Offline),
         _ => bench(&Part::All),
@@ -99,6 +103,8 @@ enum Part {
     Fleet(Option<usize>),
     /// The same with eight NICs and eight policies for each node.
     GpuFleet(Option<usize>),
+    /// The comparison with the program of a release.
+    Released(PathBuf),
     /// The endpoints whose cost does not depend on the cluster.
     Endpoints,
     /// The functions and commands that need no API server.
@@ -136,6 +142,7 @@ fn bench(part: &Part) -> Result<bool> {
             Part::GpuFleet(nodes) => {
                 gpu_fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await
             }
+            Part::Released(program) => released::measure(&mut report, program).await,
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;
                 changes::start(&mut scene).await?;

@@ -217,6 +217,14 @@ impl Operator {
     /// Starts the process. `PREVIOUS_OPERATOR` can name the program of a release for the first
     /// start, so that a restart is an upgrade.
     pub(crate) fn start(&mut self) -> Result<()> {
+        let program = match std::env::var_os("PREVIOUS_OPERATOR") {
+            Some(previous) if !self.has_run => previous.into(),
+            _ => binary()?,
+        };
+        self.start_program(&program)
+    }
+
+    pub(crate) fn start_program(&mut self, program: &Path) -> Result<()> {
         let mut arguments = vec![
             "run".to_owned(),
             format!("--kubeconfig={}", self.kubeconfig.display()),
@@ -244,13 +252,9 @@ impl Operator {
                 arguments.push(wait.to_owned());
             }
         }
-        let program = match std::env::var_os("PREVIOUS_OPERATOR") {
-            Some(previous) if is_first => previous.into(),
-            _ => binary()?,
-        };
         self.process = Some(Process::start(Launch {
             name: &self.name,
-            program: &program,
+            program,
             arguments,
             environment: self.environment.clone(),
             log: self.log.clone(),
