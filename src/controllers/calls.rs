@@ -6,7 +6,7 @@ use std::fmt;
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Client,
-    api::{DynamicObject, Patch, PatchParams},
+    api::{Patch, PatchParams},
     core::Request,
 };
 use serde_json::{Value, json};
@@ -17,6 +17,7 @@ use crate::{
     k8s::{
         apply::{Kind, patch_params},
         call::{CallError, CallSlots, call, found, patch_as_text},
+        object::RawObject,
     },
     rules::network::NetworkRef,
 };
@@ -95,8 +96,8 @@ impl<'a> ResourceRef<'a> {
         unless_outdated(call("write the status of", self, written).await)
     }
 
-    /// Applies the status only to this version of the object. Returns only the metadata, because
-    /// node states are large. Returns `None` if the object has changed.
+    /// Applies the status only to this version of the object. Asks only for the metadata, because
+    /// node states are large. Returns the new version, or `None` if the object has changed.
     pub(crate) async fn write_status_of_version(
         self,
         client: &Client,
@@ -104,7 +105,7 @@ impl<'a> ResourceRef<'a> {
         manager: &str,
         status: &Value,
         version: u64,
-    ) -> Result<Option<DynamicObject>, CallError> {
+    ) -> Result<Option<u64>, CallError> {
         let mut body = self.status_body(status);
         body["metadata"]["resourceVersion"] = version.to_string().into();
         let params = PatchParams::apply(manager).force();
@@ -115,9 +116,10 @@ impl<'a> ResourceRef<'a> {
             &Patch::Apply(body),
         );
         let written = async {
-            client
-                .request(request.map_err(kube::Error::BuildRequest)?)
-                .await
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            let answer = client.request_text(request).await?;
+            let object = RawObject::parse(&answer).map_err(kube::Error::SerdeError)?;
+            Ok(object.version)
         };
         unless_outdated(slots.call("write the status of", self, written).await)
     }

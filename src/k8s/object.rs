@@ -79,6 +79,10 @@ impl RawObject {
 /// Decodes one line of a watch.
 pub(super) fn parse_event(line: &str) -> Result<WatchEvent<RawObject>, serde_json::Error> {
     let object = || RawObject::parse(member(line, "object").unwrap_or_default());
+    // Nearly all events begin like this, and need no further pass over their text.
+    if line.starts_with(r#"{"type":"MODIFIED","#) {
+        return object().map(WatchEvent::Modified);
+    }
     Ok(match serde_json::from_str(line)? {
         WatchEvent::Added(IgnoredAny) => WatchEvent::Added(object()?),
         WatchEvent::Modified(IgnoredAny) => WatchEvent::Modified(object()?),

@@ -6,16 +6,20 @@
 //! entries of `managedFields` that it cannot decode. It also limits the values in all entries of an
 //! object, because a megabyte of them needs a hundred megabytes after decoding.
 
-use std::mem;
+use std::{fmt, mem};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use http::{Response, header::CONTENT_TYPE};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, Time};
+use serde::{
+    Deserialize, Deserializer,
+    de::{IgnoredAny, MapAccess, Visitor},
+};
 
-use crate::base::json_scan::{MAX_VALUES, Scanner, count_values, elements, has_more_levels};
+use crate::base::json_scan::{MAX_VALUES, Scanner, count_values, has_more_levels};
 
 /// No string contains this text, because its quotes would be escaped.
 const KEY: &str = "\"managedFields\":";
@@ -74,7 +78,7 @@ fn clean(bytes: Vec<u8>) -> String {
         let Some(list) = Scanner::new(&text[at..]).value() else {
             break;
         };
-        let mut entries = elements(list).unwrap_or_default();
+        let mut entries = split_entries(list).unwrap_or_default();
         let count = entries.len();
         if list.len() > MAX_VALUES {
             limit_values(&mut entries);
@@ -92,6 +96,15 @@ fn clean(bytes: Vec<u8>) -> String {
     cleaned + &text[copied..]
 }
 
+fn split_entries(list: &str) -> Option<Vec<&str>> {
+    let mut entries = Vec::new();
+    Scanner::new(list).elements(|scanner| {
+        entries.push(scanner.value()?);
+        Some(())
+    })?;
+    Some(entries)
+}
+
 /// Keeps the entries that have at most [`MAX_VALUES`] values together.
 fn limit_values(entries: &mut Vec<&str>) {
     let mut left = MAX_VALUES;
@@ -103,7 +116,50 @@ fn limit_values(entries: &mut Vec<&str>) {
 }
 
 fn is_decodable(entry: &str) -> bool {
-    !has_more_levels(entry, MAX_DEPTH) && serde_json::from_str::<ManagedFieldsEntry>(entry).is_ok()
+    // A derived struct would also accept a list.
+    if !entry.starts_with('{') || has_more_levels(entry, MAX_DEPTH) {
+        return false;
+    }
+    serde_json::from_str::<UsualEntry<'_>>(entry).is_ok()
+        || serde_json::from_str::<ManagedFieldsEntry>(entry).is_ok()
+}
+
+/// An entry as the API server writes it. [`ManagedFieldsEntry`] accepts each of these too, but
+/// allocates memory for every field of the object.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[expect(dead_code, reason = "only the success of the decoding counts")]
+struct UsualEntry<'a> {
+    api_version: Option<&'a str>,
+    fields_type: Option<&'a str>,
+    fields_v1: Option<FieldSet>,
+    manager: Option<&'a str>,
+    operation: Option<&'a str>,
+    subresource: Option<&'a str>,
+    time: Option<Time>,
+}
+
+/// Nested objects with valid keys, and without other values.
+struct FieldSet;
+
+impl<'de> Deserialize<'de> for FieldSet {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_map(Self)
+    }
+}
+
+impl<'de> Visitor<'de> for FieldSet {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a set of fields")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self, A::Error> {
+        // serde_json decodes each key, even one that is ignored.
+        while fields.next_entry::<IgnoredAny, Self>()?.is_some() {}
+        Ok(self)
+    }
 }
 
 #[cfg(test)]
@@ -130,6 +186,8 @@ mod tests {
             r#"{"time":"9999-12-31T23:59:59Z"}"#.to_owned(),
             fields(r#"{"f:\ud800":{}}"#),
             fields(r#"{"x":1e999}"#),
+            r#"{"manager":1}"#.to_owned(),
+            "[null,null,null,null,null,null,null]".to_owned(),
             fields(&format!("[{}0]", "0,".repeat(MAX_VALUES))),
             // Two keys with invalid bytes become equal, and a decoded value has only the last one.
             fields(&format!(r#"{{"f:x":{},"f:x":{{}}}}"#, nested(120))),

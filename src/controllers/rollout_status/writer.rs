@@ -15,7 +15,6 @@ use crate::{
     },
     k8s::{
         apply::Kind,
-        cache::version_of,
         call::{CALL_TIMEOUT, CallSlots, limit_time},
         collection::Collection,
         event_time::occurrences,
@@ -90,6 +89,6 @@ impl RolloutStatusWriter {
             status,
             object.version,
         );
-        Ok(written.await?.map(|written| version_of(&written.metadata)))
+        written.await
     }
 }
