@@ -13,6 +13,7 @@
 //! A policy is ready only after the controller of node policies has compared the node states with
 //! this version of the policy. So this controller asks for the nodes that are pending there.
 
+mod pacing;
 mod selected;
 mod writer;
 
@@ -23,7 +24,10 @@ use serde_json::json;
 use tokio::time::Instant;
 use tracing::debug;
 
-use self::writer::RolloutStatusWriter;
+use self::{
+    pacing::{CountTimes, DeferredNodes},
+    writer::RolloutStatusWriter,
+};
 use super::{
     calls::NODE_STATE,
     controller::{Controller, ControllerContext, Error},
@@ -47,9 +51,6 @@ use crate::{
 
 /// The time for which the controller collects the changes of an object before it writes the status.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// The interval at which a node checks if the backlog of specs has ended. Thousands of nodes can
-/// wait, so each check counts.
-const BACKLOG_CHECK: Duration = Duration::from_secs(3);
 /// A new leader changes no conditions for this time after `--leader-settle-time`, because it does
 /// not know yet which nodes are held and which drains are blocked.
 const SETTLE_MARGIN: Duration = Duration::from_secs(2);
@@ -78,6 +79,8 @@ pub struct RolloutStatusController {
     selecting: SelectingObjects,
     delays: NodeDelays,
     pending_since: Mutex<PendingSince>,
+    deferred: DeferredNodes,
+    count_times: CountTimes,
     writer: RolloutStatusWriter,
     queue: Queue<StatusKey>,
     new_leader: NewLeader,
@@ -162,6 +165,8 @@ impl Controller for RolloutStatusController {
             selecting,
             delays: context.delays.clone(),
             pending_since: Mutex::default(),
+            deferred: DeferredNodes::default(),
+            count_times: CountTimes::default(),
             writer: RolloutStatusWriter::new(context),
             queue: inputs.queue().clone(),
             new_leader: NewLeader::new(context),
@@ -169,14 +174,7 @@ impl Controller for RolloutStatusController {
     }
 
     async fn follow(&self) {
-        loop {
-            for node in self.delays.changed().await {
-                self.queue
-                    .add_after(StatusKey::NodeState(node), BATCH_DELAY);
-            }
-            // A node that waits for a label also counts for objects that do not select it now.
-            self.selecting.add_all(&self.queue);
-        }
+        tokio::join!(self.follow_delays(), self.follow_backlog());
     }
 
     fn keys(&self) -> Vec<StatusKey> {
@@ -205,6 +203,18 @@ impl RolloutStatusController {
         if let Some(left) = self.settles_in(&state.conditions) {
             return Ok(done.requeue_within(Some(left)));
         }
+        // The specs come first, because a write of conditions costs the API server as much as a
+        // write of a spec.
+        if self.has_backlog() {
+            self.deferred.add(name);
+            return Ok(done);
+        }
+        // In a large rollout, wait until the config daemon has reacted to the spec, so that the
+        // conditions need only one write. Until then, they have the old generation.
+        let now = Instant::now().into_std();
+        if times.answer_in.is_some() && self.delays.read(|tracker| tracker.had_backlog(now)) {
+            return Ok(done.requeue_within(times.answer_in));
+        }
         let (delay, is_pending) = self.delays.get_with_pending(name);
         if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
@@ -215,8 +225,8 @@ impl RolloutStatusController {
         if state.conditions.is_equal_to(&conditions) {
             return Ok(done);
         }
-        if let Some(pause) = self.write_pause(name, times.answer_in) {
-            return Ok(done.requeue_within(Some(pause)));
+        if let Err(conflict) = self.lost.lock().check_repair(&name.into(), now) {
+            return Ok(done.requeue_within(Some(conflict.retry_in)));
         }
         let status = json!({ "conditions": conditions });
         if let Some(version) = self
@@ -231,24 +241,27 @@ impl RolloutStatusController {
         Ok(done)
     }
 
-    /// Returns how long new conditions of a node state wait. `answer_in` is the time that the
-    /// config daemon has to answer its spec.
-    fn write_pause(&self, name: &str, answer_in: Option<Duration>) -> Option<Duration> {
-        let now = Instant::now().into_std();
-        if let Err(conflict) = self.lost.lock().check_repair(&name.into(), now) {
-            return Some(conflict.retry_in);
+    fn has_backlog(&self) -> bool {
+        self.delays.read(RolloutTracker::has_backlog)
+    }
+
+    async fn follow_backlog(&self) {
+        loop {
+            for node in self.deferred.take_after(|| self.has_backlog()).await {
+                self.queue.add(StatusKey::NodeState(node));
+            }
         }
-        // The specs come first, because a write of conditions costs the API server as much as a
-        // write of a spec.
-        if self.delays.read(RolloutTracker::has_backlog) {
-            return Some(BACKLOG_CHECK);
+    }
+
+    async fn follow_delays(&self) {
+        loop {
+            for node in self.delays.changed().await {
+                self.queue
+                    .add_after(StatusKey::NodeState(node), BATCH_DELAY);
+            }
+            // A node that waits for a label also counts for objects that do not select it now.
+            self.selecting.add_all(&self.queue);
         }
-        // In a large rollout, wait until the config daemon has reacted to the spec, so that the
-        // conditions need only one write. Until then, they have the old generation.
-        if self.delays.read(|tracker| tracker.had_backlog(now)) {
-            return answer_in;
-        }
-        None
     }
 
     /// Counts the reboots of a node that happened before this replica became the leader.

@@ -67,6 +67,9 @@ impl RolloutStatusController {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };
+        if let Some(left) = self.count_times.wait_or_begin(&policy.uid, &policy.status) {
+            return Ok(ReconcileOutcome::RequeueAfter(left));
+        }
         // From here on, the controller of node policies knows this version of the policy.
         policies.wait_for_subscribers();
         let selection = match &policy.parsed {
@@ -109,6 +112,9 @@ impl RolloutStatusController {
             }
             return Ok(ReconcileOutcome::Done);
         };
+        if let Some(left) = self.count_times.wait_or_begin(&pool.uid, &pool.status) {
+            return Ok(ReconcileOutcome::RequeueAfter(left));
+        }
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
             let selected = nodes.selected_nodes(cluster.nodes());
