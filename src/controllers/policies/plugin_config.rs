@@ -86,7 +86,7 @@ impl PluginConfig {
         self.caches
             .mounted()
             .read()
-            .has_lost_key(node, resources.with_former(""))
+            .has_lost_key(node, resources.iter())
     }
 
     pub(super) fn is_restart_due(&self, node: &str) -> bool {

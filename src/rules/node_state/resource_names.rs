@@ -23,13 +23,17 @@ impl ResourceNames {
     /// `None` if it stays `former`.
     pub(crate) fn retire(&self, next: &Self, former: &str) -> Option<Box<str>> {
         let is_known = |name: &str| next.with_former(former).any(|known| known == name);
-        let retired: Vec<&str> = split(&self.0).filter(|name| !is_known(name)).collect();
+        let retired: Vec<&str> = self.iter().filter(|name| !is_known(name)).collect();
         (!retired.is_empty()).then(|| join(retired.into_iter().chain(split(former)), MAX_FORMER))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        split(&self.0)
     }
 
     /// Returns these resources, and those in the value of [`FORMER_RESOURCES`].
     pub(crate) fn with_former<'a>(&'a self, former: &'a str) -> impl Iterator<Item = &'a str> {
-        split(&self.0).chain(split(former))
+        self.iter().chain(split(former))
     }
 }
 
