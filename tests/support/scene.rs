@@ -452,10 +452,10 @@ impl Scene {
 
 impl Drop for Scene {
     fn drop(&mut self) {
-        println!("{}", self.cluster.describe());
-        println!("the end of the operator's log:\n{}", self.operator.log(60));
+        eprintln!("{}", self.cluster.describe());
+        eprintln!("the end of the operator's log:\n{}", self.operator.log(60));
         if let Err(error) = self.was_allowed_everything() {
-            println!("{error}");
+            eprintln!("{error}");
         }
     }
 }
