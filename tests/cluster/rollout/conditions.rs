@@ -423,3 +423,31 @@ async fn a_policy_waits_for_its_nodes_and_gives_way_on_a_node_that_does_not_fit(
     has(admin, early, ("Ready", "False"), "no node that runs").await?;
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn each_node_gets_its_conditions_after_a_backlog() -> Result<()> {
+    // A backlog begins at 100 nodes, and must outlast the first writes.
+    const NODES: usize = 400;
+    let mut scene = scene(&[]).await?;
+    scene.operator.ready().await?;
+    scene.operator.stop().await?;
+    let labels = json!({ "kubernetes.io/os": "linux", WORKER: "" });
+    for number in 0..NODES {
+        let metadata = json!({ "name": format!("w-{number}"), "labels": labels });
+        let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": metadata });
+        scene.admin().create(&node).await?;
+    }
+    scene.operator.start()?;
+    eventually(PATIENCE * 2, "the conditions of all nodes", async || {
+        // Frequent lists of so many objects would slow the API server.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let states = scene.admin().list(NODE_STATE).await?;
+        let done = states
+            .iter()
+            .filter(|state| world::condition(state, "Ready").is_ok())
+            .count();
+        ensure!(done == NODES, "{done} of {} node states", states.len());
+        Ok(())
+    })
+    .await
+}
