@@ -1,7 +1,7 @@
 //! Creates the CRDs from the types.
 //!
 //! schemars writes a JSON schema, but the API server needs a structural OpenAPI v3 schema.
-//! [`structural`] removes titles, nulls, and the formats that the CRDs of the upstream operator do
+//! `structural` removes titles, nulls, and the formats that the CRDs of the upstream operator do
 //! not have.
 
 use kube::Resource;

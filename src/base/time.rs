@@ -1,6 +1,6 @@
 //! Reads the clock, and computes with points in time without overflows.
 //!
-//! [`now`] and `tokio::time::Instant` are the only clocks, so that a test can run all code in
+//! `now` and `tokio::time::Instant` are the only clocks, so that a test can run all code in
 //! tokio's virtual time.
 
 use std::time::Duration;

@@ -15,7 +15,7 @@
 //! - The bundle contains every CA that has not expired, so it verifies what a slow replica still
 //!   serves.
 //!
-//! [`plan`] is a function of the time, the Secrets and the live bundles. The CA Secret stores
+//! `plan` is a function of the time, the Secrets and the live bundles. The CA Secret stores
 //! everything that it must remember. If a process is killed at any point, the next one continues.
 //! It writes the CA Secret first, then the serving Secrets, then the `caBundle` of the webhook
 //! configurations.

@@ -1,6 +1,6 @@
 //! Leader election: the replica that holds the Lease is the leader.
 //!
-//! [`Election`] decides what to do next, and [`Elector`] does it and publishes [`Leadership`]. The
+//! `Election` decides what to do next, and [`Elector`] does it and publishes [`Leadership`]. The
 //! leader gives up at the renew deadline, even if the API server does not answer. A watch shows a
 //! released Lease at once.
 //!

@@ -56,7 +56,7 @@ pub struct NodeStateSummary {
     /// finished, or while the reported NICs differ from the spec.
     #[doc(hidden)]
     pub unfinished_since: Option<Timestamp>,
-    /// The number of NICs that are ignored, see [`retain_usable`].
+    /// The number of NICs that are ignored, see `retain_usable`.
     pub ignored_nics: usize,
     /// The parts that the operator writes.
     pub written: WrittenState,
