@@ -204,6 +204,8 @@ impl ConfigDaemon {
             truth.is_failing |= truth.work.attempts > 3;
             truth.work.skips_drain = !state.is_in_drain() && self.world.intent().disables_drain;
         });
+        // One reading of the host decides about the drain, and about the NICs that change.
+        let nics = self.server.truth().nics.clone();
         if !is_old {
             self.restart_plugin().await;
         }
@@ -211,7 +213,7 @@ impl ConfigDaemon {
             self.reboot(spec).await;
             return pending().await;
         }
-        if !self.configure_nics(spec).await {
+        if !self.configure_nics(spec, &nics).await {
             self.note("fails to configure a NIC");
             self.server.change(ServerTruth::record_setback);
             if self.world.platform.daemons == DaemonVersion::V1_5 {
@@ -245,9 +247,8 @@ impl ConfigDaemon {
     }
 
     /// Changes the NICs in turn. Returns false if one fails, which leaves that NIC without VFs.
-    async fn configure_nics(&self, spec: &Value) -> bool {
+    async fn configure_nics(&self, spec: &Value, nics: &[Nic]) -> bool {
         let server = &self.server;
-        let nics = server.truth().nics.clone();
         for (index, nic) in nics.iter().enumerate() {
             let entry = interface(spec, &nic.address());
             let has_work = if entry.is_null() {

@@ -75,7 +75,9 @@ const HARM_SEEDS: [u64; 11] = [
 ];
 /// Seeds with a situation that only one of thousands has. They lose it if the actors draw other
 /// random numbers.
-const RARE_SEEDS: [u64; 11] = [
+const RARE_SEEDS: [u64; 12] = [
+    // A VF loses its driver while the config daemon applies a change that needs no drain.
+    61812,
     // All objects are restored while a config daemon creates its first VFs.
     40121,
     // The last node of a pool offers its VFs, which proves the settings of the pool.
