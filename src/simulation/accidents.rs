@@ -6,7 +6,8 @@ use std::{rc::Rc, time::Duration};
 use tokio::{task::spawn_local, time::sleep};
 
 use super::{
-    checks::{GRACE, harm},
+    checks::harm,
+    delays::GRACE,
     faults::Fault,
     installation, machine_pool,
     objects::{

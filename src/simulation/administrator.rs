@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Unit};
 use tokio::{task::spawn_local, time::sleep};
 
 use super::{
-    checks::GRACE,
+    delays::GRACE,
     installation,
     intent::{Holds, Intent, NO_ZONE, NicSettings, NodeChoice, Policy, Pool, Window},
     machine_pool,

@@ -9,15 +9,15 @@ use tokio::{
 };
 
 use super::{
-    administrator, machine_pool,
+    administrator,
+    delays::MAX_WATCH_DELAY,
+    machine_pool,
     nic::NicGlitch,
     objects::{EVENTS, NAMESPACE, NODES, ObjectFields},
     server::{Server, ServerFault, ServerTruth},
     world::World,
 };
 
-/// The longest delay of a watch.
-pub(super) const MAX_WATCH_DELAY: u64 = 20;
 /// A server that is absent for longer can exceed the progress timeout of 30 minutes.
 pub(super) const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);
 

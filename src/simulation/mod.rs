@@ -12,7 +12,7 @@
 //! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
-//! | `checks`, `activity`, `journal` | the checks, their memory, and the output |
+//! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
 //! | `timers` | scripted tests of the timers of the operator, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
@@ -31,6 +31,7 @@ mod administrator;
 mod checks;
 mod cluster;
 mod daemon;
+mod delays;
 mod faults;
 mod fleet;
 mod installation;

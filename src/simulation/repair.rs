@@ -8,7 +8,7 @@ use tokio::{task::spawn_local, time::sleep};
 
 use super::{
     administrator,
-    checks::GRACE,
+    delays::GRACE,
     kubelet::key,
     objects::{
         CANARY_SINCE, CONFIG_DAEMON, CONFIG_MAPS, DESIRED_STATE, IDLE, ObjectFields, PODS, STATES,

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    checks::GRACE,
+    delays::GRACE,
     intent::{Intent, NodeGroup},
     journal::{Detail, Journal},
     objects::{NODES, ObjectFields, PODS, STATES},

@@ -7,13 +7,14 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
-    GRACE, HOLD_REASONS, readiness::unmet_policies, settled::can_have_failed_canary,
-    specs::reported_nics, writes::is_healthy,
+    HOLD_REASONS, readiness::unmet_policies, settled::can_have_failed_canary, specs::reported_nics,
+    writes::is_healthy,
 };
 use crate::{
     cli::testing::Commands,
     simulation::{
         activity::Activity,
+        delays::GRACE,
         installation, machine_pool,
         objects::{
             ALLOCATION_PROBLEM, CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields,

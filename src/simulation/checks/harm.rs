@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{settled::find_gap, specs};
+use super::{gaps::find_gap, specs};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{

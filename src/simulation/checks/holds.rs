@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{GRACE, HOLD_REASONS, specs};
+use super::{HOLD_REASONS, specs};
 use crate::{
     base::time,
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
+        delays::GRACE,
         intent::Intent,
         journal::describe,
         kubelet::requested_resource,

@@ -20,6 +20,7 @@
 
 pub(super) mod commands;
 mod drains;
+mod gaps;
 pub(super) mod harm;
 mod holds;
 pub(super) mod readiness;
@@ -27,14 +28,6 @@ pub(super) mod settled;
 mod specs;
 mod trials;
 pub(super) mod writes;
-
-use std::time::Duration;
-
-use super::faults::MAX_WATCH_DELAY;
-
-/// The time within which the operator must react to a change. It covers a delayed watch and a
-/// retry.
-pub(super) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
 
 /// The reasons of `Progressing` for a node that a hold or an absence keeps waiting.
 const HOLD_REASONS: [&str; 7] = [

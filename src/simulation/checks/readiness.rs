@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{GRACE, specs::entry_settings};
+use super::specs::entry_settings;
 use crate::simulation::{
     activity::{Activity, is_within},
+    delays::GRACE,
     intent::{NicSettings, policy_name},
     nic::Nic,
     objects::{DAEMON_LABEL, ObjectFields, POLICIES, interface},

@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, time::Duration};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::GRACE;
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::is_within,
+        delays::GRACE,
         intent::{Intent, NicSettings},
         journal::describe,
         nic::{Nic, is_vfio},

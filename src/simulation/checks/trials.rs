@@ -9,13 +9,14 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    GRACE, holds,
+    holds,
     specs::{self, PolicySettings},
 };
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
+        delays::GRACE,
         intent::{Intent, NodeGroup, Policy},
         objects::{ALLOCATION_MOVE, CANARY_SINCE, ObjectFields, TRIALS, interface},
         server::Server,

@@ -4,7 +4,7 @@
 //! [`GRACE`] allows it.
 
 use super::{
-    GRACE, drains, harm, holds,
+    drains, harm, holds,
     specs::{self, SpecChecks},
     trials::TrialChecks,
 };
@@ -12,6 +12,7 @@ use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
+        delays::GRACE,
         faults::HARMLESS_ABSENCE,
         journal::describe,
         objects::ObjectFields,

@@ -1,0 +1,9 @@
+//! The time that the operator may need to notice a change.
+
+use std::time::Duration;
+
+/// The longest delay of a watch, in seconds.
+pub(super) const MAX_WATCH_DELAY: u64 = 20;
+/// The time within which the operator must react to a change. It covers a delayed watch and a
+/// retry.
+pub(super) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
