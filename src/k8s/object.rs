@@ -5,9 +5,9 @@
 use std::fmt;
 
 use kube::api::WatchEvent;
-use serde::{Deserialize, Deserializer, de::IgnoredAny};
+use serde::{Deserialize, Deserializer};
 
-use crate::base::json_scan::{elements, member};
+use crate::base::json_scan::{elements, member, string};
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -78,18 +78,16 @@ impl RawObject {
 
 /// Decodes one line of a watch.
 pub(super) fn parse_event(line: &str) -> Result<WatchEvent<RawObject>, serde_json::Error> {
-    let object = || RawObject::parse(member(line, "object").unwrap_or_default());
-    // Nearly all events begin like this, and need no further pass over their text.
-    if line.starts_with(r#"{"type":"MODIFIED","#) {
-        return object().map(WatchEvent::Modified);
+    let object = member(line, "object").unwrap_or_default();
+    let kind = member(line, "type").and_then(string).unwrap_or_default();
+    match &*kind {
+        "ADDED" => RawObject::parse(object).map(WatchEvent::Added),
+        "MODIFIED" => RawObject::parse(object).map(WatchEvent::Modified),
+        "DELETED" => RawObject::parse(object).map(WatchEvent::Deleted),
+        "BOOKMARK" => serde_json::from_str(object).map(WatchEvent::Bookmark),
+        "ERROR" => serde_json::from_str(object).map(WatchEvent::Error),
+        _ => Err(serde::de::Error::custom("expected a watch event")),
     }
-    Ok(match serde_json::from_str(line)? {
-        WatchEvent::Added(IgnoredAny) => WatchEvent::Added(object()?),
-        WatchEvent::Modified(IgnoredAny) => WatchEvent::Modified(object()?),
-        WatchEvent::Deleted(IgnoredAny) => WatchEvent::Deleted(object()?),
-        WatchEvent::Bookmark(bookmark) => WatchEvent::Bookmark(bookmark),
-        WatchEvent::Error(status) => WatchEvent::Error(status),
-    })
 }
 
 /// One page of a list.
@@ -164,6 +162,33 @@ mod tests {
             ("b", 2)
         );
         assert!(items[1].text.contains("huge"));
+    }
+
+    #[test]
+    fn each_type_of_event_is_decoded() {
+        let event = |kind: &str, object: &str| {
+            let line = format!(r#"{{"type":"{kind}","object":{object}}}"#);
+            let reversed = format!(r#"{{"object":{object}, "type": "{kind}"}}"#);
+            assert_eq!(parse_event(&line).is_ok(), parse_event(&reversed).is_ok());
+            assert!(parse_event(&line[..line.len() - 1]).is_err(), "{line}");
+            parse_event(&line)
+        };
+        let object =
+            r#"{"apiVersion":"v1","kind":"A","metadata":{"name":"a","resourceVersion":"7"}}"#;
+        let is_whole = |raw: &RawObject| &*raw.text == object && raw.version == 7;
+        assert!(matches!(event("ADDED", object), Ok(WatchEvent::Added(it)) if is_whole(&it)));
+        assert!(matches!(event("MODIFIED", object), Ok(WatchEvent::Modified(it)) if is_whole(&it)));
+        assert!(matches!(event("DELETED", object), Ok(WatchEvent::Deleted(it)) if is_whole(&it)));
+        assert!(matches!(
+            event("BOOKMARK", object),
+            Ok(WatchEvent::Bookmark(it)) if it.metadata.resource_version == "7"
+        ));
+        assert!(matches!(
+            event("ERROR", r#"{"status":"Failure","reason":"Expired","code":410}"#),
+            Ok(WatchEvent::Error(status)) if status.code == 410
+        ));
+        assert!(event("RENAMED", object).is_err());
+        assert!(event("ADDED", "null").is_err());
     }
 
     #[test]

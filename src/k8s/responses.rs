@@ -19,7 +19,9 @@ use serde::{
     de::{IgnoredAny, MapAccess, Visitor},
 };
 
-use crate::base::json_scan::{MAX_VALUES, Scanner, count_values, has_more_levels};
+use crate::base::json_scan::{
+    MAX_VALUES, Scanner, count_values, has_more_levels, unchecked_elements,
+};
 
 /// No string contains this text, because its quotes would be escaped.
 const KEY: &str = "\"managedFields\":";
@@ -78,7 +80,7 @@ fn clean(bytes: Vec<u8>) -> String {
         let Some(list) = Scanner::new(&text[at..]).value() else {
             break;
         };
-        let mut entries = split_entries(list).unwrap_or_default();
+        let mut entries = unchecked_elements(list).unwrap_or_default();
         let count = entries.len();
         if list.len() > MAX_VALUES {
             limit_values(&mut entries);
@@ -94,15 +96,6 @@ fn clean(bytes: Vec<u8>) -> String {
         return text;
     }
     cleaned + &text[copied..]
-}
-
-fn split_entries(list: &str) -> Option<Vec<&str>> {
-    let mut entries = Vec::new();
-    Scanner::new(list).elements(|scanner| {
-        entries.push(scanner.value()?);
-        Some(())
-    })?;
-    Some(entries)
 }
 
 /// Keeps the entries that have at most [`MAX_VALUES`] values together.
@@ -156,7 +149,7 @@ impl<'de> Visitor<'de> for FieldSet {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self, A::Error> {
-        // serde_json decodes each key, even one that is ignored.
+        // serde_json decodes even an ignored key, so an invalid escape such as `\ud800` fails.
         while fields.next_entry::<IgnoredAny, Self>()?.is_some() {}
         Ok(self)
     }

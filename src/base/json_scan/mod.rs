@@ -187,14 +187,18 @@ pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
 /// # Errors
 /// The text is not a valid list.
 pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
-    let count = decode_collection::<Vec<IgnoredAny>>(json)?.len();
-    let mut elements = Vec::with_capacity(count);
-    let read = Scanner::new(json).elements(|scanner| {
+    decode_collection::<Vec<IgnoredAny>>(json)?;
+    unchecked_elements(json).ok_or_else(|| serde_json::Error::custom("expected a list"))
+}
+
+/// Returns the texts of the elements of a list, without a check that they are valid JSON.
+pub(crate) fn unchecked_elements(json: &str) -> Option<Vec<&str>> {
+    let mut elements = Vec::new();
+    Scanner::new(json).elements(|scanner| {
         elements.push(scanner.value()?);
         Some(())
-    });
-    read.ok_or_else(|| serde_json::Error::custom("expected a list"))?;
-    Ok(elements)
+    })?;
+    Some(elements)
 }
 
 /// Decodes a list or an object. Fails early for a string, because serde is slow to quote a long
@@ -386,12 +390,7 @@ mod tests {
             ("{}", None),
             ("", None),
         ] {
-            let mut found = Vec::new();
-            let walked = Scanner::new(text).elements(|scanner| {
-                found.push(scanner.value()?);
-                Some(())
-            });
-            assert_eq!(walked.map(|()| found), elements, "{text}");
+            assert_eq!(unchecked_elements(text), elements, "{text}");
         }
     }
 
