@@ -14,6 +14,7 @@ pub(crate) mod events;
 pub mod fake_api;
 pub mod health;
 pub mod lease;
+pub(crate) mod metadata;
 mod missing_kind;
 pub(crate) mod object;
 pub(crate) mod overrides;

@@ -22,6 +22,7 @@ use crate::{
         cache::version_of,
         call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
         collection::Collection,
+        metadata::decode_without_field_sets,
         object::RawObject,
     },
     rules::{
@@ -225,14 +226,14 @@ impl NodeWriter {
     /// Patches a node state. Returns only the metadata, because node states are large.
     async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
         debug!(node, "writing the node state");
-        let params = patch_params();
-        let patch = Patch::Merge(patch);
-        let written = self.states.patch_metadata(node, &params, &patch);
-        Ok(self
-            .slots
-            .call("write", &state_of(node), written)
-            .await?
-            .metadata)
+        let written = async {
+            let request = Request::new(self.states.resource_url())
+                .patch_metadata(node, &patch_params(), &Patch::Merge(patch))
+                .map_err(kube::Error::BuildRequest)?;
+            let answer = self.client.request_text(request).await?;
+            decode_without_field_sets(&answer).map_err(kube::Error::SerdeError)
+        };
+        self.slots.call("write", &state_of(node), written).await
     }
 
     /// Deletes a node state, unless it has changed.

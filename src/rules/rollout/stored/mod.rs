@@ -3,6 +3,7 @@
 
 mod drain_annotations;
 mod node_state;
+mod node_state_decoding;
 mod policy;
 mod pool;
 mod reported_status;

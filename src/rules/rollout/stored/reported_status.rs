@@ -50,11 +50,6 @@ pub(super) struct ReportedStatus {
 }
 
 impl ReportedStatus {
-    pub(super) fn decode(status: Option<&str>) -> Result<Self, serde_json::Error> {
-        let status = status.map(serde_json::from_str);
-        Ok(status.transpose()?.unwrap_or_default())
-    }
-
     /// Returns the error that the config daemon reports. Newer config daemons report it in the
     /// condition `Degraded`, which otherwise belongs to the operator.
     pub(super) fn error(&self, is_degraded_own: bool) -> Option<Box<str>> {
