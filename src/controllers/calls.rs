@@ -88,7 +88,7 @@ impl<'a> ResourceRef<'a> {
         manager: &str,
         status: &Value,
     ) -> Result<Option<String>, CallError> {
-        let patch = Patch::Apply(self.status_body(status));
+        let patch = Patch::Apply(self.status_body(status.clone()));
         let params = PatchParams::apply(manager).force();
         let api = self.kind.api(client, self.namespace);
         let name = format!("{}/status", self.name);
@@ -103,7 +103,7 @@ impl<'a> ResourceRef<'a> {
         client: &Client,
         slots: &CallSlots,
         manager: &str,
-        status: &Value,
+        status: Value,
         version: u64,
     ) -> Result<Option<u64>, CallError> {
         let mut body = self.status_body(status);
@@ -124,13 +124,15 @@ impl<'a> ResourceRef<'a> {
         unless_outdated(slots.call("write the status of", self, written).await)
     }
 
-    fn status_body(self, status: &Value) -> Value {
-        json!({
+    fn status_body(self, status: Value) -> Value {
+        let mut body = json!({
             "apiVersion": self.kind.api_version(),
             "kind": self.kind.kind,
             "metadata": {"name": self.name, "uid": self.uid},
-            "status": status,
-        })
+        });
+        // `json!` would copy the status.
+        body["status"] = status;
+        body
     }
 
     /// Adds or removes a finalizer. Returns the JSON text of the object, unless it needs no change

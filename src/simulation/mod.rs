@@ -13,7 +13,7 @@
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
-//! | `timers` | scripted tests of the timers of the operator, with exact limits |
+//! | `timers`, `large_pool` | scripted tests of the timers of the operator, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -38,6 +38,7 @@ mod installation;
 mod intent;
 mod journal;
 mod kubelet;
+mod large_pool;
 mod machine_pool;
 mod nic;
 mod objects;

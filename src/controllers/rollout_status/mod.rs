@@ -229,11 +229,7 @@ impl RolloutStatusController {
             return Ok(done.requeue_within(Some(conflict.retry_in)));
         }
         let status = json!({ "conditions": conditions });
-        if let Some(version) = self
-            .writer
-            .apply(&NODE_STATE, name, &state, &status)
-            .await?
-        {
+        if let Some(version) = self.writer.apply(&NODE_STATE, name, &state, status).await? {
             let body = state.with_conditions(state.conditions.written(&conditions));
             self.states
                 .record(&self.object(name), state.with(version, body));

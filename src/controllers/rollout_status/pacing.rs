@@ -18,8 +18,8 @@ use crate::rules::rollout::stored::StoredStatus;
 
 /// The interval of the checks for the end of a backlog of specs.
 const BACKLOG_CHECK: Duration = Duration::from_secs(1);
-/// For each this many nodes, an unfinished policy or pool keeps its counts for one second.
-const NODES_PER_SECOND: u64 = 500;
+/// The pause between two counts of a policy or pool grows by one second with this many nodes.
+const NODES_PER_PAUSE_SECOND: u64 = 500;
 const LONGEST_PAUSE: Duration = Duration::from_secs(20);
 
 /// The nodes whose conditions wait for the end of a backlog of specs.
@@ -45,32 +45,41 @@ impl DeferredNodes {
     }
 }
 
-/// The earliest time of the next count of the nodes, by the uid of a policy or pool.
+/// The time of the last complete count of the nodes, by the uid of a policy or pool.
 #[derive(Default)]
 pub(super) struct CountTimes(Mutex<HashMap<Box<str>, Instant>>);
 
 impl CountTimes {
-    /// Returns how long an object keeps its status, or `None` if its nodes are counted now. An
-    /// edited or finished object never waits, so an old status never claims a success.
-    pub(super) fn wait_or_begin(&self, uid: &str, stored: &StoredStatus) -> Option<Duration> {
-        let is_current = stored.conditions.verdict.generation == stored.generation;
-        let is_unfinished = stored.ready_nodes < stored.matched_nodes;
-        let seconds = stored.matched_nodes?.unsigned_abs() / NODES_PER_SECOND;
-        if !is_current || !is_unfinished || seconds == 0 {
-            return None;
-        }
-        let now = Instant::now();
-        let mut times = self.0.lock();
-        times.retain(|_, next| *next > now);
-        if let Some(next) = times.get(uid) {
-            return Some(*next - now);
-        }
-        times.insert(
-            uid.into(),
-            now + Duration::from_secs(seconds).min(LONGEST_PAUSE),
-        );
-        None
+    /// Returns how long an object keeps its status, or `None` if its nodes are counted now.
+    pub(super) fn time_left(&self, uid: &str, stored: &StoredStatus) -> Option<Duration> {
+        let pause = pause_between_counts(stored)?;
+        let counted_at = *self.0.lock().get(uid)?;
+        let left = pause.saturating_sub(counted_at.elapsed());
+        (!left.is_zero()).then_some(left)
     }
+
+    /// Records that the API server has this status. Only then may a pause begin, because a count
+    /// must be repeated soon if it has found pending nodes, or if its write has failed.
+    pub(super) fn record(&self, uid: &str, stored: &StoredStatus) {
+        if pause_between_counts(stored).is_none() {
+            return;
+        }
+        let mut times = self.0.lock();
+        times.retain(|_, counted_at| counted_at.elapsed() < LONGEST_PAUSE);
+        times.insert(uid.into(), Instant::now());
+    }
+}
+
+/// Returns the pause between two counts. An edited or finished object has none, so that an old
+/// status never claims a success.
+fn pause_between_counts(stored: &StoredStatus) -> Option<Duration> {
+    let is_current = stored.conditions.verdict.generation == stored.generation;
+    let is_unfinished = stored.ready_nodes < stored.matched_nodes;
+    let seconds = stored.matched_nodes?.unsigned_abs() / NODES_PER_PAUSE_SECOND;
+    if !is_current || !is_unfinished || seconds == 0 {
+        return None;
+    }
+    Some(Duration::from_secs(seconds).min(LONGEST_PAUSE))
 }
 
 #[cfg(test)]
@@ -99,13 +108,25 @@ mod tests {
             (edited, None),
         ] {
             let times = CountTimes::default();
-            assert_eq!(times.wait_or_begin("a", &stored), None);
-            let left = times.wait_or_begin("a", &stored);
+            assert_eq!(times.time_left("a", &stored), None);
+            times.record("a", &stored);
+            let left = times.time_left("a", &stored);
             assert_eq!(left, seconds.map(Duration::from_secs), "{stored:?}");
-            assert_eq!(times.wait_or_begin("b", &stored), None);
+            assert_eq!(times.time_left("b", &stored), None);
             sleep(left.unwrap_or_default()).await;
-            assert_eq!(times.wait_or_begin("a", &stored), None);
+            assert_eq!(times.time_left("a", &stored), None);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_edit_ends_the_pause() {
+        let times = CountTimes::default();
+        times.record("a", &status(0, 5000));
+        let edited = StoredStatus {
+            generation: Some(2),
+            ..status(0, 5000)
+        };
+        assert_eq!(times.time_left("a", &edited), None);
     }
 
     #[tokio::test(start_paused = true)]

@@ -67,7 +67,7 @@ impl RolloutStatusController {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };
-        if let Some(left) = self.count_times.wait_or_begin(&policy.uid, &policy.status) {
+        if let Some(left) = self.count_times.time_left(&policy.uid, &policy.status) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         // From here on, the controller of node policies knows this version of the policy.
@@ -108,11 +108,11 @@ impl RolloutStatusController {
             if !pool.status.conditions.is_empty() {
                 // The pool had a node selector before.
                 let empty = json!({ "conditions": [] });
-                self.writer.apply(&POOL, name, &pool, &empty).await?;
+                self.writer.apply(&POOL, name, &pool, empty).await?;
             }
             return Ok(ReconcileOutcome::Done);
         };
-        if let Some(left) = self.count_times.wait_or_begin(&pool.uid, &pool.status) {
+        if let Some(left) = self.count_times.time_left(&pool.uid, &pool.status) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
         pools.wait_for_subscribers();
@@ -238,8 +238,8 @@ impl RolloutStatusController {
         if let Some(left) = self.settles_in(&stored.conditions) {
             return Ok((ReconcileOutcome::RequeueAfter(left), None));
         }
-        if self.is_waiting(key, selection.has_pending) {
-            return Ok((ReconcileOutcome::RequeueAfter(PENDING_CHECK), None));
+        if let Some(pause) = self.pending_pause(key, selection.has_pending) {
+            return Ok((ReconcileOutcome::RequeueAfter(pause), None));
         }
         let outcome = if selection.has_pending {
             ReconcileOutcome::RequeueAfter(BATCH_DELAY)
@@ -260,6 +260,7 @@ impl RolloutStatusController {
             && (stored.matched_nodes, stored.ready_nodes)
                 == (status.matched_nodes, status.ready_nodes)
         {
+            self.count_times.record(&object.uid, stored);
             return Ok((outcome, None));
         }
         let body = json!({
@@ -267,8 +268,11 @@ impl RolloutStatusController {
             "matchedNodeCount": status.matched_nodes,
             "readyNodeCount": status.ready_nodes,
         });
-        let version = self.writer.apply(kind, name, object, &body).await?;
-        Ok((outcome, version.map(|version| (version, status))))
+        let Some(version) = self.writer.apply(kind, name, object, body).await? else {
+            return Ok((outcome, None));
+        };
+        self.count_times.record(&object.uid, &status);
+        Ok((outcome, Some((version, status))))
     }
 
     /// Returns the error in the config that stops the operator from changing nodes.
@@ -278,13 +282,19 @@ impl RolloutStatusController {
         Some(format!("SriovOperatorConfig {error}"))
     }
 
-    /// Returns true if the status waits for pending nodes. Most of them need no change, and the
-    /// status should not change meanwhile.
-    fn is_waiting(&self, key: &StatusKey, has_pending: bool) -> bool {
+    /// Returns the time until the next count, if the status waits for pending nodes. Most of them
+    /// need no change, and the status should not change meanwhile.
+    fn pending_pause(&self, key: &StatusKey, has_pending: bool) -> Option<Duration> {
+        // In a backlog, nodes stay pending, so frequent counts would only cost time.
+        let interval = if self.has_backlog() {
+            PENDING_LIMIT
+        } else {
+            PENDING_CHECK
+        };
         let mut since = self.pending_since.lock();
         if !has_pending {
             since.remove(key);
-            return false;
+            return None;
         }
         let limit = if self.is_starting() {
             START_LIMIT
@@ -292,6 +302,7 @@ impl RolloutStatusController {
             PENDING_LIMIT
         };
         let since = since.entry(key.clone()).or_insert_with(Instant::now);
-        since.elapsed() < limit
+        let left = limit.saturating_sub(since.elapsed());
+        (!left.is_zero()).then(|| left.min(interval))
     }
 }

@@ -79,7 +79,7 @@ impl RolloutStatusWriter {
         kind: &Kind,
         name: &str,
         object: &Cached<T>,
-        status: &Value,
+        status: Value,
     ) -> Result<Option<u64>, Error> {
         let resource = ResourceRef::new(*kind, &self.namespace, name, &object.uid);
         let written = resource.write_status_of_version(

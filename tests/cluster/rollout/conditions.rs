@@ -29,12 +29,7 @@ async fn scene(nodes: &[&str]) -> Result<Scene> {
     scene.operator.start()?;
     let admin = scene.admin();
     for node in nodes {
-        admin
-            .create(&json!({
-                "apiVersion": "v1", "kind": "Node",
-                "metadata": { "name": node, "labels": { "kubernetes.io/os": "linux", WORKER: "" } },
-            }))
-            .await?;
+        admin.create(&worker(node)).await?;
         eventually(PATIENCE, "the node state", async || {
             admin.must_get(NODE_STATE, node).await
         })
@@ -42,6 +37,13 @@ async fn scene(nodes: &[&str]) -> Result<Scene> {
         report(admin, node, "Succeeded", 0).await?;
     }
     Ok(scene)
+}
+
+fn worker(name: &str) -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "Node",
+        "metadata": { "name": name, "labels": { "kubernetes.io/os": "linux", WORKER: "" } },
+    })
 }
 
 /// Writes the status like a config daemon that has created this number of virtual functions.
@@ -426,22 +428,25 @@ async fn a_policy_waits_for_its_nodes_and_gives_way_on_a_node_that_does_not_fit(
 
 #[tokio::test]
 async fn each_node_gets_its_conditions_after_a_backlog() -> Result<()> {
-    // A backlog begins at 100 nodes, and must outlast the first writes.
-    const NODES: usize = 400;
+    // From this number of nodes on, an unfinished pool pauses between its counts.
+    const NODES: usize = 500;
+    // A backlog lasts while more than this many nodes wait for their spec.
+    const BACKLOG: usize = 100;
     let mut scene = scene(&[]).await?;
     scene.operator.ready().await?;
     scene.operator.stop().await?;
-    let labels = json!({ "kubernetes.io/os": "linux", WORKER: "" });
     for number in 0..NODES {
-        let metadata = json!({ "name": format!("w-{number}"), "labels": labels });
-        let node = json!({ "apiVersion": "v1", "kind": "Node", "metadata": metadata });
-        scene.admin().create(&node).await?;
+        scene
+            .admin()
+            .create(&worker(&format!("w-{number}")))
+            .await?;
     }
     scene.operator.start()?;
+    let admin = scene.admin();
     eventually(PATIENCE * 2, "the conditions of all nodes", async || {
         // Frequent lists of so many objects would slow the API server.
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let states = scene.admin().list(NODE_STATE).await?;
+        let states = admin.list(NODE_STATE).await?;
         let done = states
             .iter()
             .filter(|state| world::condition(state, "Ready").is_ok())
@@ -449,5 +454,29 @@ async fn each_node_gets_its_conditions_after_a_backlog() -> Result<()> {
         ensure!(done == NODES, "{done} of {} node states", states.len());
         Ok(())
     })
-    .await
+    .await?;
+    let calls = scene.cluster.calls()?;
+    let specs_first = calls
+        .iter()
+        .filter(|call| call.is_write() && call.uri.contains("/sriovnetworknodestates"))
+        .take_while(|call| !call.uri.contains("/status"))
+        .count();
+    ensure!(
+        specs_first >= NODES - BACKLOG,
+        "the first conditions were written after {specs_first} specs"
+    );
+
+    let has_nodes = async |nodes: usize| {
+        eventually(PATIENCE, "the count of the pool", async || {
+            let status = &admin.must_get(POOL, "all").await?["status"];
+            ensure!(status["matchedNodeCount"] == nodes, "{status}");
+            Ok(())
+        })
+        .await
+    };
+    let pool = custom(POOL, "all", &json!({ "maxUnavailable": 1 }));
+    admin.create(&pool).await?;
+    has_nodes(NODES).await?;
+    admin.create(&worker("late")).await?;
+    has_nodes(NODES + 1).await
 }
