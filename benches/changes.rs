@@ -18,11 +18,15 @@ use crate::{
     world,
 };
 
+/// The limit for the first lists. With an old etcd, the API server cannot answer from its cache,
+/// and needs most of a minute for 10,000 node states.
+const START_PATIENCE: Duration = Duration::from_secs(300);
+
 /// Starts the operator. Returns the milliseconds until it is ready.
 pub(crate) async fn start(scene: &mut Scene) -> Result<f64> {
     let begin = Instant::now();
     scene.operator.start()?;
-    scene.operator.ready().await?;
+    scene.operator.ready_with_patience(START_PATIENCE).await?;
     Ok(millis(begin))
 }
 

@@ -17,7 +17,7 @@ use super::probe::Probe;
 use super::process::{Launch, Process, tail};
 use super::proxy::Pod;
 use super::user::User;
-use super::wait::eventually;
+use super::wait::{PATIENCE, eventually};
 use super::{NAMESPACE, SERVICE_ACCOUNT};
 
 /// The webhook port of a replica with its own address.
@@ -264,21 +264,22 @@ impl Operator {
 
     /// Waits until the readiness probe succeeds. Fails if the process ends.
     pub(crate) async fn ready(&mut self) -> Result<()> {
+        self.ready_with_patience(PATIENCE).await
+    }
+
+    /// Like [`Self::ready`], but the probe may give the same answer for this time.
+    pub(crate) async fn ready_with_patience(&mut self, patience: Duration) -> Result<()> {
         let probe = self.health();
         let process = self
             .process
             .as_mut()
             .context("the operator is not started")?;
-        eventually(
-            Duration::from_secs(30),
-            "the operator to be ready",
-            async || {
-                if process.check_running().is_err() {
-                    return Ok(());
-                }
-                probe.ready().await
-            },
-        )
+        eventually(patience, "the operator to be ready", async || {
+            if process.check_running().is_err() {
+                return Ok(());
+            }
+            probe.ready().await
+        })
         .await?;
         process.check_running()
     }
