@@ -138,11 +138,11 @@ async fn measure_idle(
     written.settled(scene, Instant::now(), 0).await?;
     let process = scene.operator.process_id()?;
     let started = cpu(process)?;
-    // A controller takes its keys at the beginning of a period. In the first period, its caches are
-    // still empty.
-    let first = IdleWork::measure(scene, idle).await?;
+    // A controller takes its keys at the beginning of a period. In the first period, its caches can
+    // still be empty.
+    tokio::time::sleep(idle).await;
     written.count(scene)?;
-    let second = IdleWork::measure(scene, idle).await?;
+    let work = IdleWork::measure(scene, idle).await?;
     let mut calls = scene.cluster.calls_from(&mut written.offset)?;
     // The operator renews its watches and its Lease all the time.
     calls.retain(|call| call.verb != "watch" && !call.uri.contains("/leases"));
@@ -150,20 +150,9 @@ async fn measure_idle(
     report.figure(name, count(calls.len()), "calls", Limit::AtMost(0.0));
     if idle == PERIOD {
         report.add_without_limit("processor time of the start", started / 1e3, "ms");
+        ensure!(work.reconciles > 0.0, "the period has no reconciles");
         let name = "processor time of an idle period, compared to the start";
-        report.add_without_limit(name, second.cpu / started, "times");
-        // Both periods have the same probes and renewals of the Lease, so only the reconciles make
-        // the difference.
-        let more = second.reconciles - first.reconciles;
-        ensure!(
-            more > first.reconciles,
-            "the periods have {} and {} reconciles, which does not show their cost",
-            first.reconciles,
-            second.reconciles
-        );
-        let round = (second.cpu - first.cpu) / more * second.reconciles;
-        let name = "processor time of a periodic round, compared to the start";
-        report.figure(name, round / started, "times", Limit::AtMost(0.25));
+        report.figure(name, work.cpu / started, "times", Limit::AtMost(0.25));
     }
     Ok(())
 }
