@@ -22,7 +22,7 @@ use crate::{
 /// The number of objects that are created at the same time.
 const AT_ONCE: usize = 32;
 /// The time limit until the operator has created the node states of ten thousand nodes.
-const IDLE_WITHIN: Duration = Duration::from_secs(600);
+const IDLE_WITHIN: Duration = Duration::from_secs(180);
 
 /// Creates objects, many at a time. A node state can exist already, because the operator also
 /// creates it. It then only gets the status that the config daemon would report.
