@@ -7,7 +7,6 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{
     Client,
     api::{Patch, PatchParams},
-    core::Request,
 };
 use serde_json::{Value, json};
 
@@ -16,7 +15,7 @@ use crate::{
     base::finalizers::{FinalizerChange, Finalizers},
     k8s::{
         apply::{Kind, patch_params},
-        call::{CallError, CallSlots, call, found, patch_as_text},
+        call::{CallError, CallSlots, call, found, patch_as_text, patch_metadata_as_text},
         object::RawObject,
     },
     rules::network::NetworkRef,
@@ -109,15 +108,11 @@ impl<'a> ResourceRef<'a> {
         let mut body = self.status_body(status);
         body["metadata"]["resourceVersion"] = version.to_string().into();
         let params = PatchParams::apply(manager).force();
-        let request = Request::new(self.kind.path(self.namespace));
-        let request = request.patch_metadata(
-            &format!("{}/status", self.name),
-            &params,
-            &Patch::Apply(body),
-        );
+        let patch = Patch::Apply(body);
+        let api = self.kind.api(client, self.namespace);
+        let name = format!("{}/status", self.name);
         let written = async {
-            let request = request.map_err(kube::Error::BuildRequest)?;
-            let answer = client.request_text(request).await?;
+            let answer = patch_metadata_as_text(&api, &name, &params, &patch).await?;
             let object = RawObject::parse(&answer).map_err(kube::Error::SerdeError)?;
             Ok(object.version)
         };

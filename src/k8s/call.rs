@@ -302,6 +302,19 @@ pub async fn patch_as_text<K: Resource + Clone>(
     api.clone().into_client().request_text(request).await
 }
 
+/// Like [`patch_as_text`], but the answer has only the metadata of the object.
+pub(crate) async fn patch_metadata_as_text<K: Resource + Clone>(
+    api: &Api<K>,
+    name: &str,
+    params: &PatchParams,
+    patch: &Patch<impl Serialize>,
+) -> Result<String, kube::Error> {
+    let request = Request::new(api.resource_url())
+        .patch_metadata(name, params, patch)
+        .map_err(kube::Error::BuildRequest)?;
+    api.clone().into_client().request_text(request).await
+}
+
 /// A `test` of a JSON patch failed.
 fn is_failed_test(status: &Status) -> bool {
     status.is_invalid() && status.message.contains("the server rejected our request")

@@ -20,7 +20,10 @@ use crate::{
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
+        call::{
+            CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, patch_metadata_as_text,
+            with_uid,
+        },
         collection::Collection,
         metadata::decode_without_field_sets,
         object::RawObject,
@@ -226,11 +229,10 @@ impl NodeWriter {
     /// Patches a node state. Returns only the metadata, because node states are large.
     async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
         debug!(node, "writing the node state");
+        let params = patch_params();
+        let patch = Patch::Merge(patch);
         let written = async {
-            let request = Request::new(self.states.resource_url())
-                .patch_metadata(node, &patch_params(), &Patch::Merge(patch))
-                .map_err(kube::Error::BuildRequest)?;
-            let answer = self.client.request_text(request).await?;
+            let answer = patch_metadata_as_text(&self.states, node, &params, &patch).await?;
             decode_without_field_sets(&answer).map_err(kube::Error::SerdeError)
         };
         self.slots.call("write", &state_of(node), written).await
