@@ -7,7 +7,7 @@ use std::fmt;
 use kube::api::WatchEvent;
 use serde::{Deserialize, Deserializer};
 
-use crate::base::json_scan::{elements, member, string};
+use crate::base::json_scan::{elements, member, named_members, string};
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -78,8 +78,9 @@ impl RawObject {
 
 /// Decodes one line of a watch.
 pub(super) fn parse_event(line: &str) -> Result<WatchEvent<RawObject>, serde_json::Error> {
-    let object = member(line, "object").unwrap_or_default();
-    let kind = member(line, "type").and_then(string).unwrap_or_default();
+    let [kind, object] = named_members(line, ["type", "object"]).unwrap_or_default();
+    let kind = kind.and_then(string).unwrap_or_default();
+    let object = object.unwrap_or_default();
     match &*kind {
         "ADDED" => RawObject::parse(object).map(WatchEvent::Added),
         "MODIFIED" => RawObject::parse(object).map(WatchEvent::Modified),

@@ -171,15 +171,25 @@ pub fn set_once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
 /// Returns the text of a member of an object. Returns `None` if the member is missing or null, if a
 /// key contains an escape, or if the text is no object.
 pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
-    let mut found = None;
+    let [value] = named_members(json, [name])?;
+    value
+}
+
+/// Returns the texts of several members of an object, which it scans once. A member that is missing
+/// or null is `None`. Returns `None` if a key contains an escape, or if the text is no object.
+pub(crate) fn named_members<'a, const N: usize>(
+    json: &'a str,
+    names: [&str; N],
+) -> Option<[Option<&'a str>; N]> {
+    let mut found = [None; N];
     Scanner::new(json).members(|key, scanner| {
         let value = scanner.value()?;
-        if key == name {
-            found = Some(value);
+        if let Some(index) = names.iter().position(|name| *name == key) {
+            found[index] = (value != "null").then_some(value);
         }
         Some(())
     })?;
-    found.filter(|text| *text != "null")
+    Some(found)
 }
 
 /// Returns the texts of the elements of a list.
@@ -326,6 +336,14 @@ mod tests {
         assert_eq!((member(text, "b"), member(text, "c")), (None, None));
         assert_eq!(member(list, "b"), None);
         assert!(elements(text).is_err() && elements("[1,]").is_err());
+    }
+
+    #[test]
+    fn named_members_have_the_order_of_their_names() {
+        let text = r#"{"a": 1, "b": null, "c": {"d": 2}}"#;
+        let found = named_members(text, ["c", "b", "d", "a"]);
+        assert_eq!(found, Some([Some(r#"{"d": 2}"#), None, None, Some("1")]));
+        assert_eq!(named_members("[1]", ["a"]), None);
     }
 
     #[test]

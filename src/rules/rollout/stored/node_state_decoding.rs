@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
-    base::json_scan::Scanner,
+    base::json_scan::named_members,
     rules::{
         model::{
             nic_selector::Nic,
@@ -39,12 +39,14 @@ impl NodeStateSummary {
         text: &str,
         share: impl FnOnce(Vec<Nic>) -> Arc<[Nic]>,
     ) -> Result<Self, String> {
-        let parts = NodeStateParts::find(text).ok_or("expected an object")?;
-        let mut metadata: NodeStateMetadata = decode_part(parts.metadata)?;
-        let spec: SriovNetworkNodeStateSpec = decode_part(parts.spec)?;
+        // The scanner skips the large status faster than serde.
+        let parts = named_members(text, ["metadata", "spec", "status"]);
+        let [metadata_text, spec_text, status_text] = parts.ok_or("expected an object")?;
+        let mut metadata: NodeStateMetadata = decode_part(metadata_text)?;
+        let spec: SriovNetworkNodeStateSpec = decode_part(spec_text)?;
         let owner = metadata.owner(spec.has_settings());
-        let mut status: ReportedStatus = decode_part(parts.status)?;
-        let (report, details) = status.compare(&spec, parts.status);
+        let mut status: ReportedStatus = decode_part(status_text)?;
+        let (report, details) = status.compare(&spec, status_text);
         let is_unfinished = match report {
             // With `KEEP_UNTIL`, the node has no config daemon, so no report is expected.
             DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
@@ -91,33 +93,6 @@ impl NodeStateSummary {
     pub(crate) fn of(object: &impl Serialize) -> Result<Self, String> {
         let text = serde_json::to_string(object).map_err(|error| error.to_string())?;
         Self::decode(&text, sorted)
-    }
-}
-
-/// The texts of the parts of a node state. A part that is missing or null is `None`.
-#[derive(Default)]
-struct NodeStateParts<'a> {
-    metadata: Option<&'a str>,
-    spec: Option<&'a str>,
-    status: Option<&'a str>,
-}
-
-impl<'a> NodeStateParts<'a> {
-    /// Finds the parts with the scanner, which skips the large status faster than serde.
-    fn find(text: &'a str) -> Option<Self> {
-        let mut parts = Self::default();
-        Scanner::new(text).members(|key, scanner| {
-            let value = scanner.value()?;
-            let value = (value != "null").then_some(value);
-            match key {
-                "metadata" => parts.metadata = value,
-                "spec" => parts.spec = value,
-                "status" => parts.status = value,
-                _ => {}
-            }
-            Some(())
-        })?;
-        Some(parts)
     }
 }
 
