@@ -285,12 +285,7 @@ impl RolloutStatusController {
     /// Returns the time until the next count, if the status waits for pending nodes. Most of them
     /// need no change, and the status should not change meanwhile.
     fn pending_pause(&self, key: &StatusKey, has_pending: bool) -> Option<Duration> {
-        // In a backlog, nodes stay pending, so frequent counts would only cost time.
-        let interval = if self.has_backlog() {
-            PENDING_LIMIT
-        } else {
-            PENDING_CHECK
-        };
+        let has_backlog = self.has_backlog();
         let mut since = self.pending_since.lock();
         if !has_pending {
             since.remove(key);
@@ -302,7 +297,37 @@ impl RolloutStatusController {
             PENDING_LIMIT
         };
         let since = since.entry(key.clone()).or_insert_with(Instant::now);
-        let left = limit.saturating_sub(since.elapsed());
-        (!left.is_zero()).then(|| left.min(interval))
+        next_pending_check(limit.saturating_sub(since.elapsed()), has_backlog)
+    }
+}
+
+/// Returns the time until the controller asks for pending nodes again, or `None` if no time is left
+/// to wait for them.
+fn next_pending_check(left: Duration, has_backlog: bool) -> Option<Duration> {
+    if left.is_zero() {
+        return None;
+    }
+    // In a backlog, nodes stay pending, so frequent counts would only cost time.
+    let interval = if has_backlog {
+        PENDING_LIMIT
+    } else {
+        PENDING_CHECK
+    };
+    Some(left.min(interval))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backlog_has_fewer_checks_but_no_longer_wait_for_pending_nodes() {
+        assert_eq!(next_pending_check(START_LIMIT, false), Some(PENDING_CHECK));
+        assert_eq!(next_pending_check(START_LIMIT, true), Some(PENDING_LIMIT));
+        let left = Duration::from_millis(100);
+        for has_backlog in [false, true] {
+            assert_eq!(next_pending_check(left, has_backlog), Some(left));
+            assert_eq!(next_pending_check(Duration::ZERO, has_backlog), None);
+        }
     }
 }
