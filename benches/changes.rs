@@ -18,8 +18,7 @@ use crate::{
     world,
 };
 
-/// The limit for the first lists. With an old etcd, the API server cannot answer from its cache,
-/// and needs most of a minute for 10,000 node states.
+/// The limit for the first lists. With etcd 3.4, they need more than 30 s for 10,000 node states.
 const START_PATIENCE: Duration = Duration::from_secs(300);
 
 /// Starts the operator. Returns the milliseconds until it is ready.

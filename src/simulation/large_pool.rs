@@ -37,7 +37,7 @@ fn add_node(world: &World, number: usize) {
     world.api.writer("kubelet").create(NODES, node);
 }
 
-/// Returns the time until `is_true` is true.
+/// Returns the time until `is_true` is true. It polls, because a denied write changes no object.
 async fn time_until(what: &str, is_true: impl Fn() -> bool) -> Duration {
     let start = Instant::now();
     while !is_true() {
