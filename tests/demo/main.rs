@@ -1,20 +1,19 @@
 //! Shows the main tasks of the operator on a real API server: `make demo`.
 //!
-//! The demo fails if a step fails, and leaves nothing behind. `KEEP=1` waits before the end, so
-//! that you can try your own commands. `KUBECONFIG_DEMO` names a cluster to use instead of a new
-//! one.
+//! The demo fails if a step fails, and leaves only the log of a failure behind. `KEEP=1` waits
+//! before the end, so that you can try your own commands. `KUBECONFIG_DEMO` names a cluster to use
+//! instead of a new one.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
-/// The messages of the harness, such as each moment in which the operator is not ready. They matter
-/// only if a step fails.
-static HARNESS_LOG: parking_lot::Mutex<Vec<String>> = parking_lot::Mutex::new(Vec::new());
+/// The messages of the harness and the log of the operator. They matter only if a step fails.
+static LOG: parking_lot::Mutex<Vec<String>> = parking_lot::Mutex::new(Vec::new());
 
 /// Replaces the macro of the standard library in the modules below, so that the harness does not
 /// print between the steps.
 macro_rules! eprintln {
     ($($message:tt)*) => {
-        crate::HARNESS_LOG.lock().push(format!($($message)*))
+        crate::LOG.lock().push(format!($($message)*))
     };
 }
 
@@ -25,6 +24,7 @@ macro_rules! eprintln {
 #[path = "../support/mod.rs"]
 mod support;
 
+mod commands;
 mod endpoints;
 mod rollout;
 mod sequence;
@@ -32,7 +32,9 @@ mod stage;
 mod story;
 mod transcript;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Result;
 use tokio::signal::unix::{SignalKind, signal};
@@ -44,27 +46,22 @@ use transcript::Transcript;
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let transcript = Transcript::new();
-    match run(&transcript).await {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            transcript.failure(&error);
-            ExitCode::FAILURE
-        }
+    let Err(error) = run(&transcript).await else {
+        return ExitCode::SUCCESS;
+    };
+    transcript.failure(&error);
+    match save_log() {
+        Ok(file) => transcript.note(&format!("The log is {}", file.display()), ""),
+        Err(error) => transcript.failure(&error.context("failed to write the log")),
     }
+    ExitCode::FAILURE
 }
 
 async fn run(transcript: &Transcript) -> Result<()> {
     transcript.title("sriov-operator on a real API server");
     let mut stage = Stage::prepare().await?;
     let result = run_steps(transcript, &mut stage).await;
-    if result.is_err() {
-        let messages = HARNESS_LOG.lock().join("\n");
-        transcript.note("The messages of the harness:", &messages);
-        transcript.note(
-            "The last lines of the operator's log:",
-            &stage.operator.log(30),
-        );
-    }
+    eprintln!("the operator's log:\n{}", stage.operator.log(usize::MAX));
     let cleaned = stage.clear().await;
     result?;
     cleaned?;
@@ -72,12 +69,12 @@ async fn run(transcript: &Transcript) -> Result<()> {
 }
 
 async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
+    let mut daemons = ConfigDaemons::default();
     unless_interrupted(async {
         story::opening(transcript, stage).await?;
         story::registration(transcript, stage).await?;
         story::admission(transcript, stage).await?;
         story::toggle_and_repair(transcript, stage).await?;
-        let mut daemons = ConfigDaemons::default();
         sequence::first_network(transcript, stage, &mut daemons).await?;
         rollout::rollout(transcript, stage, &mut daemons).await
     })
@@ -87,9 +84,34 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
             "The cluster runs until you press Ctrl-C. In another shell, try:",
             &stage.hints(),
         );
-        interrupted().await;
+        tokio::select! {
+            () = interrupted() => {}
+            () = follow_user(stage, &mut daemons) => {}
+        }
     }
     unless_interrupted(story::ending(transcript, stage)).await
+}
+
+/// Lets the nodes follow the changes of the user, and never ends.
+async fn follow_user(stage: &Stage, daemons: &mut ConfigDaemons) {
+    // The nodes of another cluster are not ours to change.
+    while stage.cluster.is_some() {
+        // A request can fail because the user has just deleted its object.
+        let error = sequence::keep_turning(daemons, &stage.admin).await;
+        eprintln!("failed to act as a config daemon: {error:#}");
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    std::future::pending().await
+}
+
+/// Writes the collected messages into a file that outlasts the demo.
+fn save_log() -> Result<PathBuf> {
+    let file = tempfile::Builder::new()
+        .prefix("sriov-operator-demo-")
+        .suffix(".log")
+        .tempfile()?;
+    std::fs::write(&file, LOG.lock().join("\n"))?;
+    Ok(file.into_temp_path().keep()?)
 }
 
 /// Fails as soon as the user presses Ctrl-C.

@@ -1,13 +1,18 @@
 //! A change that drains nodes: the plan, a canary, and the explanation of its failure.
 
-use anyhow::{Context, Result, ensure};
+use std::path::Path;
 
+use anyhow::{Result, ensure};
+use serde_json::json;
+
+use crate::commands::{each, report, show};
 use crate::stage::Stage;
-use crate::story::{PATIENCE, manifest};
+use crate::story::manifest;
 use crate::support::config_daemons::ConfigDaemons;
 use crate::support::kinds::{NODE_STATE, POOL};
-use crate::support::wait::eventually;
-use crate::support::{cli, manifests, world};
+use crate::support::user::User;
+use crate::support::wait::{PATIENCE, eventually};
+use crate::support::{manifests, world};
 use crate::transcript::Transcript;
 
 /// Changes a policy, and lets the change fail on the first node. Only nodes of a cluster that the
@@ -20,83 +25,81 @@ pub(crate) async fn rollout(
     let Some(cluster) = &stage.cluster else {
         return Ok(());
     };
-    let admin = &stage.admin;
-    let kubeconfig = cluster.admin_kubeconfig();
+    let (admin, kubeconfig) = (&stage.admin, &cluster.admin_kubeconfig());
     transcript
         .main_step(
-            "you want 16 VFs: `kubectl sriov plan -f more-vfs.yaml` shows that both nodes will be drained",
-            async || {
-                let file = manifests::root().join("tests/demo/more-vfs.yaml");
-                let arguments = ["plan", "-f", &file.display().to_string()];
-                let plan = cli::run(&kubeconfig, &arguments).await?.succeeded()?;
-                let nodes = paragraph(&plan, "numVfs")?;
-                ensure!(nodes.starts_with("2 nodes") && nodes.contains(" drain "), "the plan is {plan}");
-                Ok(vec![nodes])
-            },
+            "you want 16 VFs: the plan shows that both nodes will be drained",
+            async || plan(kubeconfig).await,
         )
         .await?;
     transcript
         .step(
             "you apply the change with one canary: worker-0 changes first, and worker-1 waits",
-            async || {
-                admin.create(&manifest("canary-pool.yaml")?).await?;
-                eventually(PATIENCE, "the operator to know the pool", async || {
-                    world::condition(&admin.must_get(POOL, "workers").await?, "Ready")
-                })
-                .await?;
-                admin.apply(&manifest("more-vfs.yaml")?).await?;
-                daemons.fail_with(16);
-                let nodes = eventually(PATIENCE, "worker-0 to change first", async || {
-                    daemons.turn(admin).await?;
-                    let status = cli::run(&kubeconfig, &["status"]).await?.out;
-                    let nodes = [
-                        paragraph(&status, "Namespace")?,
-                        paragraph(&status, "PHASE")?,
-                    ]
-                    .join("\n\n");
-                    let is_first = nodes.contains("InProgress") && nodes.contains("(worker-1)");
-                    ensure!(is_first, "the status is {status}");
-                    Ok(nodes)
-                })
-                .await?;
-                Ok(vec!["$ kubectl sriov status".to_owned(), nodes])
-            },
+            async || start_trial(admin, kubeconfig, daemons).await,
         )
         .await?;
     transcript
         .step(
-            "the canary fails, and worker-1 keeps its VFs: `kubectl sriov explain` names the setting that the node lacks",
-            async || {
-                eventually(PATIENCE, "worker-0 to fail", async || {
-                    daemons.turn(admin).await?;
-                    let state = admin.must_get(NODE_STATE, "worker-0").await?;
-                    let degraded = world::condition(&state, "Degraded")?;
-                    ensure!(degraded["status"] == "True", "it has {degraded}");
-                    Ok(())
-                })
-                .await?;
-                let mut lines = Vec::new();
-                for (node, said) in [
-                    ("node/worker-0", "keeps failing to configure the node"),
-                    ("node/worker-1", "keeps its settings"),
-                ] {
-                    let explained = cli::run(&kubeconfig, &["explain", node]).await?.out;
-                    lines.push(format!("$ kubectl sriov explain {node}"));
-                    lines.push(paragraph(&explained, said)?);
-                }
-                let state = admin.must_get(NODE_STATE, "worker-1").await?;
-                let wanted = &state["spec"]["interfaces"][0]["numVfs"];
-                ensure!(*wanted == 8, "worker-1 gets {wanted} VFs");
-                Ok(lines)
-            },
+            "the canary fails, and worker-1 keeps its VFs: `explain` names the setting that the node lacks",
+            async || explain_failure(admin, kubeconfig, daemons).await,
         )
         .await
 }
 
-/// Returns the paragraph that contains a text.
-fn paragraph(output: &str, said: &str) -> Result<String> {
-    let mut paragraphs = output.split("\n\n");
-    let found = paragraphs.find(|paragraph| paragraph.contains(said));
-    let found = found.with_context(|| format!("{said:?} is missing in {output}"))?;
-    Ok(found.trim_end().to_owned())
+async fn plan(kubeconfig: &Path) -> Result<Vec<String>> {
+    let file = manifests::root().join("tests/demo/more-vfs.yaml");
+    let arguments = ["plan", "-f", &file.display().to_string()];
+    let summary = &report(kubeconfig, &arguments).await?["summary"];
+    ensure!(summary["drain"] == 2, "the plan has {summary}");
+    show(kubeconfig, &arguments, 0).await
+}
+
+async fn start_trial(
+    admin: &User,
+    kubeconfig: &Path,
+    daemons: &mut ConfigDaemons,
+) -> Result<Vec<String>> {
+    admin.create(&manifest("canary-pool.yaml")?).await?;
+    eventually(PATIENCE, "the pool to be Ready", async || {
+        let ready = world::condition(&admin.must_get(POOL, "workers").await?, "Ready")?;
+        ensure!(ready["status"] == "True", "the condition is {ready}");
+        Ok(())
+    })
+    .await?;
+    admin.apply(&manifest("more-vfs.yaml")?).await?;
+    daemons.fail_with(16);
+    eventually(PATIENCE, "worker-0 to change first", async || {
+        daemons.turn(admin).await?;
+        let status = report(kubeconfig, &["status"]).await?;
+        let reports = each(&status["nodes"]["states"], "syncStatus");
+        ensure!(
+            reports == ["InProgress", "Succeeded"],
+            "the nodes report {}",
+            json!(reports)
+        );
+        let held = json!(each(&status["heldNodes"], "nodes"));
+        ensure!(held == json!([["worker-1"]]), "the held nodes are {held}");
+        Ok(())
+    })
+    .await?;
+    show(kubeconfig, &["status"], 0).await
+}
+
+async fn explain_failure(
+    admin: &User,
+    kubeconfig: &Path,
+    daemons: &mut ConfigDaemons,
+) -> Result<Vec<String>> {
+    eventually(PATIENCE, "worker-0 to fail", async || {
+        daemons.turn(admin).await?;
+        let state = admin.must_get(NODE_STATE, "worker-0").await?;
+        let degraded = world::condition(&state, "Degraded")?;
+        ensure!(degraded["status"] == "True", "it has {degraded}");
+        Ok(())
+    })
+    .await?;
+    let state = admin.must_get(NODE_STATE, "worker-1").await?;
+    let wanted = &state["spec"]["interfaces"][0]["numVfs"];
+    ensure!(*wanted == 8, "worker-1 gets {wanted} VFs");
+    show(kubeconfig, &["explain", "node/worker-0"], 1).await
 }

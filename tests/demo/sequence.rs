@@ -5,10 +5,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 
+use crate::commands::{each, report, show};
 use crate::stage::Stage;
 use crate::support::config_daemons::ConfigDaemons;
 use crate::support::user::User;
+use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{cli, manifests};
 use crate::transcript::Transcript;
 
@@ -26,19 +29,25 @@ pub(crate) async fn first_network(
     let Some(cluster) = &stage.cluster else {
         return Ok(());
     };
-    let (admin, kubeconfig) = (&stage.admin, cluster.admin_kubeconfig());
+    let (admin, kubeconfig) = (&stage.admin, &cluster.admin_kubeconfig());
     let file = cluster.directory().join("fast.yaml");
-    for (step, command, said) in [
-        ("you check the cluster", "preflight", "The cluster is ready"),
-        ("you list the NICs", "nics", "ConnectX-5"),
-    ] {
-        let work = async || show(&kubeconfig, command, said).await;
-        transcript.step(step, work).await?;
-    }
+    transcript
+        .step("you check the cluster", async || {
+            show(kubeconfig, &["preflight"], 0).await
+        })
+        .await?;
+    transcript
+        .step("you list the NICs", async || {
+            let nics = report(kubeconfig, &["nics"]).await?;
+            let nodes = json!(each(&nics["groups"], "nodes"));
+            ensure!(nodes == json!([["worker-0"], ["worker-1"]]), "{nics}");
+            show(kubeconfig, &["nics"], 0).await
+        })
+        .await?;
     transcript
         .step("you generate a policy and a network", async || {
             let arguments: Vec<&str> = GENERATE.split(' ').collect();
-            let generated = cli::run(&kubeconfig, &arguments).await?;
+            let generated = cli::run(kubeconfig, &arguments).await?;
             let warnings = generated.err.clone();
             let objects = generated.succeeded()?;
             std::fs::write(&file, &objects)?;
@@ -52,10 +61,10 @@ pub(crate) async fn first_network(
     transcript
         .main_step("you read the plan before you apply the file", async || {
             let path = file.to_str().context("the path is not UTF-8")?;
-            let plan = cli::run(&kubeconfig, &["plan", "-f", path]).await?;
-            let plan = plan.succeeded()?;
-            ensure!(plan.contains("worker-1"), "the plan is {plan}");
-            Ok(vec!["$ kubectl sriov plan -f fast.yaml".to_owned(), plan])
+            let arguments = ["plan", "-f", path];
+            let summary = &report(kubeconfig, &arguments).await?["summary"];
+            ensure!(summary["configure"] == 2, "the plan has {summary}");
+            show(kubeconfig, &arguments, 0).await
         })
         .await?;
     transcript
@@ -71,7 +80,7 @@ pub(crate) async fn first_network(
             "you wait for the nodes: the demo acts as their config daemons, because they have no real NICs",
             async || {
                 let lines = tokio::select! {
-                    lines = show(&kubeconfig, "rollout status", "complete") => lines?,
+                    lines = show(kubeconfig, &["rollout", "status"], 0) => lines?,
                     error = keep_turning(daemons, admin) => return Err(error),
                 };
                 let reported = daemons.reported();
@@ -83,21 +92,36 @@ pub(crate) async fn first_network(
     transcript
         .step(
             "the nodes offer the VFs: on real nodes, `kubectl sriov verify fast-nics` now sends packets between two pods",
-            async || show(&kubeconfig, "vfs", "openshift.io/fast_nics").await,
+            async || {
+                let resources = &report(kubeconfig, &["vfs"]).await?["resources"];
+                ensure!(resources[0]["capacity"] == 16, "the nodes offer {resources}");
+                show(kubeconfig, &["vfs"], 0).await
+            },
         )
+        .await?;
+    transcript
+        .step("the installation has no problem", async || {
+            is_healthy(kubeconfig).await?;
+            show(kubeconfig, &["status", "--exit-code"], 0).await
+        })
         .await
 }
 
-/// Runs a command, and returns it with its output. Fails unless the output contains a text.
-async fn show(kubeconfig: &Path, command: &str, said: &str) -> Result<Vec<String>> {
-    let arguments: Vec<&str> = command.split(' ').collect();
-    let output = cli::run(kubeconfig, &arguments).await?.succeeded()?;
-    ensure!(output.contains(said), "{said:?} is missing in {output}");
-    Ok(vec![format!("$ kubectl sriov {command}"), output])
+async fn is_healthy(kubeconfig: &Path) -> Result<()> {
+    eventually(PATIENCE, "the verdict Healthy", async || {
+        let status = report(kubeconfig, &["status"]).await?;
+        let (verdict, problems) = (&status["verdict"], &status["problems"]);
+        ensure!(
+            verdict == "Healthy" && *problems == json!([]),
+            "the verdict is {verdict}, and the problems are {problems}"
+        );
+        Ok(())
+    })
+    .await
 }
 
 /// Lets the config daemons work until a request fails.
-async fn keep_turning(daemons: &mut ConfigDaemons, admin: &User) -> anyhow::Error {
+pub(crate) async fn keep_turning(daemons: &mut ConfigDaemons, admin: &User) -> anyhow::Error {
     loop {
         if let Err(error) = daemons.turn(admin).await {
             return error;

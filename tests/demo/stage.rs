@@ -11,11 +11,13 @@ use tempfile::TempDir;
 
 use crate::endpoints::Endpoints;
 use crate::support::cluster::{self, Cluster};
-use crate::support::kinds::{CONFIG, Kind, NAMESPACES, text};
+use crate::support::config_daemons::set_ready;
+use crate::support::kinds::{CONFIG, Kind, NAMESPACES, NODE, text};
 use crate::support::operator::{self, Operator};
 use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
+use crate::support::ready_pods::{DaemonSetPods, finish_rollout};
 use crate::support::user::User;
-use crate::support::wait::eventually;
+use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{NAMESPACE, assets, manifests, world};
 
 /// The cluster and the operator of the demo.
@@ -24,6 +26,7 @@ pub(crate) struct Stage {
     pub(crate) operator: Operator,
     _proxy: ServiceProxy,
     _endpoints: Option<Endpoints>,
+    _pods: Option<DaemonSetPods>,
     pub(crate) admin: User,
     /// The objects that existed before the operator ran.
     pub(crate) found: BTreeMap<String, String>,
@@ -58,6 +61,7 @@ impl Stage {
         Ok(Self {
             _proxy: proxy(&admin, &operator),
             _endpoints: None,
+            _pods: Some(DaemonSetPods::start(&admin)),
             operator,
             admin,
             found,
@@ -103,6 +107,7 @@ impl Stage {
         Ok(Self {
             _proxy: proxy(&admin, &operator),
             _endpoints: Some(endpoints),
+            _pods: None,
             operator,
             admin,
             found,
@@ -132,6 +137,21 @@ impl Stage {
         world::load(&self.admin, &missing).await?;
         self.found = world::inventory(&self.admin).await?;
         Ok(())
+    }
+
+    /// Starts the operator. A cluster of the demo also gets the objects that kubelets and
+    /// controllers would write, because `status` would report their absence.
+    pub(crate) async fn start_operator(&mut self) -> Result<()> {
+        self.operator.start()?;
+        self.operator.ready().await?;
+        if self.cluster.is_none() {
+            return Ok(());
+        }
+        for node in self.admin.list(NODE).await? {
+            set_ready(&self.admin, text(&node, "/metadata/name"), true).await?;
+        }
+        let deployment = self.admin.create(&self.operator.deployment()).await?;
+        finish_rollout(&self.admin, &deployment).await
     }
 
     /// Commands to try while the cluster runs.
@@ -169,7 +189,7 @@ impl Stage {
             let admin = self.admin.clone();
             admin.delete(CONFIG, "default").await?;
             let deleted = eventually(
-                crate::story::PATIENCE,
+                PATIENCE,
                 "the SriovOperatorConfig to be deleted",
                 async || match admin.get(CONFIG, "default").await? {
                     Some(_) => bail!("it exists"),

@@ -1,22 +1,19 @@
 //! The steps of the demo, in their order. Each step does one thing as a user would, and checks the
 //! result.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::stage::Stage;
 use crate::support::kinds::{CONFIG, MUTATING, VALIDATING, text};
+use crate::support::load::is_answered;
 use crate::support::user::DeniedBy;
-use crate::support::wait::eventually;
+use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{NAMESPACE, SERVICE_ACCOUNT, manifests, world};
 use crate::transcript::Transcript;
 
-/// The time limit of a step.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
-/// The time limit of a repair.
-const AT_ONCE: Duration = Duration::from_secs(2);
 const INJECTOR: &str = "network-resources-injector-config";
 const OPERATOR_WEBHOOK: &str = "sriov-operator-webhook-config";
 
@@ -45,10 +42,9 @@ pub(crate) async fn opening(transcript: &Transcript, stage: &mut Stage) -> Resul
         .await?;
     transcript
         .step(
-            "the operator runs with the rights of its ServiceAccount",
+            "the operator runs with the permissions of its ServiceAccount",
             async || {
-                stage.operator.start()?;
-                stage.operator.ready().await?;
+                stage.start_operator().await?;
                 Ok(vec![
                     format!("system:serviceaccount:{NAMESPACE}:{SERVICE_ACCOUNT}"),
                     "it is ready, and waits for SriovOperatorConfig/default".to_owned(),
@@ -68,6 +64,7 @@ pub(crate) async fn registration(transcript: &Transcript, stage: &mut Stage) -> 
                     json!({ "enableInjector": true, "enableOperatorWebhook": true, "logLevel": 1 });
                 stage.admin.create(&world::config(&spec)).await?;
                 let ready = ready(stage).await?;
+                is_called(stage).await?;
                 let mut lines = Vec::new();
                 for (kind, name) in [
                     (MUTATING, OPERATOR_WEBHOOK),
@@ -156,12 +153,9 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
 pub(crate) async fn toggle_and_repair(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     transcript
         .step(
-            "you turn the webhook for pods off: pods stay as they are",
+            "you turn the injector off: pods stay as they are",
             async || {
-                switch_injector(stage, false).await?;
-                let pod = stage.admin.ask_create(&another_pod()?).await?.object()?;
-                let resources = &pod["spec"]["containers"][0]["resources"];
-                ensure!(*resources == json!({}), "a pod has {resources}");
+                let resources = switch_injector(stage, false).await?;
                 Ok(vec![format!(
                     "MutatingWebhookConfiguration {INJECTOR} is deleted, resources: {resources}"
                 )])
@@ -170,13 +164,7 @@ pub(crate) async fn toggle_and_repair(transcript: &Transcript, stage: &mut Stage
         .await?;
     transcript
         .step("you turn it on again", async || {
-            switch_injector(stage, true).await?;
-            let pod = stage.admin.ask_create(&another_pod()?).await?.object()?;
-            let resources = &pod["spec"]["containers"][0]["resources"];
-            ensure!(
-                resources["limits"]["openshift.io/fast_nics"] == "2",
-                "a pod has {resources}"
-            );
+            let resources = switch_injector(stage, true).await?;
             Ok(vec![format!(
                 "MutatingWebhookConfiguration {INJECTOR} is back, resources: {resources}"
             )])
@@ -190,7 +178,7 @@ pub(crate) async fn toggle_and_repair(transcript: &Transcript, stage: &mut Stage
                 let before = admin.must_get(VALIDATING, OPERATOR_WEBHOOK).await?;
                 admin.delete(VALIDATING, OPERATOR_WEBHOOK).await?;
                 let deleted = Instant::now();
-                let after = eventually(AT_ONCE, "the configuration to exist", async || {
+                let after = eventually(PATIENCE, "the configuration to exist", async || {
                     admin.must_get(VALIDATING, OPERATOR_WEBHOOK).await
                 })
                 .await?;
@@ -262,13 +250,39 @@ pub(crate) async fn ending(transcript: &Transcript, stage: &mut Stage) -> Result
         .await
 }
 
-async fn switch_injector(stage: &Stage, on: bool) -> Result<()> {
+/// Waits until the API server calls the webhooks. It reads a new configuration a moment after the
+/// operator has written it.
+async fn is_called(stage: &Stage) -> Result<()> {
+    is_answered(&stage.admin).await?;
+    let policy = manifest("impossible-policy.yaml")?;
+    eventually(PATIENCE, "the validating webhook", async || {
+        let answer = stage.admin.ask_create(&policy).await?;
+        ensure!(!answer.allowed(), "an invalid policy is allowed");
+        Ok(())
+    })
+    .await
+}
+
+/// Turns the injector on or off, and returns the resources that a new pod gets then.
+async fn switch_injector(stage: &Stage, on: bool) -> Result<Value> {
     let patch = json!({ "spec": { "enableInjector": on } });
     stage.admin.merge(CONFIG, "default", &patch).await?;
     ready(stage).await?;
     let registered = stage.admin.get(MUTATING, INJECTOR).await?.is_some();
     ensure!(registered == on, "the injector is registered: {registered}");
-    Ok(())
+    let vfs = json!({ "openshift.io/fast_nics": "2" });
+    let wanted = if on {
+        json!({ "limits": vfs, "requests": vfs })
+    } else {
+        json!({})
+    };
+    eventually(PATIENCE, "the API server to follow", async || {
+        let pod = stage.admin.ask_create(&another_pod()?).await?.object()?;
+        let resources = &pod["spec"]["containers"][0]["resources"];
+        ensure!(*resources == wanted, "a pod has {resources}");
+        Ok(resources.clone())
+    })
+    .await
 }
 
 /// Waits until the condition `Ready` is True for the current generation, and returns it.

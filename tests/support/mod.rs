@@ -25,6 +25,7 @@
 //! operator    -> a replica of the operator
 //! proxy       -> a replacement for kube-proxy
 //! workload    -> a pod of a rendered DaemonSet
+//! ready_pods  -> the pods and the status of DaemonSets and Deployments, without containers
 //! old_webhook -> the webhook server of another program
 //! rights      -> the wait for changed roles
 //! scene       -> a cluster with the installed operator, for most tests
@@ -60,6 +61,7 @@ mod pool;
 pub(crate) mod probe;
 pub(crate) mod process;
 pub(crate) mod proxy;
+pub(crate) mod ready_pods;
 pub(crate) mod rights;
 pub(crate) mod scene;
 pub(crate) mod stand_ins;
