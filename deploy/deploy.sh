@@ -74,6 +74,16 @@ choose_platform() {
     fail "failed to build for $platform: the platform of the nodes, or IMAGE_PLATFORM, must be linux/amd64 or linux/arm64" 2
 }
 
+# Fails if the engine is Docker without buildx, whose legacy builder cannot read the Dockerfile.
+check_buildx() {
+  # Docker before version 23 has its own BuildKit, which this variable turns on.
+  [[ ${DOCKER_BUILDKIT:-} != 1 ]] || return 0
+  # A podman that is installed as docker prints "podman version" or "docker version".
+  [[ $("$@" --version 2>/dev/null) == "Docker version "* ]] || return 0
+  "$@" buildx version >/dev/null 2>&1 ||
+    fail "failed to find docker buildx: install the package docker-buildx or docker-buildx-plugin, or set CONTAINER_ENGINE to podman or buildah" 2
+}
+
 # Pushes the image with a new tag, and adds the tag to `image`. With a tag that it has already, the Deployment would replace no pod.
 build_and_push() {
   local version engine platform
@@ -82,6 +92,7 @@ build_and_push() {
   type -P "${engine[0]}" >/dev/null ||
     fail "failed to find ${engine[0]}: install docker, podman or buildah, set CONTAINER_ENGINE, or add the tag of a pushed image to IMAGE" 2
   choose_platform
+  check_buildx "${engine[@]}"
   image=$image:$version-$(date -u +%Y%m%d-%H%M%S)
   say "building and pushing $image for $platform"
   make --no-print-directory image IMAGE_PLATFORM="$platform"
