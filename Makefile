@@ -98,8 +98,8 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 site: tools ## build the documentation site in target/site
 	@docs/site.sh
 
-images: ## set the images of the chart to the newest releases of their projects
-	@deploy/update-images.sh
+images: ## set the images of the chart to the newest releases of their projects; KEEP_VERSIONS=1 only adds the missing digests
+	@deploy/update-images.sh $(if $(filter-out 0,$(KEEP_VERSIONS)),--keep-versions)
 
 image: ## build the container image for this machine or for IMAGE_PLATFORM=linux/arm64, with docker, podman or buildah, or with what CONTAINER_ENGINE names; FIPS=1 for the FIPS mode
 	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $(if $(IMAGE_PLATFORM),--platform $(IMAGE_PLATFORM)) --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .

@@ -1,11 +1,17 @@
 #!/usr/bin/env bash
-# Sets each image in chart/values.yaml to the newest release of its project, with its digest. Needs git, and access to GitHub.
+# Updates the images in chart/values.yaml. Digests come from the registry, through crane, skopeo or
+# docker buildx. Afterwards, `make generate` writes the images into the generated files.
 #
-# The digest comes from the registry, through crane, skopeo or docker. If the registry does not answer, the image gets only a tag, and
-# the script says so.
+#   update-images.sh                   Sets each image to the newest release of its project. Needs
+#                                      git, and access to GitHub. If the registry does not answer,
+#                                      the image gets only a tag, and the script says so.
+#   update-images.sh --keep-versions   Adds the missing digests, and changes no tag and no digest.
+#                                      Fails unless the registry has each image.
 set -euo pipefail
 
 values=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/chart/values.yaml
+# Other sections of the values have keys with the same names.
+section='/^images:/,/^[a-z]/'
 git_host=${GIT_HOST:-https://github.com}
 
 # value of the chart, repository of the image, project, and a release that the operator cannot use
@@ -32,11 +38,52 @@ digest() {
   elif command -v skopeo >/dev/null; then
     skopeo inspect --raw "docker://$1" | sha256sum | sed 's/^\([0-9a-f]*\).*/sha256:\1/'
   elif command -v docker >/dev/null; then
-    docker buildx imagetools inspect --format '{{.Manifest.Digest}}' "$1"
+    # For a format that begins with "{{.Manifest", buildx can print a table instead of the field.
+    docker buildx imagetools inspect --format '{{json .Manifest.Digest}}' "$1" | sed 's/"//g'
   else
+    echo "failed to find crane, skopeo or docker: install one of them" >&2
     return 1
   fi
 }
+
+set_image() {
+  local changed
+  # sed --in-place differs on macOS.
+  changed=$(sed "$section s|^  $1: .*|  $1: $2|" "$values")
+  echo "$changed" >"$values"
+  echo "$1: $2"
+}
+
+# Looks up each image as the chart names it, which can be in a mirror, and adds its digest.
+add_digests() {
+  local value image name found missing=()
+  while read -r value _; do
+    [[ -n $value ]] || continue
+    image=$(sed -n "$section s|^  $value: *[\"']\{0,1\}\([^\"' ]*\).*|\1|p" "$values")
+    # An empty value turns the component off.
+    [[ -n $image ]] || continue
+    # skopeo rejects a name that has both a tag and a digest.
+    name=$image
+    [[ ! $image =~ ^(.+):[^:/]+(@.+)$ ]] || name=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
+    if ! found=$(digest "$name") || [[ ! $found =~ ^sha256:[0-9a-f]{64}$ ]]; then
+      missing+=("$image")
+    elif [[ $image == *@* ]]; then
+      echo "$value: $image"
+    else
+      set_image "$value" "$image@$found"
+    fi
+  done <<<"$images"
+  ((${#missing[@]} > 0)) || return 0
+  echo "failed to find these images. Check their names and your access to the registry:" >&2
+  printf '  %s\n' "${missing[@]}" >&2
+  exit 1
+}
+
+case $* in
+  "") ;;
+  --keep-versions) add_digests; exit ;;
+  *) echo "usage: ${0##*/} [--keep-versions]" >&2; exit 2 ;;
+esac
 
 while read -r value repository project too_old; do
   [[ -n $value ]] || continue
@@ -52,6 +99,5 @@ while read -r value repository project too_old; do
   image=$repository:$newest
   [[ -n $known ]] || known=$(digest "$image" 2>/dev/null) || known=""
   [[ -n $known ]] || echo "$value: the digest of $image is not known" >&2
-  sed -i "s|^  $value: .*|  $value: $image${known:+@$known}|" "$values"
-  echo "$value: $image${known:+@$known}"
+  set_image "$value" "$image${known:+@$known}"
 done <<<"$images"
