@@ -1,7 +1,12 @@
-//! `make deploy` and `make undeploy`, with stand-ins for kubectl, Helm and the container engine.
+//! `make deploy`, `make undeploy` and `make images KEEP_VERSIONS=1`, with stand-ins for kubectl,
+//! Helm, the container engine and the clients of a registry.
+
+use std::fs;
 
 use anyhow::{Context, Result, ensure};
 
+use crate::support::cli::Outcome;
+use crate::support::manifests::root;
 use crate::support::stand_ins::StandIns;
 
 const REPOSITORY: &str = "registry.example.com:5000/sriov-operator";
@@ -24,7 +29,8 @@ fn tools() -> Result<StandIns> {
         *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
     let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n' "$CHART""#;
-    for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", "")] {
+    let docker = r#"[[ $1 != --version ]] || echo "Docker version 28.2.2, build e6534b4""#;
+    for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", docker)] {
         tools.add(name, &format!("{fails}\n{script}"))?;
     }
     Ok(tools)
@@ -54,7 +60,7 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
     );
     let calls = tools.take_calls()?;
     let steps = [
-        "docker build",
+        "docker build ",
         "docker tag",
         "docker push",
         "create namespace",
@@ -95,7 +101,7 @@ fn the_image_is_built_for_the_nodes() -> Result<()> {
         let line = format!("make deploy IMAGE={REPOSITORY} IMAGE_PLATFORM={chosen}");
         tools.run(&line, &[("NODES", nodes)])?.succeeded()?;
         let calls = tools.take_calls()?;
-        let (_, build) = call(&calls, "docker build")?;
+        let (_, build) = call(&calls, "docker build ")?;
         ensure!(
             build.contains(&format!(" --platform {expected} ")),
             "{build}"
@@ -125,6 +131,51 @@ fn nothing_is_built_without_one_supported_architecture() -> Result<()> {
             changes_nothing(&calls) && !calls.contains("docker"),
             "{calls}"
         );
+    }
+    Ok(())
+}
+
+#[test]
+fn a_missing_buildx_is_named_before_the_build() -> Result<()> {
+    let tools = tools()?;
+    tools.add("sudo", r#""$@""#)?;
+    for engine in ["docker", "sudo docker"] {
+        let variables = [
+            ("IMAGE", REPOSITORY),
+            ("FAILS", "buildx"),
+            ("CONTAINER_ENGINE", engine),
+        ];
+        let error = tools.run("make deploy", &variables)?.failed()?;
+        ensure!(error.contains("failed to find docker buildx"), "{error}");
+        let calls = tools.take_calls()?;
+        ensure!(
+            changes_nothing(&calls) && !calls.contains("docker build "),
+            "{calls}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn other_builders_need_no_buildx() -> Result<()> {
+    for (engine, version, buildkit) in [
+        ("podman", "podman version 3.4.4", ""),
+        ("buildah", "buildah version 1.33.7", ""),
+        // podman behind a script, and behind a link.
+        ("docker", "podman version 3.4.4", ""),
+        ("docker", "docker version 3.4.4", ""),
+        ("docker", "Docker version 20.10.24", "1"),
+    ] {
+        let tools = tools()?;
+        let script = format!("case $1 in --version) echo {version} ;; buildx) exit 1 ;; esac");
+        tools.add(engine, &script)?;
+        let variables = [
+            ("IMAGE", REPOSITORY),
+            ("CONTAINER_ENGINE", engine),
+            ("DOCKER_BUILDKIT", buildkit),
+        ];
+        tools.run("make deploy", &variables)?.succeeded()?;
+        call(&tools.take_calls()?, &format!("{engine} push "))?;
     }
     Ok(())
 }
@@ -250,5 +301,99 @@ fn undeploy_stops_while_the_dra_driver_runs() -> Result<()> {
     ];
     ensure!(tools.run("make undeploy", &variables)?.succeeded().is_err());
     ensure!(changes_nothing(&tools.take_calls()?));
+    Ok(())
+}
+
+/// The digest of the manifest `{}`, which the stand-ins of a registry have for each image.
+const DIGEST: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
+const IMAGES: &str = r#"images:
+  operator: ""
+  # A comment stays.
+  sriovConfigDaemon: mirror.example.com:5000/daemon:249e2001
+  sriovCni: mirror.example.com:5000/cni:v1.0.0@sha256:1234
+  ovsCni: ""
+  rdmaCni: "example.com/rdma:v1.0.0"
+other:
+  rdmaCni: stays
+"#;
+
+/// Runs a command line in a copy of the repository with these values. Also returns the new values.
+fn update_images(tools: &StandIns, line: &str, values: &str) -> Result<(Outcome, String)> {
+    let file = tools.path().join("deploy/chart/values.yaml");
+    fs::create_dir_all(tools.path().join("deploy/chart"))?;
+    fs::write(&file, values)?;
+    let copy = "cp --parents Makefile deploy/update-images.sh ~ && cd";
+    let outcome = tools.run(&format!("{copy} && {line}"), &[])?;
+    Ok((outcome, fs::read_to_string(file)?))
+}
+
+#[test]
+fn digests_are_added_without_a_new_version() -> Result<()> {
+    let expected = IMAGES
+        .replace("249e2001", &format!("249e2001@{DIGEST}"))
+        .replace(
+            r#""example.com/rdma:v1.0.0""#,
+            &format!("example.com/rdma:v1.0.0@{DIGEST}"),
+        );
+    for (client, answer) in [
+        ("crane", format!("echo {DIGEST}")),
+        ("skopeo", "printf {}".to_owned()),
+        ("docker", format!(r#"printf '"{DIGEST}"'"#)),
+    ] {
+        let tools = StandIns::new()?;
+        tools.add(client, &answer)?;
+        for before in [IMAGES, &expected] {
+            let (outcome, values) = update_images(&tools, "make images KEEP_VERSIONS=1", before)?;
+            outcome.succeeded()?;
+            ensure!(values == expected, "{client}: {values}");
+            call(&tools.take_calls()?, ":5000/cni@sha256:1234")?;
+        }
+    }
+    Ok(())
+}
+
+/// The workflow relies on this to check that each default image exists.
+#[test]
+fn each_default_image_is_looked_up() -> Result<()> {
+    let tools = StandIns::new()?;
+    tools.add("crane", &format!("echo {DIGEST}"))?;
+    let chart = fs::read_to_string(root().join("deploy/chart/values.yaml"))?;
+    let (outcome, values) = update_images(&tools, "make images KEEP_VERSIONS=1", &chart)?;
+    let said = outcome.succeeded()?;
+    ensure!(values.replace(&format!("@{DIGEST}"), "") == chart);
+    let values: serde_json::Value = serde_saphyr::from_str(&values)?;
+    for (name, image) in values["images"].as_object().context("no images")? {
+        let image = image.as_str().context("an image is no text")?;
+        let is_pinned = image.contains('@') && said.contains(&format!("{name}: {image}\n"));
+        ensure!(image.is_empty() || is_pinned, "{name}: {said}");
+    }
+    Ok(())
+}
+
+#[test]
+fn an_image_that_is_not_found_is_an_error() -> Result<()> {
+    let only_pinned_fails = format!("[[ $2 != *@* ]] && echo {DIGEST}");
+    for (client, answer, said, is_unchanged) in [
+        ("crane", "echo denied >&2; exit 1", "denied", true),
+        ("skopeo", "exit 1", "daemon:249e2001", true),
+        ("docker", "echo Name: table", "rdma:v1.0.0", true),
+        ("podman", "", "failed to find crane, skopeo or docker", true),
+        ("crane", &only_pinned_fails, "cni:v1.0.0@sha256:1234", false),
+    ] {
+        let tools = StandIns::new()?;
+        tools.add(client, answer)?;
+        let (outcome, values) = update_images(&tools, "make images KEEP_VERSIONS=1", IMAGES)?;
+        let error = outcome.failed()?;
+        ensure!(error.contains(said), "{client}: {error}");
+        ensure!((values == IMAGES) == is_unchanged, "{client}: {values}");
+    }
+    Ok(())
+}
+
+#[test]
+fn a_mistyped_option_upgrades_no_image() -> Result<()> {
+    let tools = StandIns::new()?;
+    let (outcome, values) = update_images(&tools, "deploy/update-images.sh --keep", IMAGES)?;
+    ensure!(outcome.code == Some(2) && values == IMAGES, "{outcome:?}");
     Ok(())
 }
