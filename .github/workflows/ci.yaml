@@ -4,8 +4,10 @@ on:
   push:
     branches: [main]
   pull_request:
+  # release.yaml runs these jobs for a tag. It grants them only `contents: read`.
+  workflow_call:
 
-# A newer push replaces the run of an older one.
+# A newer push replaces the run of an older one. A caller with the same group would deadlock.
 concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
@@ -26,8 +28,10 @@ jobs:
         with:
           go-version: stable
           cache: false
-      # The control plane, Helm and cargo-deny take long to build.
+      # The control plane, Helm and cargo-deny take long to build. A release runs no cached
+      # program, because each of its jobs can upload files that the release then signs.
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        if: github.ref_type != 'tag'
         with:
           path: |
             ~/.cache/sriov-operator
@@ -35,7 +39,10 @@ jobs:
             ~/.cargo/advisory-dbs
           key: ci-${{ hashFiles('Cargo.lock', 'tests/**/go.sum', '.ci/*') }}
           restore-keys: ci-
-      - run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
+      # With `stable`, the new lints of a Rust release would fail unrelated pull requests.
+      - run: rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt && rustup default "$RUST"
+        env:
+          RUST: 1.95.0
       # The API server calls webhooks at port 443, and the tests of the image enter a user namespace.
       - run: sudo sysctl net.ipv4.ip_unprivileged_port_start=443 kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
@@ -56,6 +63,18 @@ jobs:
           push: false
           cache-from: type=gha
           cache-to: type=gha,mode=max
+
+  # Fails unless each default image of the chart is in its registry. The runner has skopeo.
+  default-images:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make images KEEP_VERSIONS=1
 
   # The command line also runs on macOS.
   macos:
