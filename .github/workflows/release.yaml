@@ -27,8 +27,15 @@ jobs:
           echo "version=$version" >>"$GITHUB_OUTPUT"
           echo "registry=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}" >>"$GITHUB_OUTPUT"
 
-  image:
+  # Each job that pushes or signs needs this one.
+  ci:
     needs: version
+    permissions:
+      contents: read
+    uses: ./.github/workflows/ci.yaml
+
+  image:
+    needs: [version, ci]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:
@@ -139,7 +146,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [version, binaries, manifests]
+    needs: [version, ci, binaries, manifests]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
