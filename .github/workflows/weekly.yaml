@@ -1,0 +1,38 @@
+# Runs the tests that take too long for each push, and looks for new advisories of the dependencies.
+name: Weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions: {}
+
+jobs:
+  long:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: stable
+          cache: false
+      # Reads the cache of ci.yaml, which matches only with the same paths.
+      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: |
+            ~/.cache/sriov-operator
+            ~/.cargo/registry
+            ~/.cargo/advisory-dbs
+          key: ci-${{ hashFiles('Cargo.lock', 'tests/**/go.sum', '.ci/*') }}
+          restore-keys: ci-
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      # The API server calls webhooks at port 443.
+      - run: sudo sysctl net.ipv4.ip_unprivileged_port_start=443
+      # Without --keep-going, a failed test would hide a new advisory.
+      - run: make long deny --keep-going
