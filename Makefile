@@ -29,7 +29,7 @@ undeploy: ## uninstall the operator from the cluster of kubectl; the CRDs and yo
 demo: tools ## show the operator on a real API server; KEEP=1 waits before the end, KUBECONFIG_DEMO=file uses that cluster, DEMO_SVG=file records it
 	@programs=; \
 	if [[ -z "$${KUBECONFIG_DEMO:-}" ]]; then programs="etcd kube-apiserver"; [[ "$${KEEP:-0}" == 0 ]] || programs+=" kubectl"; fi; \
-	$(call set_up,$$programs,build --bin sriov-operator --example demo); \
+	$(call set_up,$$programs,build --bins --example demo); \
 	if [[ -n "$${KUBECONFIG_DEMO:-}" ]]; then exec $(CARGO) run --quiet --example demo; fi; \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example demo
 

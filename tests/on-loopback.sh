@@ -24,6 +24,8 @@ fi
 loopback_up='{ ip link set lo up || ifconfig lo up; } 2>/dev/null'
 if unshare -Urn sh -c "$loopback_up" 2>/dev/null; then
   echo "port 443 cannot be used here, so the command runs in its own network namespace" >&2
+  # The demo then tells the user how to enter the namespace.
+  export OWN_NETWORK_NAMESPACE=1
   exec unshare -Urn sh -c "$loopback_up && exec \"\$@\"" sh "$@"
 fi
 

@@ -20,6 +20,25 @@ use crate::support::user::User;
 use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{NAMESPACE, assets, manifests, world};
 
+/// The commands that work in each cluster of the demo.
+const COMMANDS: &str = "
+kubectl sriov status
+kubectl sriov nics
+kubectl sriov vfs
+kubectl -n sriov-network-operator get sriovoperatorconfigs,sriovnetworknodestates,daemonsets
+kubectl create --dry-run=server -f tests/demo/impossible-policy.yaml
+kubectl create --dry-run=server -o yaml -f tests/demo/pod.yaml
+kubectl delete mutatingwebhookconfiguration network-resources-injector-config
+";
+/// The way out of the failed rollout.
+const REPAIR: &str = "
+# The canary still fails. Its pods run no container, so they have no logs. Take the change back:
+kubectl sriov explain node/worker-0
+kubectl sriov plan --server-side -f tests/demo/policy.yaml
+kubectl apply --server-side -f tests/demo/policy.yaml
+kubectl sriov rollout status
+";
+
 /// The cluster and the operator of the demo.
 pub(crate) struct Stage {
     // Fields are dropped in this order.
@@ -156,29 +175,27 @@ impl Stage {
 
     /// Commands to try while the cluster runs.
     pub(crate) fn hints(&self) -> String {
-        let provided = self
-            .cluster
-            .as_ref()
-            .and_then(|_| assets::binary("kubectl").ok());
-        let kubectl =
-            provided.map_or_else(|| "kubectl".to_owned(), |path| path.display().to_string());
-        let operator = operator::binary().map_or_else(
-            |_| "sriov-operator".to_owned(),
-            |path| path.display().to_string(),
-        );
+        let mut programs = vec![operator::binary()];
+        if self.cluster.is_some() {
+            programs.push(assets::binary("kubectl"));
+        }
+        let folders = programs.iter().flatten().filter_map(|it| it.parent());
+        let folders: Vec<String> = folders.map(|it| it.display().to_string()).collect();
         let kubeconfig = self.kubeconfig.display();
+        let mut entry = String::new();
+        if std::env::var_os("OWN_NETWORK_NAMESPACE").is_some() {
+            entry = format!(
+                "# First enter the network namespace of the demo. This command starts a new shell.\n\
+                 nsenter --target {} --user --net --preserve-credentials\n\n",
+                std::process::id()
+            );
+        }
+        let root = manifests::root().display();
+        let folders = folders.join(":");
+        let repair = if self.cluster.is_some() { REPAIR } else { "" };
         format!(
-            "export KUBECONFIG={kubeconfig}\nalias kubectl={kubectl}\nalias sriov-operator={operator}\n\
-             kubectl config set-context --current --namespace={NAMESPACE}\n\
-             kubectl get sriovoperatorconfigs,sriovnetworknodestates,daemonsets,services\n\
-             kubectl get sriovoperatorconfig default -o yaml\n\
-             sriov-operator status\n\
-             sriov-operator nics\n\
-             sriov-operator vfs\n\
-             sriov-operator explain node/worker-0\n\
-             kubectl create --dry-run=server -f tests/demo/impossible-policy.yaml\n\
-             kubectl create --dry-run=server -o yaml -f tests/demo/pod.yaml\n\
-             kubectl delete mutatingwebhookconfiguration network-resources-injector-config"
+            "{entry}cd {root}\nexport KUBECONFIG={kubeconfig}\nexport PATH={folders}:$PATH\n\
+             {COMMANDS}{repair}"
         )
     }
 

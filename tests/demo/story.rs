@@ -137,7 +137,7 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
         .main_step(
             "you create a pod that names the network fast twice: it gets two VFs",
             async || {
-                let pod = stage.admin.create(&manifest("pod.yaml")?).await?;
+                let pod = new_pod(stage).await?;
                 let resources = &pod["spec"]["containers"][0]["resources"];
                 ensure!(
                     resources["limits"]["openshift.io/fast_nics"] == "2",
@@ -277,7 +277,7 @@ async fn switch_injector(stage: &Stage, on: bool) -> Result<Value> {
         json!({})
     };
     eventually(PATIENCE, "the API server to follow", async || {
-        let pod = stage.admin.ask_create(&another_pod()?).await?.object()?;
+        let pod = new_pod(stage).await?;
         let resources = &pod["spec"]["containers"][0]["resources"];
         ensure!(*resources == wanted, "a pod has {resources}");
         Ok(resources.clone())
@@ -325,8 +325,11 @@ pub(crate) fn manifest(name: &str) -> Result<Value> {
         .with_context(|| format!("{name} is empty"))
 }
 
-fn another_pod() -> Result<Value> {
-    let mut pod = manifest("pod.yaml")?;
-    pod["metadata"]["name"] = "another".into();
-    Ok(pod)
+/// Returns the pod of the demo as the API server would store it.
+async fn new_pod(stage: &Stage) -> Result<Value> {
+    stage
+        .admin
+        .ask_create(&manifest("pod.yaml")?)
+        .await?
+        .object()
 }

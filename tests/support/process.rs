@@ -2,6 +2,7 @@
 //! child (if `setpriv` is installed). The output goes to a file.
 
 use std::fs::{File, OpenOptions};
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{LazyLock, OnceLock, mpsc};
@@ -40,6 +41,8 @@ impl Process {
             command
                 .args(["--pdeathsig", "KILL", "--"])
                 .arg(launch.program);
+            // Ctrl-C would end the control plane before the demo has taken its last steps.
+            command.process_group(0);
             command
         } else {
             Command::new(launch.program)

@@ -11,7 +11,7 @@ use super::NAMESPACE;
 use super::kinds::{DAEMON_SET, DEPLOYMENT, NODE, POD, text};
 use super::user::User;
 
-const PERIOD: Duration = Duration::from_millis(250);
+const PERIOD: Duration = Duration::from_millis(500);
 
 /// Gives each DaemonSet of the operator's namespace its pods, until it is dropped.
 pub(crate) struct DaemonSetPods {
