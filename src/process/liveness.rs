@@ -104,7 +104,7 @@ mod tests {
     };
 
     /// Longer than it takes to notice anything.
-    const LONG: Duration = Duration::from_mins(5);
+    const LONG: Duration = Duration::from_secs(300);
 
     #[tokio::test(start_paused = true)]
     async fn only_a_process_that_is_cut_off_by_itself_is_unhealthy() {

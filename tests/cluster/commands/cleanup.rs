@@ -244,7 +244,7 @@ async fn missing_rights_are_named_and_the_rest_is_deleted() -> Result<()> {
     let complaint = cli::run(&kubeconfig, &["cleanup", "--timeout=5m"])
         .await?
         .failed()?;
-    ensure!(began.elapsed() < Duration::from_mins(1), "{complaint}");
+    ensure!(began.elapsed() < Duration::from_secs(60), "{complaint}");
     for line in [
         "DaemonSet sriov-device-plugin",
         "Secret sriov-operator-ca",
