@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs tiers of tests, and prints the time of each step. A step that fails does not stop the others.
+# Runs tiers of tests, and prints the time of each step and the total. A step that fails does not
+# stop the others.
 #
 #   run.sh [all]   runs all tests.
 #   run.sh core    runs the unit tests, the offline tests and the cluster tests of core.txt.
@@ -19,18 +20,26 @@ cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}
 part=${1:-all}
 times=()
-status=0
+failed=()
+results=$(mktemp)
+trap 'rm -f "$results"' EXIT
+# The names of passing tests contain words such as "denied", so only a subject lists them.
+format=terse
+[[ -z $subject ]] || format=pretty
 
 step() {
   local name=$1 started=$SECONDS
   shift
-  "$@" || status=1
+  "$@" || failed+=("$name")
   times+=("$(printf '%-14s %4d s' "$name" $((SECONDS - started)))")
 }
 
+# Runs a test harness, and keeps its output for the total.
+counted() { "$@" --format "$format" | tee -a "$results"; }
+
 # suite THREADS ARGUMENT...: runs the tests of the suite that the arguments select.
 suite() {
-  tests/on-loopback.sh "$cargo" test --test suite -- --test-threads "$@"
+  counted tests/on-loopback.sh "$cargo" test --test suite -- --test-threads "$@"
 }
 
 # Runs the tests of a tier of the suite. The harness joins several filters with "or", so the other tiers are skipped instead.
@@ -110,13 +119,13 @@ done
 cluster_threads=$(tests/threads.sh)
 
 step set-up set_up
-((status == 0)) || exit 1
+((${#failed[@]} == 0)) || exit 1
 if [[ $part != all ]]; then
   split_suite
 fi
 for tier in "${tiers[@]}"; do
   case $tier in
-    unit) step unit "$cargo" test --no-fail-fast --lib --test fuzz -- "$subject" ;;
+    unit) step unit counted "$cargo" test --no-fail-fast --lib --test fuzz -- "$subject" ;;
     offline) step offline suite_tier offline "$(nproc)" ;;
     cluster) step cluster cluster_tier ;;
     timed) step timed suite_tier timed 1 ;;
@@ -126,4 +135,6 @@ printf 'time of %s\n' "${times[@]}"
 if [[ $part == core ]]; then
   echo "left to make test-all: ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
 fi
-exit "$status"
+for name in "${failed[@]}"; do echo "failed: $name"; done
+awk '/^test result: / { passed += $4; failed += $6 } END { printf "%d passed, %d failed\n", passed, failed }' "$results"
+((${#failed[@]} == 0))

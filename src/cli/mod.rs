@@ -212,7 +212,7 @@ fn complete(arguments: &[OsString]) -> Result<ExitCode> {
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
     let completions = completion::complete(&command::<KubectlPlugin>(), &words);
-    output::print(&mut std::io::stdout().lock(), &completions)?;
+    output::print(&mut output::stdout(), &completions)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -140,6 +140,26 @@ fn the_number_of_cluster_tests_follows_the_cores() -> Result<()> {
 }
 
 #[test]
+fn a_run_of_the_tests_ends_with_the_total() -> Result<()> {
+    let tools = tools()?;
+    for (failed, code, total) in [(0, 0, "7 passed, 0 failed"), (1, 1, "7 passed, 1 failed")] {
+        let harness = format!(
+            "[[ $* != *--no-run* ]] || exit 0
+            echo 'test result: ok. 3 passed; 0 failed; 1 ignored'
+            echo 'test result: other. 4 passed; {failed} failed; 0 ignored'
+            exit {failed}"
+        );
+        tools.add("cargo", &harness)?;
+        let run = tools.run("TIER=unit THREADS=1 tests/run.sh", &[])?;
+        ensure!(
+            run.code == Some(code) && run.out.lines().last() == Some(total),
+            "{run:?}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [

@@ -14,7 +14,7 @@ use super::manifests::root;
 /// The real tools in `PATH`. No other one is there, so that a script reaches neither a cluster nor
 /// a registry.
 const REAL_TOOLS: &str = "awk basename bash cat chmod cp cut date dirname flock grep ln make mkdir mktemp mv rm sed sha256sum sleep \
-    sort tail timeout";
+    sort tail tee timeout";
 
 /// A directory with the tools, the cache and the temporary files of a script.
 pub(crate) struct StandIns(TempDir);

@@ -1,8 +1,6 @@
 //! Completes commands and flags: `sriov-operator completion` prints a script for a shell, and
 //! `kubectl_complete-sriov` answers kubectl.
 
-use std::io::stdout;
-
 use anyhow::Result;
 use clap::{Arg, Command, builder::StyledStr};
 use clap_complete::Shell;
@@ -29,7 +27,7 @@ impl CompletionCommand {
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut program, "sriov-operator", &mut script);
         let script = String::from_utf8(script)?;
-        output::print(&mut stdout().lock(), &script).map(drop)
+        output::print(&mut output::stdout(), &script).map(drop)
     }
 }
 

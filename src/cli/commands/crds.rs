@@ -1,6 +1,6 @@
 //! `sriov-operator crds`: prints the CRDs.
 
-use std::{fs::File, io::stdout, path::PathBuf};
+use std::{fs::File, path::PathBuf};
 
 use anyhow::{Context, Result};
 
@@ -28,7 +28,7 @@ pub(crate) struct CrdsCommand {
 impl CrdsCommand {
     pub(crate) fn run(&self) -> Result<()> {
         let Some(directory) = &self.directory else {
-            return output::objects(&mut stdout().lock(), self.output, &crd::all());
+            return output::objects(&mut output::stdout(), self.output, &crd::all());
         };
         for crd in crd::all() {
             let plural = crd["spec"]["names"]["plural"].as_str().unwrap_or_default();

@@ -1,8 +1,6 @@
 //! `sriov-operator images`: prints the images that this version deploys, for mirrors and air-gapped
 //! sites.
 
-use std::io::stdout;
-
 use anyhow::Result;
 
 use crate::cli::{
@@ -27,6 +25,6 @@ impl ImagesCommand {
         let images = DeployedImage::all()?;
         let lines = images.iter().flat_map(|image| [image.image.as_str(), "\n"]);
         let text = || Ok(lines.collect());
-        output::report(&mut stdout().lock(), self.output, &images, text).map(drop)
+        output::report(&mut output::stdout(), self.output, &images, text).map(drop)
     }
 }

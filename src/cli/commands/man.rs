@@ -1,6 +1,6 @@
 //! `sriov-operator man`: prints the manual pages.
 
-use std::{fs, io::stdout, path::PathBuf};
+use std::{fs, path::PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Command;
@@ -22,7 +22,7 @@ impl ManCommand {
     pub(crate) fn run(&self, program: Command) -> Result<()> {
         for (name, page) in pages(program)? {
             let Some(directory) = &self.directory else {
-                return output::print(&mut stdout().lock(), &page).map(drop);
+                return output::print(&mut output::stdout(), &page).map(drop);
             };
             let path = directory.join(format!("{name}.1"));
             fs::write(&path, page)

@@ -6,12 +6,13 @@ mod program;
 pub(crate) mod progress;
 mod report;
 mod shortened;
+mod streams;
 mod table;
 mod text;
 
 use std::{
     env,
-    io::{ErrorKind, IsTerminal, Write, stdout},
+    io::{self, ErrorKind, IsTerminal, Write},
     process::ExitCode,
 };
 
@@ -23,6 +24,7 @@ use serde_json::{Value, json};
 pub(crate) use self::{
     report::{Report, TextStyle},
     shortened::{Shortened, join_names},
+    streams::stdout,
     text::{BAD, ColoredText, GOOD, STRONG, paint, render, templates},
 };
 use crate::{
@@ -74,7 +76,7 @@ impl ReportArgs {
     pub(crate) fn print(self, result: &impl Report) -> Result<bool> {
         let style =
             TextStyle::of_stdout(self.color.is_enabled(), self.output == ReportFormat::Wide);
-        report(&mut stdout().lock(), self.output, result, || {
+        report(&mut stdout(), self.output, result, || {
             Ok(result.render(style)?)
         })
     }
@@ -106,7 +108,7 @@ impl ColorArgs {
             ColorChoice::Never => false,
             ColorChoice::Auto => {
                 let has_colors = env::var_os("TERM").is_some_and(|terminal| terminal != "dumb");
-                has_colors && !is_set("NO_COLOR") && stdout().is_terminal()
+                has_colors && !is_set("NO_COLOR") && io::stdout().is_terminal()
             }
         }
     }
@@ -163,7 +165,7 @@ pub(crate) fn print_progress(text: impl std::fmt::Display) {
 /// Prints one line to standard error.
 pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
     let text = program::with_name(&text.to_string(), program::name());
-    let _ = writeln!(std::io::stderr(), "{}", escape_control(&text));
+    let _ = writeln!(streams::stderr(), "{}", escape_control(&text));
 }
 
 pub(crate) fn print_warning(text: impl std::fmt::Display) {

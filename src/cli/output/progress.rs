@@ -3,13 +3,13 @@
 
 use std::{
     env,
-    io::{IsTerminal, Write, stderr},
+    io::{self, IsTerminal, Write},
     time::Duration,
 };
 
 use tokio::time::Instant;
 
-use super::print_to_stderr;
+use super::{print_to_stderr, streams::stderr};
 use crate::settings::format_duration;
 
 const CLEAR_LINE: &str = "\r\x1b[K";
@@ -29,7 +29,7 @@ impl ProgressLines {
         Self {
             shown: Vec::new(),
             started: Instant::now(),
-            is_terminal: can_erase && stderr().is_terminal(),
+            is_terminal: can_erase && io::stderr().is_terminal(),
             updates: 0,
         }
     }

@@ -19,7 +19,7 @@ mod stored_fields;
 mod tests;
 mod workloads;
 
-use std::{io::stdout, path::PathBuf, process::ExitCode};
+use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::Result;
 
@@ -107,7 +107,7 @@ impl DiffCommand {
         let report = process::runtime()?.block_on(self.report(documents))?;
         let losses = report.print_losses(self.color.is_enabled());
         if self.output == DiffFormat::Diff {
-            output::print(&mut stdout().lock(), &losses)?;
+            output::print(&mut output::stdout(), &losses)?;
         } else {
             // Programs read the standard output of the other formats.
             for loss in &report.losses {
@@ -118,7 +118,7 @@ impl DiffCommand {
             output::print_warning(warning);
         }
         let text = report.print(self.output, self.color.is_enabled())?;
-        output::print(&mut stdout().lock(), &text)?;
+        output::print(&mut output::stdout(), &text)?;
         if !report.losses.is_empty() && !report.changes.is_empty() {
             // A long diff moves the losses off the screen.
             output::print_warning("read the losses at the beginning of the output");

@@ -17,7 +17,7 @@ mod targets;
 mod tests;
 mod vfs;
 
-use std::{io::stdout, process::ExitCode};
+use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 
@@ -85,7 +85,7 @@ impl GenerateCommand {
                 return Ok(false);
             }
         };
-        let mut out = stdout().lock();
+        let mut out = output::stdout();
         match self.output {
             ObjectFormat::Yaml => output::print(&mut out, &draft.text).map(drop)?,
             ObjectFormat::Json => output::objects(&mut out, self.output, &draft.objects)?,

@@ -14,7 +14,6 @@ mod tests;
 
 use std::{
     fs,
-    io::stdout,
     net::{IpAddr, SocketAddr},
     path::{Path, PathBuf},
     process::ExitCode,
@@ -78,7 +77,7 @@ impl ProbeCommand {
             fs::write(path, &text)
                 .with_context(|| format!("failed to write {}", path.display()))?;
         }
-        output::print(&mut stdout().lock(), &text).map(drop)
+        output::print(&mut output::stdout(), &text).map(drop)
     }
 
     async fn observe(&self) -> Result<ProbeReport> {

@@ -5,7 +5,7 @@
 
 mod config;
 
-use std::{io::stdout, path::PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::Arg;
@@ -114,7 +114,7 @@ impl RenderCommand {
     pub(crate) fn run(self) -> Result<()> {
         let output = self.output;
         let (objects, notes) = self.rendered()?;
-        output::objects(&mut stdout().lock(), output, &objects)?;
+        output::objects(&mut output::stdout(), output, &objects)?;
         for warning in &notes.warnings {
             output::print_warning(warning);
         }

@@ -1,6 +1,6 @@
 //! `rollout pause` and `rollout resume`: set or remove the annotation that pauses a rollout.
 
-use std::{fmt::Debug, io::stdout, process::ExitCode};
+use std::{fmt::Debug, process::ExitCode};
 
 use anyhow::{Context, Result, bail};
 use kube::{
@@ -80,7 +80,7 @@ impl PauseArgs {
         if !paused {
             report.still_paused = find_paused(&cluster).await;
         }
-        output::report(&mut stdout().lock(), self.output, &report, || {
+        output::report(&mut output::stdout(), self.output, &report, || {
             Ok(report.text())
         })?;
         Ok(ExitCode::SUCCESS)

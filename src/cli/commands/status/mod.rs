@@ -140,7 +140,7 @@ impl StatusCommand {
         match args.output {
             ReportFormat::Json if self.watch => args.output = ReportFormat::JsonLine,
             ReportFormat::Text | ReportFormat::Wide if self.watch && stdout().is_terminal() => {
-                output::print(&mut stdout(), "\x1b[H\x1b[2J")?;
+                output::print(&mut output::stdout(), "\x1b[H\x1b[2J")?;
             }
             _ => {}
         }

@@ -15,7 +15,7 @@ mod tests;
 
 use std::{
     fs::{self, File},
-    io::{ErrorKind, stdout},
+    io::ErrorKind,
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     process::ExitCode,
@@ -118,7 +118,7 @@ impl SupportBundleCommand {
                 &report,
             )?)
         };
-        output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
+        output::report(&mut output::stdout(), self.output, &report, text).map(drop)
     }
 }
 

@@ -1,7 +1,5 @@
 //! `sriov-operator version`: the versions of this program, of the operator and of Kubernetes.
 
-use std::io::stdout;
-
 use anyhow::Result;
 use serde::Serialize;
 
@@ -131,7 +129,7 @@ impl VersionCommand {
             report.cluster = Some(process::runtime()?.block_on(Box::pin(self.read())));
         }
         let text = || report.text();
-        output::report(&mut stdout().lock(), self.output, &report, text).map(drop)
+        output::report(&mut output::stdout(), self.output, &report, text).map(drop)
     }
 
     async fn read(&self) -> ClusterVersions {
