@@ -206,6 +206,36 @@ async fn the_injector_can_be_disabled_and_enabled() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_operator_webhook_can_be_disabled_and_enabled() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    let admin = &scene.admin().clone();
+    let mut invalid = policy("invalid");
+    invalid["spec"]["numVfs"] = 500.into();
+    scene
+        .ready_with(&json!({ "enableOperatorWebhook": false }))
+        .await?;
+    scene.has_webhooks(INJECTOR_WEBHOOK).await?;
+    scene
+        .is_deleted(SERVICE, "operator-webhook-service")
+        .await?;
+    eventually(PATIENCE, "the API server to stop its calls", async || {
+        let stored = admin.ask_create(&invalid).await?.object()?;
+        ensure!(stored["spec"]["priority"].is_null(), "defaulted: {stored}");
+        Ok(())
+    })
+    .await?;
+
+    scene
+        .ready_with(&json!({ "enableOperatorWebhook": true }))
+        .await?;
+    scene.has_webhooks(&BOTH.concat()).await?;
+    scene.is_called().await?;
+    let answer = admin.ask_create(&invalid).await?;
+    ensure!(answer.denied_by() == Some(DeniedBy::Webhook), "{answer:?}");
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
 async fn deleted_objects_are_created_again() -> Result<()> {
     delete_objects().await.map(drop)
 }
