@@ -18,6 +18,27 @@
 {{- end -}}
 {{- include "sriov-operator.checkInstallations" . -}}
 {{- include "sriov-operator.checkConfig" . -}}
+{{- include "sriov-operator.checkServiceCa" . -}}
+{{- end -}}
+
+{{/*
+Fails if one upgrade changes to the service CA and to another backend. The service CA issues only
+for a changed Service, and a Service changes only after the new backend has its certificate.
+*/}}
+{{- define "sriov-operator.checkServiceCa" -}}
+{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .) -}}
+{{- $live := dict -}}
+{{- range dig "spec" "template" "spec" "containers" list $deployment -}}
+{{- range .env -}}
+{{- $_ := set $live .name .value -}}
+{{- end -}}
+{{- end -}}
+{{- $wanted := merge (deepCopy .Values.operator.extraEnv) (include "sriov-operator.environment" . | fromYaml) -}}
+{{- $serving := get $live "ADMISSION_SERVING" -}}
+{{- $isNewCa := and (eq (get $live "CLUSTER_TYPE") "kubernetes") (eq $wanted.CLUSTER_TYPE "openshift") -}}
+{{- if and $isNewCa $serving (ne $serving $wanted.ADMISSION_SERVING) -}}
+{{- fail (printf "one upgrade cannot change both operator.clusterType and operator.admissionControllers.serving. First upgrade with operator.clusterType=openshift and operator.admissionControllers.serving=%s, and wait until the SriovOperatorConfig is Ready. Then change operator.admissionControllers.serving" $serving) -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Fails if Helm would adopt a terminating config. The new operator would finish the deletion, and no config would remain. */}}

@@ -6,7 +6,9 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::support::chart;
-use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, text};
+use crate::support::issuer::{CONFIGURATIONS, Issuer, Role, StandIn, live_bundle};
+use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, SERVICE, text};
+use crate::support::load::Load;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
 use crate::support::{NAMESPACE, world};
@@ -112,11 +114,68 @@ async fn after_a_change_to_in_process_the_workloads_are_deleted() -> Result<()> 
     .await?;
     let service = scene
         .admin()
-        .must_get(crate::support::kinds::SERVICE, "operator-webhook-service")
+        .must_get(SERVICE, "operator-webhook-service")
         .await?;
     let selected = text(&service, "/spec/selector/app.kubernetes.io~1name");
     ensure!(selected == "sriov-operator", "{service}");
     scene.is_ready().await
+}
+
+/// Restarts the operator with cert-manager and another backend. The Certificates come after the
+/// restart, so only the annotations of the webhook configurations can bring their CA.
+async fn change_mode_and_backend(mut scene: Scene, serving: &str) -> Result<()> {
+    let admin = &scene.admin().clone();
+    scene.operator.stop().await?;
+    chart::grant(admin, serving).await?;
+    scene.operator.keep_waits();
+    scene.operator.set("ADMISSION_SERVING", serving);
+    let cert_manager = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED";
+    scene.operator.set(cert_manager, "true");
+    scene.operator.argument("--rotation-settle-time=1s");
+    scene.operator.start()?;
+    scene.operator.ready().await?;
+    let load = Load::start(admin, 10).await?;
+    scene
+        .is_not_ready("OperatorConfigSyncFailed", &["new backend"])
+        .await?;
+
+    let issuer = Issuer::new("cert-manager")?;
+    let ca = issuer.bundle();
+    let _stand_in = StandIn::start(admin, Role::CertManager, issuer);
+    let mut pods = Vec::new();
+    if serving == "dedicated" {
+        pods.push(scene.run_pod_of("operator-webhook", 11).await?);
+        pods.push(scene.run_pod_of("network-resources-injector", 12).await?);
+    }
+    eventually(2 * PATIENCE, "the CA of cert-manager alone", async || {
+        for (kind, name) in CONFIGURATIONS {
+            let bundle = live_bundle(admin, kind, name).await?;
+            ensure!(bundle == ca, "{name} has another CA bundle");
+        }
+        Ok(())
+    })
+    .await?;
+    scene.is_ready().await?;
+    let service = admin.must_get(SERVICE, "operator-webhook-service").await?;
+    let selected = text(&service, "/spec/selector/app.kubernetes.io~1name");
+    let is_in_process = selected == "sriov-operator";
+    ensure!(is_in_process == pods.is_empty(), "{service}");
+    load.stop().await.has_no_failures(1)
+}
+
+#[tokio::test]
+async fn one_upgrade_changes_to_cert_manager_and_to_dedicated_serving() -> Result<()> {
+    change_mode_and_backend(Scene::registered().await?, "dedicated").await
+}
+
+#[tokio::test]
+async fn one_upgrade_changes_to_cert_manager_and_to_in_process_serving() -> Result<()> {
+    let mut scene = start_dedicated().await?;
+    scene.configure(&both_webhooks()).await?;
+    let _operator_webhook = scene.run_pod_of("operator-webhook", 11).await?;
+    let _injector = scene.run_pod_of("network-resources-injector", 12).await?;
+    scene.is_ready().await?;
+    change_mode_and_backend(scene, "in-process").await
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::support::cluster::Cluster;
 use crate::support::helm::{Helm, Objects, RELEASE, chart, path, values_file};
-use crate::support::kinds::{CRD, DAEMON_SET, NAMESPACES};
+use crate::support::kinds::{CRD, DAEMON_SET, DEPLOYMENT, NAMESPACES};
 use crate::support::{NAMESPACE, manifests};
 
 const PLUGIN: &str = "sriov-device-plugin";
@@ -92,4 +92,34 @@ async fn the_operator_asks_for_reserved_cpus_only_if_its_namespace_allows_them()
         ensure!(asks == allowed.is_some(), "{annotations}");
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn the_service_ca_and_another_backend_need_two_upgrades() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    manifests::namespace(cluster.admin(), NAMESPACE).await?;
+    let values = |platform: &str, serving: &str| {
+        let webhooks = json!({ "serving": serving });
+        json!({ "operator": { "clusterType": platform, "admissionControllers": webhooks } })
+    };
+    let both = values("openshift", "dedicated");
+    // A new installation can have both values.
+    render(&cluster, Helm::Four, &both)?;
+    let upgrade = async |values: &Value| {
+        let objects = render(&cluster, Helm::Four, values)?;
+        let mut deployment = objects.get(DEPLOYMENT.name, RELEASE)?.clone();
+        deployment["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm".into();
+        deployment["metadata"]["annotations"] = json!({
+            "meta.helm.sh/release-name": RELEASE, "meta.helm.sh/release-namespace": NAMESPACE,
+        });
+        cluster.admin().apply(&deployment).await
+    };
+    upgrade(&values("kubernetes", "in-process")).await?;
+    for helm in Helm::BOTH {
+        let error = render(&cluster, helm, &both).err().map(|it| it.to_string());
+        let error = error.unwrap_or_default();
+        ensure!(error.contains("First upgrade with"), "{helm:?}: {error}");
+    }
+    upgrade(&values("openshift", "in-process")).await?;
+    upgrade(&both).await.map(drop)
 }

@@ -46,6 +46,7 @@ use crate::{
     },
     controllers::{ControllerContext, ControllerInputs},
     rules::render::Component,
+    settings::CertificateMode,
 };
 
 /// The pause between two calls through the Service, and between two checks if this process is
@@ -281,12 +282,7 @@ impl WebhookPlanner {
     ) {
         plan.step = BackendStep::Preparing;
         let missing = if let Err(missing) = certificate_check {
-            // The replicas serve a certificate of the operator's CA only after the configurations
-            // contain this CA. So the configurations change first, if the API server still accepts
-            // the old certificate.
-            let has_own_ca =
-                matches!(webhook.ca_bundle, CaBundle::Own(bundle) if !bundle.is_empty());
-            if !(has_own_ca && webhook.is_accepted()) {
+            if !self.can_change_issuer_first(webhook) {
                 plan.step = BackendStep::Blocked;
             }
             Some(missing.clone())
@@ -311,6 +307,21 @@ impl WebhookPlanner {
         plan.step = BackendStep::Moved;
         plan.requeue_within(self.context.settings.process.shutdown_delay);
         state.moved_at = Some(Instant::now());
+    }
+
+    /// Returns true if the configurations can change while the new backend lacks its certificate.
+    /// The replicas serve a certificate only after the configurations contain its CA, so both
+    /// changes would otherwise wait for each other.
+    fn can_change_issuer_first(&self, webhook: &DeployedWebhook<'_>) -> bool {
+        match webhook.ca_bundle {
+            CaBundle::Own(bundle) => !bundle.is_empty() && webhook.is_accepted(),
+            // cert-manager adds its CA only to a configuration that asks for it. The service CA
+            // would replace the bundle, but issue nothing before the Service changes.
+            CaBundle::Others(_) => {
+                self.context.settings.certificate_mode() == CertificateMode::CertManager
+                    && webhook.registered().any(|(_, live)| live.is_own)
+            }
+        }
     }
 
     /// Returns what the operator waits for before the wanted backend can answer calls, and requeues
