@@ -1,7 +1,7 @@
 # A comment that opens with "--" is the text of the table in README.md.
 
 operator:
-  # -- Replicas. All of them serve the webhooks. Only the leader changes the cluster.
+  # -- Replicas. All of them serve the webhooks. Only the leader changes the cluster. 0 stops the operator, as a restore needs.
   replicas: 2
   # -- Address of the metrics. Empty: `:8080`, with `hostNetwork` `:9645`. `"0"` turns the metrics off.
   metricsBindAddress: ""

@@ -167,6 +167,7 @@ fn helm_explains_invalid_values() -> Result<()> {
         (json!({ "cleanup": null }), "--reset-then-reuse-values"),
         (json!({ "operator": { "replica": 3 } }), "replica"),
         (json!({ "operator": { "replicas": "two" } }), "replicas"),
+        (json!({ "operator": { "replicas": -1 } }), "replicas"),
         (
             json!({ "operator": { "clusterType": "nomad" } }),
             "clusterType",
