@@ -13,4 +13,5 @@ pub(crate) mod faults;
 pub(crate) mod install;
 pub(crate) mod networks;
 mod nodes;
+mod procedures;
 mod rollout;

@@ -26,16 +26,21 @@ pub(crate) enum Helm {
 impl Helm {
     pub(crate) const BOTH: [Self; 2] = [Self::Three, Self::Four];
 
-    /// Runs Helm and returns the output, even if the command fails.
-    pub(crate) fn attempt(self, arguments: &[&str]) -> Result<Output> {
-        let binary = match self {
+    /// Returns the path of this Helm.
+    pub(crate) fn program(self) -> Result<PathBuf> {
+        let name = match self {
             Self::Three => "helm3",
             Self::Four => "helm4",
         };
+        Ok(directory()?.join(name))
+    }
+
+    /// Runs Helm and returns the output, even if the command fails.
+    pub(crate) fn attempt(self, arguments: &[&str]) -> Result<Output> {
         // Helm must not use the configuration of the user.
         let home =
             Path::new(option_env!("CARGO_TARGET_TMPDIR").unwrap_or("target/tmp")).join("helm");
-        Command::new(directory()?.join(binary))
+        Command::new(self.program()?)
             .args(arguments)
             .envs(
                 ["CACHE", "CONFIG", "DATA"].map(|what| (format!("HELM_{what}_HOME"), home.clone())),
@@ -43,7 +48,7 @@ impl Helm {
             .env_remove("KUBECONFIG")
             .stdin(Stdio::null())
             .output()
-            .with_context(|| format!("failed to run {binary}"))
+            .with_context(|| format!("failed to run Helm {self:?}"))
     }
 
     /// Runs Helm and returns the output. Fails with the error message of Helm.

@@ -30,6 +30,7 @@
 //! rights      -> the wait for changed roles
 //! scene       -> a cluster with the installed operator, for most tests
 //! cli         -> the commands for users
+//! shell       -> the shell in which the commands of the pages run
 //! audit       -> the requests of the operator in the audit log
 //! stand_ins   -> the tools that a script calls
 //! ```
@@ -64,6 +65,7 @@ pub(crate) mod proxy;
 pub(crate) mod ready_pods;
 pub(crate) mod rights;
 pub(crate) mod scene;
+pub(crate) mod shell;
 pub(crate) mod stand_ins;
 pub(crate) mod user;
 pub(crate) mod wait;

@@ -2,26 +2,23 @@
 //! server with a running operator.
 
 use crate::offline::docs::pages;
+use crate::support::NAMESPACE;
+use crate::support::helm::Helm;
 use crate::support::kinds::{CONFIG, MUTATING, VALIDATING};
-use crate::support::manifests::root;
-use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
+use crate::support::shell::Shell;
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, assets};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use std::path::Path;
-use std::process::Stdio;
-use std::time::Duration;
 
 #[tokio::test]
 async fn documented_commands_work_on_a_cluster() -> Result<()> {
     let mut scene = Scene::registered().await?;
-    let home = home_of_admin(&scene)?;
+    let shell = Shell::new(&scene.cluster, Helm::Four)?;
     for page in pages::all()? {
         for block in page.blocks()? {
             if block.marks().any(|mark| mark == "on-cluster") {
-                run(&block.text, home.path()).await.with_context(|| {
+                shell.run(&block.text).await.with_context(|| {
                     format!("{}, line {}", page.path.display(), block.lines.start + 1)
                 })?;
                 // The next block needs a config that is ready. A busy API server can call deleted
@@ -70,57 +67,12 @@ async fn the_removal_of_a_leaked_ca_reaches_every_webhook() -> Result<()> {
         admin.create(&object).await?;
     }
 
-    let blocks = pages::Page::read("certs/cert-manager/README.md")?.blocks()?;
-    let mut blocks = blocks.iter();
-    let block = blocks.find(|block| block.marks().any(|mark| mark == "e2e:replace-bundles"));
-    let script = &block.context("the page has no commands")?.text;
-    run(script, home_of_admin(&scene)?.path()).await?;
+    let shell = Shell::new(&scene.cluster, Helm::Four)?;
+    shell.run(&pages::commands("e2e:replace-bundles")?).await?;
 
     for (kind, name) in configurations {
         let entries = admin.must_get(kind, name).await?["webhooks"].to_string();
         ensure!(entries.matches(new).count() == 2, "{name}: {entries}");
     }
-    Ok(())
-}
-
-/// Creates a home directory with the kubeconfig of an administrator.
-fn home_of_admin(scene: &Scene) -> Result<tempfile::TempDir> {
-    let home = tempfile::tempdir()?;
-    std::fs::create_dir(home.path().join(".kube"))?;
-    let kubeconfig = home.path().join(".kube/config");
-    std::fs::copy(scene.cluster.admin_kubeconfig(), kubeconfig)?;
-    Ok(home)
-}
-
-/// Runs a script as a user in the repository, whose home directory contains a kubeconfig. There are
-/// no other variables.
-async fn run(script: &str, home: &Path) -> Result<()> {
-    let program = binary()?;
-    let own = program.parent().context("the program has no directory")?;
-    let kubectl = assets::binary("kubectl")?;
-    let tools = kubectl.parent().context("kubectl has no directory")?;
-    let path = std::env::var("PATH").unwrap_or_default();
-    let shell = tokio::process::Command::new("bash")
-        .args(["-euo", "pipefail", "-c", script])
-        .current_dir(root())
-        .env_clear()
-        .env("HOME", home)
-        .env(
-            "PATH",
-            format!("{}:{}:{path}", own.display(), tools.display()),
-        )
-        .stdin(Stdio::null())
-        .kill_on_drop(true)
-        .output();
-    let output = tokio::time::timeout(Duration::from_secs(180), shell)
-        .await
-        .with_context(|| format!("it does not end: {script}"))??;
-    ensure!(
-        output.status.success(),
-        "{script}ended with {}\n{}{}",
-        output.status,
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
     Ok(())
 }

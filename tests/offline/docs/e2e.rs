@@ -1,5 +1,6 @@
 //! The end-to-end suite runs the commands of the pages: it extracts each code block with a mark
-//! such as `e2e:install`.
+//! such as `e2e:install`. The tests in `tests/cluster/procedures` also run the blocks with a mark
+//! such as `test:back-up`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,9 +32,10 @@ fn the_suite_runs_the_commands_that_the_pages_show() -> Result<()> {
                             .split_whitespace()
                             .any(|word| ["install", "upgrade", "uninstall"].contains(&word))
                 });
+                let has_test = block.marks().any(|mark| mark.starts_with("test:"));
                 ensure!(
-                    !changes_release,
-                    "{place}: tests/e2e/run.sh does not run this block"
+                    has_test || !changes_release,
+                    "{place}: neither tests/e2e/run.sh nor a cluster test runs this block"
                 );
                 continue;
             };
@@ -55,6 +57,26 @@ fn the_suite_runs_the_commands_that_the_pages_show() -> Result<()> {
         shown
             .get(name)
             .with_context(|| format!("no page has a block with the mark e2e:{name}"))?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_cluster_test_runs_each_block_with_its_mark() -> Result<()> {
+    let mut tests = String::new();
+    for file in std::fs::read_dir(root().join("tests/cluster/procedures"))? {
+        tests += &std::fs::read_to_string(file?.path())?;
+    }
+    for page in pages::all()? {
+        for block in page.blocks()? {
+            for mark in block.marks().filter(|mark| mark.starts_with("test:")) {
+                ensure!(
+                    tests.contains(&format!("\"{mark}\"")),
+                    "{}: no test in tests/cluster/procedures runs {mark}",
+                    page.path.display()
+                );
+            }
+        }
     }
     Ok(())
 }

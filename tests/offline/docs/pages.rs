@@ -45,6 +45,18 @@ pub(crate) fn all() -> Result<Vec<Page>> {
     Ok(pages)
 }
 
+/// Returns the commands of the block with a mark, such as `e2e:install`.
+pub(crate) fn commands(mark: &str) -> Result<String> {
+    for page in all()? {
+        for block in page.blocks()? {
+            if block.marks().any(|found| found == mark) {
+                return Ok(block.text_without_indentation());
+            }
+        }
+    }
+    bail!("no page has a block with the mark {mark}")
+}
+
 fn collect(directory: &Path, deep: bool, pages: &mut Vec<Page>) -> Result<()> {
     for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();

@@ -1,0 +1,7 @@
+//! The procedures whose failure hurts. Each test runs the commands of the pages with the real Helm
+//! and kubectl.
+
+mod certificates;
+mod outage;
+mod release;
+mod restore;

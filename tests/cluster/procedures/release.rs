@@ -1,0 +1,161 @@
+//! A cluster in which the operator runs as the Deployment of a Helm release says.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+
+use crate::offline::docs::pages::commands;
+use crate::support::cluster::Cluster;
+use crate::support::config_daemons::{ConfigDaemons, set_ready};
+use crate::support::helm::{Helm, RELEASE, environment};
+use crate::support::kinds::{CONFIG_MAP, DEPLOYMENT, Kind, NODE, NODE_STATE, text};
+use crate::support::load::is_answered;
+use crate::support::operator::Operator;
+use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
+use crate::support::ready_pods::{DaemonSetPods, finish_rollout};
+use crate::support::shell::Shell;
+use crate::support::user::User;
+use crate::support::wait::{PATIENCE, eventually};
+use crate::support::world;
+
+const TURN: Duration = Duration::from_millis(500);
+
+/// A cluster with two nodes. One process stands for all replicas of the Deployment.
+pub(super) struct Release {
+    // The fields are dropped in this order.
+    replica: Option<Operator>,
+    proxy: ServiceProxy,
+    _pods: DaemonSetPods,
+    cluster: Cluster,
+    pub(super) shell: Shell,
+    pub(super) daemons: ConfigDaemons,
+    /// False if the Services lead to no new replica, as behind a firewall.
+    pub(super) is_reachable: bool,
+    /// The number of replicas that have started, which gives each one its address.
+    started: u8,
+}
+
+impl Release {
+    /// Returns a cluster with nodes, Multus and one definition, but nothing of the operator.
+    pub(super) async fn missing(helm: Helm) -> Result<Self> {
+        let cluster = Cluster::boot().await?;
+        let admin = cluster.admin();
+        let mut seeds = world::seeds()?;
+        seeds.retain(|seed| Kind::of(seed).is_ok_and(|it| it != NODE_STATE && it != CONFIG_MAP));
+        world::load(admin, &seeds).await?;
+        for node in admin.list(NODE).await? {
+            set_ready(admin, text(&node, "/metadata/name"), true).await?;
+        }
+        Ok(Self {
+            replica: None,
+            proxy: ServiceProxy::start(admin.client(), PROBED_OFTEN),
+            _pods: DaemonSetPods::start(admin),
+            shell: Shell::new(&cluster, helm)?,
+            daemons: ConfigDaemons::default(),
+            is_reachable: true,
+            started: 0,
+            cluster,
+        })
+    }
+
+    /// Installs the chart as its page says, and waits until the API server calls the webhooks.
+    pub(super) async fn installed(helm: Helm) -> Result<Self> {
+        let mut release = Self::missing(helm).await?;
+        release
+            .follow(&["e2e:create-namespace", "e2e:install", "e2e:wait"])
+            .await?;
+        release.run("kubectl sriov status --wait").await?;
+        is_answered(release.admin()).await?;
+        Ok(release)
+    }
+
+    pub(super) fn admin(&self) -> &User {
+        self.cluster.admin()
+    }
+
+    /// Runs the blocks of the pages with these marks in one shell.
+    pub(super) async fn follow(&mut self, marks: &[&str]) -> Result<()> {
+        let blocks = marks.iter().map(|mark| commands(mark));
+        self.run(&blocks.collect::<Result<String>>()?).await
+    }
+
+    /// Runs a script, while the replicas follow the Deployment and the nodes follow their specs.
+    pub(super) async fn run(&mut self, script: &str) -> Result<()> {
+        let has_ended = Cell::new(false);
+        let shell = self.shell.clone();
+        let user = async {
+            let result = shell.run(script).await;
+            has_ended.set(true);
+            result
+        };
+        let cluster = async {
+            // The last turn begins after the last command.
+            let mut is_last = false;
+            while !is_last {
+                is_last = has_ended.get();
+                self.turn().await?;
+                tokio::time::sleep(TURN).await;
+            }
+            Ok(())
+        };
+        tokio::try_join!(user, cluster).map(drop)
+    }
+
+    async fn turn(&mut self) -> Result<()> {
+        if let Some(deployment) = self.admin().get(DEPLOYMENT, RELEASE).await?
+            && deployment["status"]["observedGeneration"] != deployment["metadata"]["generation"]
+        {
+            self.roll_out(&deployment).await?;
+        }
+        // Only the operator deploys the config daemons.
+        if self.started > 0 {
+            self.daemons.turn(self.cluster.admin()).await?;
+        }
+        Ok(())
+    }
+
+    /// Stops the old replica after the new one is ready, as a rolling update does.
+    async fn roll_out(&mut self, deployment: &Value) -> Result<()> {
+        let mut next = None;
+        if deployment["spec"]["replicas"] != 0 {
+            next = Some(self.start_replica(deployment).await?);
+        }
+        if let Some(mut old) = std::mem::replace(&mut self.replica, next) {
+            self.proxy.remove(old.pod().ip);
+            old.stop().await?;
+        }
+        finish_rollout(self.admin(), deployment).await
+    }
+
+    async fn start_replica(&mut self, deployment: &Value) -> Result<Operator> {
+        self.started += 1;
+        let mut replica = self.cluster.operator(self.started).await?;
+        for (name, value) in environment(&deployment["spec"]["template"]["spec"])? {
+            if !["NAMESPACE", "POD_NAME"].contains(&name.as_str()) {
+                replica.set(&name, &value);
+            }
+        }
+        replica.argument("--rotation-settle-time=3s");
+        replica.start()?;
+        replica.ready().await?;
+        if self.is_reachable {
+            self.proxy.add(replica.pod());
+            eventually(PATIENCE, "the proxy to know the replica", async || {
+                ensure!(self.proxy.is_ready(replica.pod().ip), "it is not ready");
+                Ok(())
+            })
+            .await?;
+        }
+        Ok(replica)
+    }
+}
+
+impl Drop for Release {
+    fn drop(&mut self) {
+        if let Some(replica) = &self.replica {
+            eprintln!("the end of the operator's log:\n{}", replica.log(60));
+        }
+    }
+}
