@@ -80,6 +80,7 @@ LABEL org.opencontainers.image.title="sriov-operator" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /out/sriov-operator /usr/bin/sriov-operator
 COPY LICENSE /usr/share/doc/sriov-operator/LICENSE
+COPY NOTICE /usr/share/doc/sriov-operator/NOTICE
 COPY --from=build /out/THIRD-PARTY-LICENSES /usr/share/doc/sriov-operator/THIRD-PARTY-LICENSES
 # Without these settings, glibc keeps freed memory. docs/develop/benchmarks.md has the measurement.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072 MALLOC_TRIM_THRESHOLD_=131072

@@ -32,7 +32,7 @@ check_version() {
   grep -q "^## .*$version" CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
   ! grep -q "https://HOME" SECURITY-INSIGHTS.yml || fail "replace HOME in SECURITY-INSIGHTS.yml by the address of the repository"
   ! sed -n '/^images:/,/^[a-z]/p' deploy/chart/values.yaml | grep -E '^  [A-Za-z]+: [^"@]+$' >&2 ||
-    fail "these images have no digest: run make images"
+    fail "these images have no digest: run make images KEEP_VERSIONS=1"
   echo "$version"
 }
 
@@ -71,7 +71,7 @@ binary() {
   esac
   folder=sriov-operator-$version-$platform
   mkdir -p "$files" "target/$folder"
-  cp "target/$target/dist/sriov-operator" LICENSE "target/$folder/"
+  cp "target/$target/dist/sriov-operator" LICENSE NOTICE "target/$folder/"
   deploy/licenses.sh "$target" >"target/$folder/THIRD-PARTY-LICENSES"
   # kubectl finds its plugin and the completions of the plugin by these names.
   ln -sf sriov-operator "target/$folder/kubectl-sriov"

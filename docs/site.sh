@@ -3,17 +3,25 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
+# shellcheck source=tests/programs.sh
+source tests/programs.sh
+
 version=0.5.4
+conda_version=0.5.2
 PATH=$PWD/target/tools/bin:$PATH
 # A compilation takes minutes, so any installed release of the same minor version is good enough.
 if [[ $(mdbook --version 2>/dev/null) != *" v${version%.*}."* ]]; then
-  echo "site: installing mdBook $version ..." >&2
-  cargo install --quiet --locked --root target/tools mdbook@$version --no-default-features --features search
+  if downloaded=$(conda_forge "mdbook=$conda_version" mdbook); then
+    PATH=$downloaded:$PATH
+  else
+    echo "site: installing mdBook $version ..." >&2
+    cargo install --quiet --locked --root target/tools mdbook@$version --no-default-features --features search
+  fi
 fi
 
 rm -rf target/site
 mkdir -p target/site/src
-git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE deny.toml benches/instructions.json |
+git ls-files --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE NOTICE deny.toml benches/instructions.json |
   xargs tar -c | tar -x -C target/site/src
 cp docs/book.toml target/site/
 # The summary is at the root of the site, one folder above its place in the repository.

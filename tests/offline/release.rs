@@ -91,7 +91,7 @@ fn a_release_links_for_the_old_glibc_and_checks_its_archive() -> Result<()> {
     }
     let release = "mkdir -p deploy
         cp \"$ROOT\"/deploy/{release,check-glibc}.sh deploy
-        cp \"$ROOT\"/{Cargo.toml,LICENSE} .
+        cp \"$ROOT\"/{Cargo.toml,LICENSE,NOTICE} .
         install /dev/null deploy/licenses.sh
         XDG_CACHE_HOME=$PWD/cache PATH=$PWD/tools:$PATH deploy/release.sh binary aarch64-unknown-linux-gnu";
     link(folder, "libc.so.6", "GLIBC_2.17")?;
