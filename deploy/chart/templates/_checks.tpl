@@ -18,26 +18,35 @@
 {{- end -}}
 {{- include "sriov-operator.checkInstallations" . -}}
 {{- include "sriov-operator.checkConfig" . -}}
-{{- include "sriov-operator.checkServiceCa" . -}}
+{{- include "sriov-operator.checkModeChange" . -}}
 {{- end -}}
 
-{{/*
-Fails if one upgrade changes to the service CA and to another backend. The service CA issues only
-for a changed Service, and a Service changes only after the new backend has its certificate.
-*/}}
-{{- define "sriov-operator.checkServiceCa" -}}
+{{/* Fails if registered webhooks would deadlock on their way to another certificate mode. */}}
+{{- define "sriov-operator.checkModeChange" -}}
+{{- $api := "admissionregistration.k8s.io/v1" -}}
+{{- $kind := "MutatingWebhookConfiguration" -}}
+{{- if or (lookup $api $kind "" "sriov-operator-webhook-config") (lookup $api $kind "" "network-resources-injector-config") -}}
 {{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .) -}}
 {{- $live := dict -}}
 {{- range dig "spec" "template" "spec" "containers" list $deployment -}}
 {{- range .env -}}
-{{- $_ := set $live .name .value -}}
+{{- $_ := set $live .name (.value | default "") -}}
 {{- end -}}
 {{- end -}}
 {{- $wanted := merge (deepCopy .Values.operator.extraEnv) (include "sriov-operator.environment" . | fromYaml) -}}
-{{- $serving := get $live "ADMISSION_SERVING" -}}
-{{- $isNewCa := and (eq (get $live "CLUSTER_TYPE") "kubernetes") (eq $wanted.CLUSTER_TYPE "openshift") -}}
-{{- if and $isNewCa $serving (ne $serving $wanted.ADMISSION_SERVING) -}}
-{{- fail (printf "one upgrade cannot change both operator.clusterType and operator.admissionControllers.serving. First upgrade with operator.clusterType=openshift and operator.admissionControllers.serving=%s, and wait until the SriovOperatorConfig is Ready. Then change operator.admissionControllers.serving" $serving) -}}
+{{- /*
+The service CA follows the Services, and those change only after a new backend has its certificate.
+The upstream operator lacks ADMISSION_SERVING, and always has another backend.
+*/ -}}
+{{- $platform := get $live "CLUSTER_TYPE" -}}
+{{- if and (has $platform (list "kubernetes" "openshift")) (ne $platform $wanted.CLUSTER_TYPE) (ne (get $live "ADMISSION_SERVING") $wanted.ADMISSION_SERVING) -}}
+{{- fail (printf "operator.clusterType changes the issuer of the certificates, so it cannot change together with operator.admissionControllers.serving, or in a migration. First upgrade with operator.clusterType=%s, and wait until the SriovOperatorConfig is Ready. Then change operator.clusterType" $platform) -}}
+{{- end -}}
+{{- /* The running replicas would not publish the new CA, so that no new replica becomes ready. */ -}}
+{{- $isGenerated := and (eq (include "sriov-operator.certificateMode" .) "cert-manager") .Values.operator.admissionControllers.certificates.certManager.generateSelfSigned -}}
+{{- if and $isGenerated (hasKey $live "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_CA_CRT") (eq $platform "kubernetes") (not (get $live "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED")) -}}
+{{- fail "cert-manager would replace your provided certificates before the webhooks trust its CA. First upgrade with certManager.enabled=false and custom.enabled=false below operator.admissionControllers.certificates, and delete the two serving Secrets after the rollout. Then enable cert-manager. See docs/operate/certificates.md" -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

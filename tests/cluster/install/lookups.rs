@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::support::cluster::Cluster;
 use crate::support::helm::{Helm, Objects, RELEASE, chart, path, values_file};
-use crate::support::kinds::{CRD, DAEMON_SET, DEPLOYMENT, NAMESPACES};
+use crate::support::kinds::{CRD, DAEMON_SET, DEPLOYMENT, MUTATING, NAMESPACES};
 use crate::support::{NAMESPACE, manifests};
 
 const PLUGIN: &str = "sriov-device-plugin";
@@ -115,11 +115,21 @@ async fn the_service_ca_and_another_backend_need_two_upgrades() -> Result<()> {
         cluster.admin().apply(&deployment).await
     };
     upgrade(&values("kubernetes", "in-process")).await?;
+    // Without a webhook, no change has to wait.
+    render(&cluster, Helm::Four, &both)?;
+    let webhooks = json!({
+        "apiVersion": MUTATING.api_version, "kind": MUTATING.name,
+        "metadata": { "name": "network-resources-injector-config" },
+    });
+    cluster.admin().create(&webhooks).await?;
     for helm in Helm::BOTH {
         let error = render(&cluster, helm, &both).err().map(|it| it.to_string());
         let error = error.unwrap_or_default();
         ensure!(error.contains("First upgrade with"), "{helm:?}: {error}");
     }
-    upgrade(&values("openshift", "in-process")).await?;
-    upgrade(&both).await.map(drop)
+    upgrade(&values("kubernetes", "dedicated")).await?;
+    upgrade(&both).await?;
+    let back = upgrade(&values("kubernetes", "in-process")).await;
+    ensure!(back.is_err(), "one upgrade takes both changes back");
+    Ok(())
 }

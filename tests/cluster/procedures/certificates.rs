@@ -13,6 +13,12 @@ use crate::support::manifests;
 use crate::support::user::User;
 use crate::support::wait::{PATIENCE, eventually};
 
+async fn create_crds_of_cert_manager(admin: &User) -> Result<()> {
+    let crds = [("Issuer", "issuers"), ("Certificate", "certificates")]
+        .map(|(kind, plural)| manifests::stand_in("cert-manager.io", kind, plural, "Namespaced"));
+    manifests::apply(admin, &crds).await
+}
+
 /// Waits until the webhook configurations trust only this CA.
 async fn trust_only(admin: &User, ca: &str) -> Result<()> {
     // Several reconciles follow each other, with the waits of a real cluster between them.
@@ -46,9 +52,7 @@ async fn leave_mode(release: &mut Release, cert_manager: Option<StandIn>) -> Res
 async fn no_call_fails_on_the_way_to_cert_manager_and_back() -> Result<()> {
     let mut release = Release::installed(Helm::Four).await?;
     let admin = &release.admin().clone();
-    let crds = [("Issuer", "issuers"), ("Certificate", "certificates")]
-        .map(|(kind, plural)| manifests::stand_in("cert-manager.io", kind, plural, "Namespaced"));
-    manifests::apply(admin, &crds).await?;
+    create_crds_of_cert_manager(admin).await?;
     let load = Load::start(admin, 10).await?;
 
     let issuer = Issuer::new("cert-manager")?;
@@ -78,6 +82,12 @@ async fn no_call_fails_on_the_way_to_provided_certificates_and_back() -> Result<
     release.follow(&steps).await?;
     let ca = std::fs::read_to_string(release.shell.home().join("ca.crt"))?;
     trust_only(admin, &ca).await?;
+
+    // cert-manager would replace the Secrets, and no new replica would become ready.
+    create_crds_of_cert_manager(admin).await?;
+    let direct = release.follow(&["e2e:use-cert-manager"]).await;
+    let error = direct.err().map(|it| it.to_string()).unwrap_or_default();
+    ensure!(error.contains("First upgrade with"), "{error}");
 
     release.follow(&["test:keep-secrets"]).await?;
     leave_mode(&mut release, None).await?;
