@@ -8,18 +8,20 @@ use crate::offline::docs::pages::commands;
 use crate::support::helm::Helm;
 use crate::support::kinds::{CONFIG, CONFIG_MAP, Kind, NAD, NETWORK, NODE_STATE, POLICY, POOL};
 use crate::support::user::User;
+use crate::support::wait::{PATIENCE, eventually};
 use crate::support::world;
 
-const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
+const WINDOW: &str = "sriovnetwork.openshift.io/rollout-window";
 const CANARIES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
 
 /// The parts of a cluster that a restore must bring back.
-const RESTORED: [(Kind, &str, &str); 8] = [
+const RESTORED: [(Kind, &str, &str); 9] = [
     (NODE_STATE, "worker-0", "/spec"),
     (NODE_STATE, "worker-1", "/spec"),
     (POLICY, "fast", "/spec"),
     (POOL, "workers", "/metadata/annotations"),
     (CONFIG, "default", "/spec"),
+    (CONFIG, "default", "/metadata/annotations"),
     (CONFIG_MAP, "nri-control-switches", "/data"),
     (CONFIG_MAP, "sriov-operator-trials", "/data"),
     (NAD, "default/own", "/spec"),
@@ -59,16 +61,22 @@ async fn configured(helm: Helm) -> Result<Release> {
     admin
         .merge(CONFIG_MAP, "nri-control-switches", &switches)
         .await?;
-    let script = "kubectl -n sriov-network-operator wait configmap/sriov-operator-trials --for=create --timeout=2m
-kubectl sriov rollout pause
-kubectl sriov status --wait";
-    release.run(script).await?;
+    // A window that is always open holds nothing, so that it cannot hide a wrong spec.
+    let window = json!({ "metadata": { "annotations": { WINDOW: "00:00-24:00" } } });
+    admin.merge(CONFIG, "default", &window).await?;
+    eventually(PATIENCE, "the stored trials", async || {
+        admin.must_get(CONFIG_MAP, "sriov-operator-trials").await
+    })
+    .await?;
+    release.run("kubectl sriov status --wait").await?;
     Ok(release)
 }
 
 async fn restore_with(helm: Helm) -> Result<()> {
     let mut lost = configured(helm).await?;
     lost.follow(&["test:back-up"]).await?;
+    let again = lost.follow(&["test:back-up"]).await;
+    ensure!(again.is_err(), "a second backup has replaced the first one");
     let before = read_parts(lost.admin()).await?;
     ensure!(before[0]["interfaces"][0]["numVfs"] == 4, "{before:?}");
 
@@ -86,15 +94,7 @@ async fn restore_with(helm: Helm) -> Result<()> {
     ];
     release.follow(&steps).await?;
     let admin = &release.admin().clone();
-    let config = admin.must_get(CONFIG, "default").await?;
-    ensure!(
-        config["metadata"]["annotations"][PAUSED] == "true",
-        "{config}"
-    );
-
-    // The pause would hide a wrong spec.
-    let resume = "kubectl sriov rollout resume && kubectl sriov rollout status";
-    release.run(resume).await?;
+    release.run("kubectl sriov rollout status").await?;
     let after = read_parts(admin).await?;
     ensure!(after == before, "{after:?} was {before:?}");
     for state in admin.list(NODE_STATE).await? {
