@@ -101,7 +101,7 @@ async fn follow_user(stage: &Stage, daemons: &mut ConfigDaemons) {
         eprintln!("failed to act as a config daemon: {error:#}");
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    std::future::pending().await
+    std::future::pending::<()>().await;
 }
 
 /// Writes the collected messages into a file that outlasts the demo.
