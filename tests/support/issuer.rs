@@ -18,6 +18,7 @@ use tokio::task::JoinSet;
 use super::NAMESPACE;
 use super::kinds::{Kind, MUTATING, SECRET, SERVICE, VALIDATING, text};
 use super::user::User;
+use super::wait::eventually;
 
 /// The Services of the webhooks with their serving Secrets.
 pub(crate) const ENDPOINTS: [(&str, &str); 2] = [
@@ -113,6 +114,18 @@ pub(crate) async fn live_bundle(admin: &User, kind: Kind, name: &str) -> Result<
     let live = admin.must_get(kind, name).await?;
     let encoded = text(&live, "/webhooks/0/clientConfig/caBundle");
     Ok(String::from_utf8(STANDARD.decode(encoded)?)?)
+}
+
+/// Waits until the webhook configurations trust only this CA.
+pub(crate) async fn trust_only(admin: &User, ca: &str, patience: Duration) -> Result<()> {
+    eventually(patience, "the CA of the new mode alone", async || {
+        for (kind, name) in CONFIGURATIONS {
+            let bundle = live_bundle(admin, kind, name).await?;
+            ensure!(bundle == ca, "{name} has another CA bundle");
+        }
+        Ok(())
+    })
+    .await
 }
 
 /// The component that a stand-in represents.

@@ -12,6 +12,7 @@ use kube::config::Kubeconfig;
 use serde_json::{Value, json};
 
 use super::dockerfile::FinalStage;
+use super::helm::environment;
 use super::kinds::text;
 use super::probe::Probe;
 use super::process::{Launch, Process, tail};
@@ -147,6 +148,16 @@ impl Operator {
     pub(crate) fn set(&mut self, name: &str, value: &str) {
         self.environment.retain(|(known, _)| known != name);
         self.environment.push((name.to_owned(), value.to_owned()));
+    }
+
+    /// Sets the variables of a Deployment for the next start, except those that name its pod.
+    pub(crate) fn set_environment_of(&mut self, deployment: &Value) -> Result<()> {
+        for (name, value) in environment(&deployment["spec"]["template"]["spec"])? {
+            if !["NAMESPACE", "POD_NAME"].contains(&name.as_str()) {
+                self.set(&name, &value);
+            }
+        }
+        Ok(())
     }
 
     /// Sets the images of the metrics exporter for the next start.

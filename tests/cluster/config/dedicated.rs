@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::support::chart;
-use crate::support::issuer::{CONFIGURATIONS, Issuer, Role, StandIn, live_bundle};
+use crate::support::issuer::{Issuer, Role, StandIn, trust_only};
 use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, SERVICE, text};
 use crate::support::load::Load;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
@@ -147,14 +147,7 @@ async fn change_mode_and_backend(mut scene: Scene, serving: &str) -> Result<()> 
         pods.push(scene.run_pod_of("operator-webhook", 11).await?);
         pods.push(scene.run_pod_of("network-resources-injector", 12).await?);
     }
-    eventually(2 * PATIENCE, "the CA of cert-manager alone", async || {
-        for (kind, name) in CONFIGURATIONS {
-            let bundle = live_bundle(admin, kind, name).await?;
-            ensure!(bundle == ca, "{name} has another CA bundle");
-        }
-        Ok(())
-    })
-    .await?;
+    trust_only(admin, &ca, 2 * PATIENCE).await?;
     scene.is_ready().await?;
     let service = admin.must_get(SERVICE, "operator-webhook-service").await?;
     let selected = text(&service, "/spec/selector/app.kubernetes.io~1name");

@@ -16,8 +16,8 @@ use crate::support::kinds::{
     CONFIG, CRD, DEPLOYMENT, NAMESPACES, ROLE, ROLE_BINDING, text,
 };
 use crate::support::manifests::{self, root};
-use crate::support::operator::binary;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, Scene};
+use crate::support::shell::Shell;
 use crate::support::user::User;
 use crate::support::{NAMESPACE, assets, cli, world};
 
@@ -44,31 +44,12 @@ fn earlier_chart() -> Result<TempDir> {
 }
 
 /// Upgrades the CRDs as the documentation describes, because Helm does not.
-fn upgrade_crds(kubeconfig: &str) -> Result<()> {
+async fn upgrade_crds(cluster: &Cluster) -> Result<()> {
     for page in ["docs/install/upgrade.md", "deploy/chart/README.md"] {
         let page = std::fs::read_to_string(root().join(page))?;
         ensure!(page.contains(UPGRADE_CRDS));
     }
-    let folders = [binary()?, assets::binary("kubectl")?];
-    let mut search: Vec<PathBuf> = folders
-        .iter()
-        .filter_map(|it| Some(it.parent()?.into()))
-        .collect();
-    search.extend(std::env::split_paths(
-        &std::env::var_os("PATH").unwrap_or_default(),
-    ));
-    let output = Command::new("bash")
-        .args(["-o", "pipefail", "-c", UPGRADE_CRDS])
-        .env("PATH", std::env::join_paths(search)?)
-        .env("KUBECONFIG", kubeconfig)
-        .stdin(Stdio::null())
-        .output()?;
-    ensure!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    Ok(())
+    Shell::new(cluster, Helm::Four)?.run(UPGRADE_CRDS).await
 }
 
 #[tokio::test]
@@ -100,7 +81,7 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     Helm::Four.run(&[&install[..], &in_cluster].concat())?;
     let name = "sriovnetworks.sriovnetwork.openshift.io";
     let was = cluster.admin().must_get(CRD, name).await?;
-    upgrade_crds(&kubeconfig)?;
+    upgrade_crds(&cluster).await?;
     let is = cluster.admin().must_get(CRD, name).await?;
     ensure!(was.to_string().contains("Earlier. ") && !is.to_string().contains("Earlier. "));
 
@@ -110,11 +91,7 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     world::load(scene.admin(), &seeds).await?;
     let deployment = scene.admin().must_get(DEPLOYMENT, RELEASE).await?;
     let pod = &deployment["spec"]["template"];
-    for (name, value) in environment(&pod["spec"])? {
-        if !["NAMESPACE", "POD_NAME"].contains(&name.as_str()) {
-            scene.operator.set(&name, &value);
-        }
-    }
+    scene.operator.set_environment_of(&deployment)?;
     let cleanup = Cleanup::prepare(&scene, &kubeconfig).await?;
     let mut before = scene.objects().await?;
     scene.operator.start()?;

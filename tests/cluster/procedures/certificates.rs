@@ -1,35 +1,27 @@
 //! The changes of the certificate mode: `docs/operate/certificates.md` and the pages in `certs`.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::release::Release;
 use crate::support::helm::Helm;
-use crate::support::issuer::{CONFIGURATIONS, Issuer, Role, StandIn, live_bundle};
+use crate::support::issuer::{Issuer, Role, StandIn, trust_only};
 use crate::support::kinds::{SECRET, text};
 use crate::support::load::Load;
 use crate::support::manifests;
 use crate::support::user::User;
 use crate::support::wait::{PATIENCE, eventually};
 
+/// Several reconciles follow each other, with the waits of a real cluster between them.
+const MODE_PATIENCE: Duration = PATIENCE.saturating_mul(4);
+
 async fn create_crds_of_cert_manager(admin: &User) -> Result<()> {
     let crds = [("Issuer", "issuers"), ("Certificate", "certificates")]
         .map(|(kind, plural)| manifests::stand_in("cert-manager.io", kind, plural, "Namespaced"));
     manifests::apply(admin, &crds).await
-}
-
-/// Waits until the webhook configurations trust only this CA.
-async fn trust_only(admin: &User, ca: &str) -> Result<()> {
-    // Several reconciles follow each other, with the waits of a real cluster between them.
-    eventually(4 * PATIENCE, "the CA of the new mode alone", async || {
-        for (kind, name) in CONFIGURATIONS {
-            let bundle = live_bundle(admin, kind, name).await?;
-            ensure!(bundle == ca, "{name} has another CA bundle");
-        }
-        Ok(())
-    })
-    .await
 }
 
 /// Returns to the self-signed mode. The stand-in of cert-manager ends with the Certificates.
@@ -45,7 +37,7 @@ async fn leave_mode(release: &mut Release, cert_manager: Option<StandIn>) -> Res
         Ok(STANDARD.decode(text(&secret, "/data/ca.crt"))?)
     })
     .await?;
-    trust_only(admin, &String::from_utf8(ca)?).await
+    trust_only(admin, &String::from_utf8(ca)?, MODE_PATIENCE).await
 }
 
 #[tokio::test]
@@ -62,7 +54,7 @@ async fn no_call_fails_on_the_way_to_cert_manager_and_back() -> Result<()> {
     release
         .follow(&["e2e:use-cert-manager", "e2e:wait"])
         .await?;
-    trust_only(admin, &ca).await?;
+    trust_only(admin, &ca, MODE_PATIENCE).await?;
 
     leave_mode(&mut release, Some(cert_manager)).await?;
     load.stop().await.has_no_failures(1)
@@ -81,7 +73,7 @@ async fn no_call_fails_on_the_way_to_provided_certificates_and_back() -> Result<
     ];
     release.follow(&steps).await?;
     let ca = std::fs::read_to_string(release.shell.home().join("ca.crt"))?;
-    trust_only(admin, &ca).await?;
+    trust_only(admin, &ca, MODE_PATIENCE).await?;
 
     // cert-manager would replace the Secrets, and no new replica would become ready.
     create_crds_of_cert_manager(admin).await?;

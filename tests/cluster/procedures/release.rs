@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::offline::docs::pages::commands;
 use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{ConfigDaemons, set_ready};
-use crate::support::helm::{Helm, RELEASE, environment};
+use crate::support::helm::{Helm, RELEASE};
 use crate::support::kinds::{CONFIG_MAP, DEPLOYMENT, Kind, NODE, NODE_STATE, text};
 use crate::support::load::is_answered;
 use crate::support::operator::Operator;
@@ -132,11 +132,7 @@ impl Release {
     async fn start_replica(&mut self, deployment: &Value) -> Result<Operator> {
         self.started += 1;
         let mut replica = self.cluster.operator(self.started).await?;
-        for (name, value) in environment(&deployment["spec"]["template"]["spec"])? {
-            if !["NAMESPACE", "POD_NAME"].contains(&name.as_str()) {
-                replica.set(&name, &value);
-            }
-        }
+        replica.set_environment_of(deployment)?;
         replica.argument("--rotation-settle-time=3s");
         replica.start()?;
         replica.ready().await?;
