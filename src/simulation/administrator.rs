@@ -206,7 +206,7 @@ pub(super) fn create_policy(world: &World, intent: &mut Intent) {
         .or_insert_with(|| new_policy(&world.random, number));
 }
 
-fn change_policy(world: &World, intent: &mut Intent) {
+pub(super) fn change_policy(world: &World, intent: &mut Intent) {
     if let Some(number) = some_key(&world.random, intent.policies.keys()) {
         edit_policy(
             &world.random,

@@ -30,7 +30,10 @@ pub(super) struct ConfigDaemon {
     world: Rc<World>,
     server: Rc<Server>,
     has_firmware_plugin: bool,
+    /// The number outlasts a node state that is created again.
     applied_generation: u64,
+    /// A spec has needed the kernel arguments for the IOMMU. No later spec takes them back.
+    wants_iommu: bool,
 }
 
 /// The next reason to reconcile, beside a change of the node state.
@@ -48,6 +51,7 @@ impl ConfigDaemon {
             server,
             has_firmware_plugin,
             applied_generation: 0,
+            wants_iommu: false,
         };
         let mut backoff = FIRST_BACKOFF;
         loop {
@@ -96,7 +100,10 @@ impl ConfigDaemon {
             return Requeue::Never;
         }
         let spec = &state["spec"];
-        let has_drifted = self.any_nic(spec, |nic, entry| !entry.is_null() && nic.differs(entry));
+        let has_drifted = self.wants_iommu && !self.server.truth().has_iommu
+            || any_nic(&self.server, spec, |nic, entry| {
+                !entry.is_null() && nic.differs(entry)
+            });
         if self.applied_generation == state.generation() && !has_drifted {
             self.stay_idle(state);
             return Requeue::Poll;
@@ -117,12 +124,11 @@ impl ConfigDaemon {
             truth.work.is_open = true;
         });
         self.report("InProgress", state["status"]["lastSyncError"].clone());
-        let needs_reboot = self.needs_reboot(spec);
-        let needs_drain = needs_reboot
-            || self.any_nic(spec, |nic, entry| {
-                nic.num_vfs() > 0 && (entry.is_null() || nic.differs(entry))
-            });
-        match self.wait_for_drain(state, needs_drain, needs_reboot) {
+        self.wants_iommu |= needs_iommu(spec);
+        let needed = needed_request(&self.server, spec, self.has_firmware_plugin);
+        let needs_reboot =
+            needed == REBOOT_REQUIRED || self.wants_iommu && !self.server.truth().has_iommu;
+        match self.wait_for_drain(state, needs_reboot || needed != IDLE, needs_reboot) {
             Some(requeue) => requeue,
             None => self.apply(state, needs_reboot).await,
         }
@@ -285,26 +291,16 @@ impl ConfigDaemon {
         true
     }
 
-    fn needs_reboot(&self, spec: &Value) -> bool {
-        needs_iommu(spec) && !self.server.truth().has_iommu
-            || self.any_nic(spec, |nic, entry| self.next_firmware(nic, entry).is_some())
-    }
-
-    /// Returns the number of VFs that the firmware of a NIC must get.
-    fn next_firmware(&self, nic: &Nic, entry: &Value) -> Option<u64> {
-        let wanted = entry["numVfs"].as_u64()?;
-        (self.has_firmware_plugin && nic.is_mellanox() && wanted != nic.total_vfs).then_some(wanted)
-    }
-
     async fn reboot(&self, spec: &Value) {
         self.note("reboots the node");
         self.server.change(|truth| {
             if truth.fault == Some(ServerFault::IgnoresBootSettings) {
                 return truth.record_setback();
             }
-            truth.boots_with_iommu |= needs_iommu(spec);
+            truth.boots_with_iommu |= self.wants_iommu;
             for nic in &mut truth.nics {
-                let next = self.next_firmware(nic, interface(spec, &nic.address()));
+                let entry = interface(spec, &nic.address());
+                let next = next_firmware(nic, entry, self.has_firmware_plugin);
                 nic.next_total_vfs = next.unwrap_or(nic.total_vfs);
             }
         });
@@ -368,14 +364,6 @@ impl ConfigDaemon {
         }
     }
 
-    /// Returns true if `test` is true for a NIC and its entry in the spec, which can be null.
-    fn any_nic(&self, spec: &Value, test: impl Fn(&Nic, &Value) -> bool) -> bool {
-        let truth = self.server.truth();
-        truth
-            .found_nics()
-            .any(|nic| test(nic, interface(spec, &nic.address())))
-    }
-
     fn plugin_pods(&self) -> Vec<Arc<Value>> {
         let mut pods = self.world.pods_on(&self.server.name);
         pods.retain(|pod| pod.label("app") == DEVICE_PLUGIN);
@@ -395,6 +383,39 @@ impl ConfigDaemon {
         journal.detail(&self.server.name, format_args!("the config daemon {what}"));
         journal.count(format!("phase: config daemon {what}"));
     }
+}
+
+/// Returns the request with which a config daemon that has just started answers a spec.
+pub(super) fn needed_request(
+    server: &Server,
+    spec: &Value,
+    has_firmware_plugin: bool,
+) -> &'static str {
+    let changes_firmware =
+        |nic: &Nic, entry: &Value| next_firmware(nic, entry, has_firmware_plugin).is_some();
+    let changes_vfs =
+        |nic: &Nic, entry: &Value| nic.num_vfs() > 0 && (entry.is_null() || nic.differs(entry));
+    if needs_iommu(spec) && !server.truth().has_iommu || any_nic(server, spec, changes_firmware) {
+        REBOOT_REQUIRED
+    } else if any_nic(server, spec, changes_vfs) {
+        DRAIN_REQUIRED
+    } else {
+        IDLE
+    }
+}
+
+/// Returns the number of VFs that the firmware of a NIC must get.
+fn next_firmware(nic: &Nic, entry: &Value, has_firmware_plugin: bool) -> Option<u64> {
+    let wanted = entry["numVfs"].as_u64()?;
+    (has_firmware_plugin && nic.is_mellanox() && wanted != nic.total_vfs).then_some(wanted)
+}
+
+/// Returns true if `test` is true for a NIC and its entry in the spec, which can be null.
+fn any_nic(server: &Server, spec: &Value, test: impl Fn(&Nic, &Value) -> bool) -> bool {
+    let truth = server.truth();
+    truth
+        .found_nics()
+        .any(|nic| test(nic, interface(spec, &nic.address())))
 }
 
 /// Returns the parts of a node state whose change makes the config daemon reconcile.

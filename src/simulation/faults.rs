@@ -291,6 +291,23 @@ fn update_machine_pool(world: &Rc<World>, _: &Rc<Server>) -> bool {
     is_possible
 }
 
+/// Disturbs the next writes or the watches of the operator.
+pub(super) fn disturb_operator(world: &Rc<World>) {
+    let faults: [(&str, Fault); 4] = [
+        ("the leader stops after a write", stop_leader),
+        ("answers get lost", lose_answers),
+        ("writes fail", |world, _| {
+            world.operator.fail_writes(world.random.number(1..=4));
+            true
+        }),
+        ("a watch is delayed", delay_watch),
+    ];
+    let (name, fault) = world.random.pick(&faults);
+    if fault(world, &world.some_server()) {
+        world.journal.step("fault", name);
+    }
+}
+
 fn stop_leader(world: &Rc<World>, _: &Rc<Server>) -> bool {
     world
         .operator

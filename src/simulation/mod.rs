@@ -12,6 +12,7 @@
 //! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
+//! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
 //! | `timers`, `large_pool` | scripted tests of the timers of the operator, with exact limits |
 //!
@@ -40,6 +41,7 @@ mod journal;
 mod kubelet;
 mod large_pool;
 mod machine_pool;
+mod mistakes;
 mod nic;
 mod objects;
 mod offers;

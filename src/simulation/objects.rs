@@ -55,6 +55,7 @@ pub(super) const DESIRED_STATE: &str = "sriovnetwork.openshift.io/desired-state"
 pub(super) const CURRENT_STATE: &str = "sriovnetwork.openshift.io/current-state";
 pub(super) const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
 pub(super) const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
+pub(super) const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
 pub(super) const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
 pub(super) const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 pub(super) const ALLOCATION: &str = "sriovnetwork.openshift.io/device-allocation";

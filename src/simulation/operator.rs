@@ -109,6 +109,7 @@ struct OperatorState {
     current_from: Option<Instant>,
     writes_until_stop: Option<u64>,
     answers_to_lose: u64,
+    writes_to_fail: u64,
     /// The watches whose path contains the text deliver nothing until this time.
     watch_delay: (&'static str, Instant),
 }
@@ -121,6 +122,7 @@ impl Operator {
             current_from: None,
             writes_until_stop: None,
             answers_to_lose: 0,
+            writes_to_fail: 0,
             watch_delay: ("", Instant::now()),
         };
         Self {
@@ -216,6 +218,11 @@ impl Operator {
         self.state.lock().answers_to_lose = answers;
     }
 
+    /// Breaks the connection before each of the next writes.
+    pub(super) fn fail_writes(&self, writes: u64) {
+        self.state.lock().writes_to_fail = writes;
+    }
+
     pub(super) fn delay_watches(&self, path: &'static str, time: Duration) {
         self.state.lock().watch_delay = (path, Instant::now() + time);
     }
@@ -223,7 +230,9 @@ impl Operator {
     /// Cancels the faults that still wait for a write.
     pub(super) fn cancel_faults(&self) {
         let mut state = self.state.lock();
-        (state.writes_until_stop, state.answers_to_lose) = (None, 0);
+        state.writes_until_stop = None;
+        state.answers_to_lose = 0;
+        state.writes_to_fail = 0;
     }
 
     fn client(&self) -> Client {
@@ -242,12 +251,14 @@ impl Operator {
                     "sriov-operator".try_into().unwrap(),
                 );
                 operator.travel(term).await;
+                if is_write && operator.take_failure() {
+                    return Err(broken_connection());
+                }
                 let answer = operator.api.clone().serve(request).await?;
                 let is_lost = is_write && operator.record_write();
                 operator.travel(term).await;
                 if is_lost {
-                    let reset = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
-                    return Err(kube::Error::Service(reset.into()));
+                    return Err(broken_connection());
                 }
                 if !is_watch {
                     return Ok(answer);
@@ -270,6 +281,14 @@ impl Operator {
         if self.state.lock().term != term {
             pending::<()>().await;
         }
+    }
+
+    /// Returns true if the next write does not reach the API server.
+    fn take_failure(&self) -> bool {
+        let mut state = self.state.lock();
+        let fails = state.writes_to_fail > 0;
+        state.writes_to_fail -= u64::from(fails);
+        fails
     }
 
     /// Counts a write. Returns true if its answer is lost.
@@ -298,4 +317,9 @@ impl Operator {
             }
         }
     }
+}
+
+fn broken_connection() -> kube::Error {
+    let reset = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
+    kube::Error::Service(reset.into())
 }

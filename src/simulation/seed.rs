@@ -1,5 +1,5 @@
-//! The course of one seed: the first rollout, the disturbances, the settled cluster, the repair,
-//! and the settled cluster again.
+//! The course of one seed: the first rollout, the disturbances, the repair, and mistakes with their
+//! reverts. The cluster settles after each of the last three.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -21,6 +21,7 @@ use super::{
     fleet::FLEET_EVENTS,
     intent::Intent,
     journal::{Detail, SeedResult},
+    mistakes::{self, MISTAKES},
     objects::ObjectFields,
     repair,
     server::Server,
@@ -82,6 +83,11 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         if repair::begin(&world) || !is_done {
             check_settled(&world, &activity).await;
         }
+        if world.random.percent(60) {
+            mistakes::make_and_revert(&world).await;
+            world.operator.cancel_faults();
+            check_settled(&world, &activity).await;
+        }
         world.journal.take()
     })
 }
@@ -137,6 +143,7 @@ pub(super) fn disturbance_names() -> impl Iterator<Item = String> {
             Disturbance::Action(_) => format!("action: {name}"),
             Disturbance::Fault(_) => format!("fault: {name}"),
         })
+        .chain(MISTAKES.map(|(name, ..)| format!("action: {name}")))
 }
 
 /// Returns the disturbances of this seed with their weights. Each seed leaves out many kinds and

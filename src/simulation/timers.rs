@@ -16,8 +16,8 @@ use super::{
     journal::Detail,
     nic::{Nic, NicGlitch},
     objects::{
-        CANARY_SINCE, CONFIG_DAEMON, CONFIGS, CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE,
-        KEEP_UNTIL, NODES, ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
+        CANARY_READY_SINCE, CANARY_SINCE, CONFIG_DAEMON, CONFIGS, CURRENT_STATE, DRAIN_COMPLETE,
+        EVENTS, IDLE, KEEP_UNTIL, NODES, ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
     },
     operator::Platform,
     random::Random,
@@ -439,14 +439,13 @@ fn the_state_of_a_deleted_node_stays_for_30_minutes_although_the_leader_stops() 
 
 #[test]
 fn the_others_follow_a_canary_after_10_minutes_although_the_leader_stops() {
-    const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
     in_virtual_time(async {
         let world = ready_cluster(3, |intent| add_pool(intent, 1)).await;
         let canary = &world.servers[0];
         let others = &world.servers[1..];
         annotate(&world, (POOLS, POOL), "rollout-canary-nodes", "1").await;
         request_eight_vfs(&world);
-        let is_ready = || world.state(canary).has_annotation(READY_SINCE);
+        let is_ready = || world.state(canary).has_annotation(CANARY_READY_SINCE);
         let ready = wait_for(&world, "a ready canary", is_ready).await;
         assert_eq!(canary.truth().nics[0].num_vfs(), 8);
 

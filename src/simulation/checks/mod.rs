@@ -14,10 +14,12 @@
 //! | 9 | An accident that ends within its wait evicts no pod, removes no VF and reboots no node. | `harm` |
 //! | 10 | With drains, no pod has a VF when its NIC changes, or runs at a reboot. The device plugin and the DRA driver never run together. | `harm` |
 //! | 11 | A cordon that somebody else set before ours stays. | `harm` |
+//! | 12 | When the operator cordons a node, a new config daemon would request that drain too. | `causes` |
 //!
 //! A check takes its facts from the servers, the pods and the intent, and not from marks of the
 //! operator. An excuse is for one node, one cause and a limited time.
 
+mod causes;
 pub(super) mod commands;
 mod drains;
 mod gaps;

@@ -4,6 +4,7 @@
 //! [`GRACE`] allows it.
 
 use super::{
+    causes::CauseChecks,
     drains, harm, holds,
     specs::{self, SpecChecks},
     trials::TrialChecks,
@@ -23,6 +24,7 @@ use crate::{
 
 #[derive(Default)]
 pub(in crate::simulation) struct WriteChecks {
+    causes: CauseChecks,
     specs: SpecChecks,
     trials: TrialChecks,
 }
@@ -37,6 +39,7 @@ impl WriteChecks {
     ) {
         drains::check_write(world, activity, change);
         harm::check_write(world, activity, change);
+        self.causes.check_write(world, activity, change);
         self.trials.check_write(world, activity, change);
         let before = &*change.before;
         let after = &*change.after;
