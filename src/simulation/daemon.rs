@@ -246,7 +246,6 @@ impl ConfigDaemon {
         self.applied_generation = state.generation();
         self.server.change(|truth| {
             truth.applied_spec = spec.clone();
-            truth.has_lost_vfs = false;
             truth.record_idle();
         });
         Requeue::Poll
@@ -282,7 +281,10 @@ impl ConfigDaemon {
             let has_succeeded = server.change(|truth| {
                 let nic = &mut truth.nics[index];
                 nic.reset();
-                entry.is_null() || truth.fault != Some(ServerFault::Fails) && nic.configure(entry)
+                let has_succeeded = entry.is_null()
+                    || truth.fault != Some(ServerFault::Fails) && nic.configure(entry);
+                nic.had_vfs = !entry.is_null() && (nic.had_vfs || has_succeeded);
+                has_succeeded
             });
             if !has_succeeded {
                 return false;

@@ -10,16 +10,13 @@ use tokio::{
 
 use super::{
     administrator,
-    delays::MAX_WATCH_DELAY,
+    delays::{HARMLESS_ABSENCE, MAX_WATCH_DELAY},
     machine_pool,
     nic::NicGlitch,
     objects::{EVENTS, NAMESPACE, NODES, ObjectFields},
     server::{Server, ServerFault, ServerTruth},
     world::World,
 };
-
-/// A server that is absent for longer can exceed the progress timeout of 30 minutes.
-pub(super) const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);
 
 pub(super) type Fault = fn(&Rc<World>, &Rc<Server>) -> bool;
 
@@ -142,15 +139,18 @@ pub(super) fn break_server(world: &Rc<World>, server: &Rc<Server>, fault: Server
     disturb(world, server, duration, move |truth, is_on| {
         truth.fault = is_on.then_some(fault);
         truth.set_plugin_blind(false);
+        truth.set_omits_vfs(is_on && fault == ServerFault::OffersTooFew);
         truth.work.setbacks = 0;
     });
     true
 }
 
-fn reboot(_: &Rc<World>, server: &Rc<Server>) -> bool {
+fn reboot(world: &Rc<World>, server: &Rc<Server>) -> bool {
     let is_up = !server.truth().is_down();
     if is_up {
         server.cut_power();
+        // The progress timeout begins again after the boot, also for a server that keeps failing.
+        world.stay_active_for(server.pace.boot + server.pace.driver_start);
     }
     is_up
 }

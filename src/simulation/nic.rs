@@ -22,6 +22,8 @@ pub(super) struct Nic {
     pub(super) mtu: u64,
     pub(super) is_up: bool,
     pub(super) vfs: Vec<Vf>,
+    /// The config daemon has created VFs, and no spec has removed them since.
+    pub(super) had_vfs: bool,
     /// The pods that have got one of the current VFs.
     pub(super) users: BTreeSet<String>,
     /// The NIC was unreadable when the config daemon should have removed its VFs. They stay until
@@ -61,6 +63,7 @@ impl Nic {
             mtu: DEFAULT_MTU,
             is_up: false,
             vfs: Vec::new(),
+            had_vfs: false,
             users: BTreeSet::new(),
             has_forgotten_vfs: false,
             glitch: None,

@@ -138,7 +138,13 @@ pub(super) fn publish(world: &World, server: &Server, plugin: Option<&RunningPlu
         .api
         .writer("kubelet")
         .merge_status(NODES, &server.name, status);
-    server.change(|truth| truth.offered = devices);
+    server.change(|truth| {
+        for (resource, count) in &devices {
+            let most = truth.most_offered.entry(resource.clone()).or_default();
+            *most = (*most).max(*count);
+        }
+        truth.offered = devices;
+    });
 }
 
 fn slice(node: &str, devices: &BTreeMap<String, u64>) -> Value {

@@ -27,6 +27,7 @@ pub(super) fn begin(world: &Rc<World>) -> bool {
         server.change(|truth| truth.work.setbacks = 0);
         spawn_local(restart_daemon(Rc::clone(world), Rc::clone(server)));
         spawn_local(give_up_canary(Rc::clone(world), Rc::clone(server)));
+        spawn_local(start_again(Rc::clone(world), Rc::clone(server)));
         spawn_local(start_new_trial(Rc::clone(world), Rc::clone(server)));
     }
     administrator::act(
@@ -68,6 +69,23 @@ async fn give_up_canary(world: Rc<World>, server: Rc<Server>) {
         .api
         .writer("kubectl")
         .merge(STATES, &server.name, &patch);
+}
+
+/// Deletes a node state that keeps the settings of a deleted policy, if its condition offers that.
+async fn start_again(world: Rc<World>, server: Rc<Server>) {
+    let is_asked = || {
+        let state = world.state(&server);
+        let message = state.condition("Progressing")["message"].text();
+        world.intent().policies.is_empty()
+            && message.contains("delete its SriovNetworkNodeState")
+            && state.reason("Progressing") == "NoPolicy"
+    };
+    server.wait_until(is_asked).await;
+    world.journal.count("action: delete a kept node state");
+    world
+        .api
+        .writer("kubectl")
+        .delete(STATES, &server.name, None);
 }
 
 /// Removes the trial of a pool whose canaries are gone, if the hold of this node asks for that.

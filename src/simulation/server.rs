@@ -14,6 +14,7 @@ use tokio::{
 };
 
 use super::{
+    delays::HARMLESS_ABSENCE,
     nic::{Nic, NicGlitch},
     random::Random,
 };
@@ -110,8 +111,6 @@ pub(super) struct ServerTruth {
     pub(super) was_drained_alone: bool,
     /// Somebody else has uncordoned the Node after the evictions of its current drain.
     pub(super) is_uncordoned_early: bool,
-    /// A reboot has removed VFs, and the config daemon has not succeeded since.
-    pub(super) has_lost_vfs: bool,
     /// The last spec with which the config daemon has succeeded, or null.
     pub(super) applied_spec: Value,
     /// The last program that has started to offer the VFs is the DRA driver.
@@ -122,6 +121,10 @@ pub(super) struct ServerTruth {
     pub(super) boots_with_iommu: bool,
     /// The number of devices that the node offers of each resource.
     pub(super) offered: BTreeMap<String, u64>,
+    /// The most devices that the node has ever offered of each resource.
+    pub(super) most_offered: BTreeMap<String, u64>,
+    /// The time since which the device plugin omits VFs that it has offered.
+    pub(super) omits_vfs_since: Option<Instant>,
     /// Counts the changes that the config daemon finds only by polling.
     pub(super) host_changes: u64,
     pub(super) has_daemon: bool,
@@ -158,6 +161,8 @@ pub(super) struct SpecWork {
     /// The config daemon no longer needs the drain that it has requested, and does nothing until
     /// its node state changes.
     pub(super) is_asleep: bool,
+    /// The number of times that the server has lost a setting.
+    pub(super) relapses: u32,
     /// The last time that the server lost a setting in a loop.
     pub(super) looped_at: Option<Instant>,
 }
@@ -221,7 +226,6 @@ impl Server {
                 truth.is_failing |= truth.work.boots > 1;
             }
             for nic in &mut truth.nics {
-                truth.has_lost_vfs |= nic.num_vfs() > 0;
                 nic.reset();
                 nic.is_up = false;
             }
@@ -273,6 +277,18 @@ impl ServerTruth {
         }
     }
 
+    pub(super) fn set_omits_vfs(&mut self, omits: bool) {
+        if self.has_lasting_loss() {
+            self.failed_at = Some(Instant::now());
+        }
+        self.omits_vfs_since = (omits && !self.most_offered.is_empty()).then(Instant::now);
+    }
+
+    fn has_lasting_loss(&self) -> bool {
+        self.omits_vfs_since
+            .is_some_and(|since| since.elapsed() >= HARMLESS_ABSENCE)
+    }
+
     pub(super) fn record_setback(&mut self) {
         self.work.setbacks += 1;
         self.is_failing = true;
@@ -299,6 +315,7 @@ impl ServerTruth {
         let is_calm = |at: Instant| at.elapsed() >= LOOP_AFTERMATH;
         !self.is_failing
             && !self.is_plugin_blind
+            && !self.has_lasting_loss()
             && is_over(self.failed_at)
             && self.work.looped_at.is_none_or(is_calm)
     }

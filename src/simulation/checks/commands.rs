@@ -153,7 +153,7 @@ async fn compare(
     world.journal.detail("rollout status", &rollout);
     let mut found = compare_rollout(world, &status, &rollout);
     for server in world.members().filter(|it| takes_part(world, it)) {
-        found.extend(compare_node(&world.state(server), &status, &rollout));
+        found.extend(compare_node(world, server, &status, &rollout));
         let phase = shown_phase(&status, server);
         if FAILED_PHASES.contains(&phase) && is_healthy(world, server) {
             found.push((
@@ -222,8 +222,12 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
     found
 }
 
-fn compare_node(state: &Value, status: &Value, rollout: &Value) -> Vec<Violation> {
+fn compare_node(world: &World, server: &Server, status: &Value, rollout: &Value) -> Vec<Violation> {
+    let state = &world.state(server);
     let name = state.name();
+    let intent = world.intent();
+    // A known limit: `rollout status` omits a node without a policy.
+    let has_policy = intent.policies.values().any(|it| intent.selects(it, name));
     let hold = hold_of(state);
     let shown = status["heldNodes"]
         .items()
@@ -240,7 +244,7 @@ fn compare_node(state: &Value, status: &Value, rollout: &Value) -> Vec<Violation
             "status misses the problem of a condition",
         ),
         (
-            state.is("Degraded") && rollout["state"] != "Failed",
+            state.is("Degraded") && has_policy && rollout["state"] != "Failed",
             "rollout status misses a Degraded node",
         ),
         (

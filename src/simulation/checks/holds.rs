@@ -60,8 +60,9 @@ pub(super) fn is_held_in_outage(world: &World, server: &Server) -> bool {
                 .iter()
                 .any(|at| intent.is_held(&server.name, true, *at))
     };
+    let has_lost_vfs = truth.nics.iter().any(|it| it.had_vfs && it.num_vfs() == 0);
     truth.work.is_open
-        && (truth.has_lost_vfs || hides_vfs)
+        && (has_lost_vfs || hides_vfs)
         && (world.possible_intents().iter().any(holds)
             || specs::may_refuse(world, server)
             || world.has_accident_within(GRACE)
@@ -85,12 +86,6 @@ fn may_add_reboot(world: &World, server: &Server) -> bool {
     state.annotation(DESIRED_STATE) != REBOOT_REQUIRED && server.truth().nics.iter().any(may_reboot)
 }
 
-/// Returns true if an accident can hide the pool of a node. A node without settings does not wait
-/// for the return of a label or a pool.
-pub(super) fn can_miss_pool(world: &World, state: &Value) -> bool {
-    specs::settings(&state["spec"]).is_empty() && world.has_accident_within(GRACE)
-}
-
 pub(super) fn check_new_spec(
     world: &World,
     activity: &Activity,
@@ -99,16 +94,28 @@ pub(super) fn check_new_spec(
 ) {
     let is_in_drain =
         change.before.is_in_drain() || is_within(activity.nodes[&server.name].last_in_drain, GRACE);
-    let is_restoration = specs::is_restoration(server, &change.after["spec"]);
+    let is_restoration = specs::is_restoration(server, &change.after["spec"])
+        || server.truth().is_unplugged && is_reported(&change.after);
     if is_held(world, &server.name, false)
         && !is_in_drain
         && !is_restoration
-        && !can_miss_pool(world, &change.before)
+        && !specs::can_miss_labels(world, &change.before)
     {
         world
             .journal
             .fail(2, "a held node gets a new spec", describe(change));
     }
+}
+
+/// Returns true if the last success of a server has shown the NICs of its spec. The operator must
+/// believe this report while the server is off.
+fn is_reported(state: &Value) -> bool {
+    let status = &state["status"];
+    status["syncStatus"] == "Succeeded"
+        && state["spec"]["interfaces"]
+            .items()
+            .iter()
+            .all(|entry| interface(status, entry["pciAddress"].text())["numVfs"] == entry["numVfs"])
 }
 
 /// Checks a server of a settled cluster.
@@ -122,7 +129,10 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         return;
     }
     let fail = |check, rule| world.journal.fail(check, rule, name);
-    if !state.is("Degraded") && !truth.is_repeating() && offers_less(world, server) {
+    // A known limit: a node with two obstacles can show only one.
+    let is_blocked = state.is("DrainDegraded") && state.is_in_drain();
+    let shows_other_obstacle = is_blocked || state.reason("Progressing") == "NoPolicy";
+    if !state.is("Degraded") && !is_blocked && !truth.is_repeating() && offers_less(world, server) {
         fail(
             6,
             "a held node offers less than before, and is not Degraded",
@@ -153,8 +163,12 @@ pub(super) fn check_settled(world: &World, server: &Server) {
             !nic.differs(entry)
         }
     });
-    let is_revert =
-        !truth.applied_spec.is_null() && specs::is_wanted(world, server, &truth.applied_spec);
+    // A known limit: a node can get its first settings before it has reported a success, so the
+    // operator cannot tell that their removal is a harmless revert.
+    let is_unknown = is_paused && specs::settings(&truth.applied_spec).is_empty();
+    let is_revert = !truth.applied_spec.is_null()
+        && !is_unknown
+        && specs::is_wanted(world, server, &truth.applied_spec);
     if is_drained && !is_paused {
         fail(
             2,
@@ -162,7 +176,7 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         );
     } else if is_revert && (is_drained || has_applied_settings) {
         fail(2, "a hold keeps a node from the spec that it last applied");
-    } else if is_paused && state.reason("Progressing") != "Paused" {
+    } else if is_paused && state.reason("Progressing") != "Paused" && !shows_other_obstacle {
         fail(8, "the conditions of a node do not name its pause");
     }
 }
@@ -184,7 +198,10 @@ fn offers_less(world: &World, server: &Server) -> bool {
         let wanted = wanted.get(resource).unwrap_or(&0);
         // A spec that the node got before the hold can have fewer VFs.
         let stored = stored.get(resource).unwrap_or(&0);
-        truth.offered.get(resource).unwrap_or(&0) + defective < *count.min(wanted).min(stored)
+        // A config daemon also succeeds without a NIC that it cannot read.
+        let most = truth.most_offered.get(resource).unwrap_or(&0) + defective;
+        let expected = most.min(*count.min(wanted).min(stored));
+        truth.offered.get(resource).unwrap_or(&0) + defective < expected
     })
 }
 

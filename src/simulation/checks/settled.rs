@@ -182,6 +182,7 @@ fn names_true_obstacle(world: &World, server: &Server) -> bool {
     let is_held = match state.reason("Progressing") {
         "Paused" => intent.is_paused(name) || intent.exceeds(name, &server.truth().nics),
         "OutsideMaintenanceWindow" => holds::is_held(world, name, true),
+        "NoPolicy" => intent.policies.is_empty(),
         "CanaryFailed" => can_have_failed_canary(world, server),
         _ => false,
     };

@@ -102,6 +102,7 @@ impl SpecChecks {
                 fail("a spec loses settings that the policies still have");
             } else if new.is_some()
                 && nic.glitch.is_none()
+                && !can_miss_labels(world, &change.before)
                 && intents.iter().all(|it| wanted(it) != new)
             {
                 fail("a spec gets settings that the policies do not have");
@@ -118,6 +119,12 @@ impl SpecChecks {
             fail("a spec changes although no NIC gets other settings");
         }
     }
+}
+
+/// Returns true if an accident can hide the pool or a policy of a node. A node without settings
+/// does not wait for the return of a label or a pool.
+pub(super) fn can_miss_labels(world: &World, state: &Value) -> bool {
+    settings(&state["spec"]).is_empty() && world.has_accident_within(GRACE)
 }
 
 /// Returns true if a policy can request more VFs than a NIC of this server has, or has reported.

@@ -1,24 +1,25 @@
-//! Checks that no more nodes get an unproven change than their pool has canaries.
+//! Checks that no more nodes get an unproven change than their pool has canaries, and that no more
+//! existing nodes test any change at the same time.
 //!
 //! The check keeps its own trials. The specs show who has got a change, and the servers show if the
 //! change works. The canary marks and the stored trials count only when a person removes one.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{
-    holds,
-    specs::{self, PolicySettings},
-};
+use super::specs::{self, PolicySettings};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
         delays::GRACE,
         intent::{Intent, NodeGroup, Policy},
-        objects::{ALLOCATION_MOVE, CANARY_SINCE, ObjectFields, TRIALS, interface},
+        objects::{ALLOCATION_MOVE, CANARY_SINCE, CONFIGS, ObjectFields, TRIALS, interface},
         server::Server,
         world::World,
     },
@@ -46,7 +47,11 @@ struct Recipient {
     /// The policy of the change at that time.
     policy: Option<Policy>,
     works_since: Option<Instant>,
+    /// The last time at which the change stopped working.
+    stopped_at: Option<Instant>,
     has_passed: bool,
+    /// The change worked until the Node was deleted, and the Node has not returned.
+    is_freed: bool,
 }
 
 #[derive(Default)]
@@ -55,10 +60,11 @@ pub(super) struct TrialChecks(Vec<Trial>);
 impl TrialChecks {
     pub(super) fn check_write(&mut self, world: &World, activity: &Activity, write: &ObjectChange) {
         if write.manager == "kubectl" {
-            self.follow_person(write);
+            self.follow_person(world, write);
         }
         for trial in self.0.iter_mut().filter(|trial| !trial.is_proven) {
             trial.follow_servers(world, activity);
+            trial.follow_node(write);
         }
         let Some(server) = world.server(&write.path.name) else {
             return;
@@ -83,9 +89,14 @@ impl TrialChecks {
     }
 
     /// Frees the places of the canaries that a person gives up.
-    fn follow_person(&mut self, write: &ObjectChange) {
+    fn follow_person(&mut self, world: &World, write: &ObjectChange) {
+        let is_restore = write.after.is_null() && world.api.read(CONFIGS, "default").is_none();
         for trial in &mut self.0 {
             let key = trial.group.key();
+            // A known limit: a restore during the trial of a deletion forgets its canaries.
+            if is_restore && matches!(trial.change, Change::Deletion(_)) {
+                trial.recipients.clear();
+            }
             if write.path.name == TRIALS && write.before["data"][key] != write.after["data"][key] {
                 trial.recipients.clear();
             }
@@ -123,6 +134,24 @@ impl TrialChecks {
         &mut self.0[index]
     }
 
+    /// Returns the existing canaries of a group that have not passed, whatever they test.
+    fn unfinished(&self, world: &World, activity: &Activity, group: NodeGroup) -> BTreeSet<String> {
+        let intent = world.intent();
+        let mut names = BTreeSet::new();
+        for trial in self
+            .0
+            .iter()
+            .filter(|it| it.group == group && !it.is_proven)
+        {
+            let testing = trial
+                .recipients
+                .iter()
+                .filter(|(name, it)| it.is_open() && trial.takes_part(name, &intent, activity));
+            names.extend(testing.map(|(name, _)| name.clone()));
+        }
+        names
+    }
+
     fn receive(
         &mut self,
         world: &World,
@@ -138,12 +167,18 @@ impl TrialChecks {
         let seen = &activity.nodes[name];
         let is_in_drain = seen.state.is_in_drain() || is_within(seen.last_in_drain, GRACE);
         let intents = world.possible_intents();
-        let groups = world.possible_groups(name);
+        let mut groups = world.possible_groups(name);
+        if groups.contains(&NodeGroup::SeveralPools) {
+            // Such a node can be the canary of each of its pools.
+            let zones = intents.iter().map(|it| it.zones[name]).chain(["all"]);
+            groups.extend(zones.map(NodeGroup::Pool));
+        }
         for group in &groups {
             let limits = intents
                 .iter()
                 .map(|it| it.canaries(*group).map_or(usize::MAX, |(count, _)| count));
             let limit = limits.max().unwrap();
+            let unfinished = self.unfinished(world, activity, *group);
             let trial = self.find_or_begin(*group, change, false);
             trial.is_proven |= limit == usize::MAX;
             if trial.is_proven || trial.recipients.contains_key(name) {
@@ -152,27 +187,59 @@ impl TrialChecks {
             let is_canary = needs_trial
                 && !is_in_drain
                 && groups.len() == 1
-                && !holds::can_miss_pool(world, &seen.state);
+                && !specs::can_miss_labels(world, &seen.state);
             if is_canary {
                 trial.check_free_place(world, name, limit);
+                if unfinished.len() >= limit && !unfinished.contains(name) {
+                    let rule = "more nodes test changes at one time than the pool has canaries";
+                    let facts = format_args!("{name} after {unfinished:?} in {group:?}");
+                    world.journal.fail(2, rule, facts);
+                }
             }
             let recipient = Recipient {
                 is_canary,
                 policy: change.policy(&world.intent()).cloned(),
                 works_since: None,
+                stopped_at: None,
                 has_passed: false,
+                is_freed: false,
             };
             trial.recipients.insert(name.clone(), recipient);
         }
     }
 }
 
+impl Recipient {
+    fn is_open(&self) -> bool {
+        self.is_canary && !self.has_passed
+    }
+}
+
 impl Trial {
+    fn takes_part(&self, name: &str, intent: &Intent, activity: &Activity) -> bool {
+        let seen = &activity.nodes[name];
+        !seen.node.is_null()
+            && intent.group_of(name) == self.group
+            && self.change.is_given_to(name, intent, &seen.state["spec"])
+    }
+
+    /// Frees the place of a canary that has worked until its deletion, as far as a Node shows it.
+    fn follow_node(&mut self, write: &ObjectChange) {
+        const NOTICED_WITHIN: Duration = Duration::from_secs(50);
+        if write.path.plural() == "nodes"
+            && let Some(recipient) = self.recipients.get_mut(&write.path.name)
+        {
+            recipient.is_freed = write.after.is_null()
+                && (recipient.works_since.is_some()
+                    || is_within(recipient.stopped_at, NOTICED_WITHIN + GRACE));
+        }
+    }
+
     fn check_free_place(&self, world: &World, name: &str, limit: usize) {
         let canaries: Vec<&String> = self
             .recipients
             .iter()
-            .filter(|(_, it)| it.is_canary)
+            .filter(|(_, it)| it.is_canary && !it.is_freed)
             .map(|(name, _)| name)
             .collect();
         if canaries.len() < limit {
@@ -212,21 +279,15 @@ impl Trial {
             recipient.has_passed |= recipient
                 .works_since
                 .is_some_and(|since| since.elapsed() + tolerance >= ready_for);
-            if !works {
-                recipient.works_since = None;
+            if !works && recipient.works_since.take().is_some() {
+                recipient.stopped_at = Some(Instant::now());
             }
         }
-        let takes_part = |name: &str| {
-            let seen = &activity.nodes[name];
-            !seen.node.is_null()
-                && intent.group_of(name) == self.group
-                && change.is_given_to(name, &intent, &seen.state["spec"])
-        };
         let passed = self.recipients.values().filter(|it| it.has_passed).count();
         let is_open = self
             .recipients
             .iter()
-            .any(|(name, it)| it.is_canary && !it.has_passed && takes_part(name));
+            .any(|(name, it)| it.is_open() && self.takes_part(name, &intent, activity));
         self.is_proven = passed >= count || passed > 0 && !is_open;
         // Another version of the policy is another change, which has its own canaries.
         for (name, recipient) in &mut self.recipients {

@@ -13,8 +13,7 @@ use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
-        delays::GRACE,
-        faults::HARMLESS_ABSENCE,
+        delays::{GRACE, HARMLESS_ABSENCE},
         journal::describe,
         objects::ObjectFields,
         server::Server,
@@ -58,7 +57,8 @@ impl WriteChecks {
         }
         let seen = &activity.nodes[&server.name];
         let has_node = !seen.node.is_null() && !is_within(seen.registered_at, GRACE);
-        if after.is_null() && has_node && !specs::settings(&before["spec"]).is_empty() {
+        let is_deleted = after.is_null() && change.manager != "kubectl";
+        if is_deleted && has_node && !specs::settings(&before["spec"]).is_empty() {
             world.journal.fail(
                 3,
                 "a Node loses a node state with settings",
