@@ -46,6 +46,9 @@ pub(crate) const DRAIN_LEFT_POOL: &str = "sriovnetwork.openshift.io/drain-left-p
 /// Annotation of a node state: the generation for which the operator has canceled a drain without a
 /// cause.
 pub(crate) const DRAIN_CANCELED: &str = "sriovnetwork.openshift.io/drain-canceled";
+/// Annotation of a node state: a drain request can be for an earlier spec. The value is `true`, and
+/// during the cancellation the uid of the pod of the old config daemon.
+pub(crate) const DRAIN_DOUBT: &str = "sriovnetwork.openshift.io/drain-doubt";
 /// Annotation of a pool: the time limit for the drain of a node.
 pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
 /// Annotation of a pool: what happens after the time limit.

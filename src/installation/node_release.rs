@@ -29,7 +29,7 @@ use crate::{
     },
     rules::{
         drain::{
-            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_GIVEN_UP,
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_DOUBT, DRAIN_GIVEN_UP,
             DRAIN_LEFT_POOL, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE, STATE,
             protocol::{has_drain_request, is_draining_or_drained},
         },
@@ -73,7 +73,8 @@ impl StateToRelease {
             return Some(without_drain());
         }
         if self.has_request() {
-            let annotations = json!({ DESIRED_STATE: IDLE, DRAIN_GIVEN_UP: null });
+            let annotations =
+                json!({ DESIRED_STATE: IDLE, DRAIN_GIVEN_UP: null, DRAIN_DOUBT: null });
             return Some(json!({ "metadata": { "annotations": annotations } }));
         }
         None
@@ -349,5 +350,6 @@ fn without_drain() -> Value {
         DRAIN_STARTED: null,
         DRAIN_GIVEN_UP: null,
         DRAIN_LEFT_POOL: null,
+        DRAIN_DOUBT: null,
     } } })
 }

@@ -1,5 +1,5 @@
-//! Begins the drain of a node, unless a hold, a reboot loop or the budget of its pool makes it
-//! wait.
+//! Begins the drain of a node, unless a doubt about its cause, a hold, a reboot loop or the budget
+//! of its pool makes it wait.
 
 use std::time::Duration;
 
@@ -17,6 +17,8 @@ use crate::{
 
 /// The interval at which the controller checks if a request is still for an earlier spec.
 const OUTDATED_CHECK: Duration = Duration::from_secs(2);
+/// The interval at which the controller checks if the node is compared with the policies.
+const COMPARISON_CHECK: Duration = Duration::from_millis(250);
 
 impl DrainController {
     /// Begins to drain the node if the budget allows it.
@@ -38,6 +40,11 @@ impl DrainController {
                 .record_cause(name, state, Reason::DrainWaiting, note);
             return Ok(ReconcileOutcome::Done);
         }
+        if self.is_request_open(name, node, state) {
+            self.caches.record_held(name);
+            self.events.unblock(name);
+            return Ok(ReconcileOutcome::Done);
+        }
         if let Some(left) = self.retry_in(name, state) {
             self.caches.release_slot(name);
             return Ok(ReconcileOutcome::RequeueAfter(left));
@@ -48,6 +55,9 @@ impl DrainController {
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, &hold.text);
             return Ok(waits);
+        }
+        if self.awaits_comparison(name, state) {
+            return Ok(ReconcileOutcome::RequeueAfter(COMPARISON_CHECK));
         }
         if self.delays.has_outdated_request(name) {
             self.caches.record_held(name);
@@ -101,5 +111,16 @@ impl DrainController {
                 Err(error)
             }
         }
+    }
+
+    /// Returns true if the node may get another spec in a moment, for example after a revert.
+    fn awaits_comparison(&self, name: &str, state: &NodeStateSummary) -> bool {
+        // A subscriber queues the comparison of a new report.
+        self.caches.states.wait_for_subscribers();
+        // The first spec is empty if the operator did not know the NICs. It is no reason to remove
+        // their VFs, even if each comparison fails.
+        let is_new = state.generation <= Some(1) && !state.written.has_settings();
+        self.delays
+            .read(|tracker| tracker.is_comparing(name) || is_new && tracker.is_pending(name))
     }
 }

@@ -19,7 +19,7 @@ use crate::{
     controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
         drain::{DrainBudget, MachinePool, protocol},
-        model::{NodeSummary, platform::Infrastructure},
+        model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
             hold::{CurrentHolds, Hold, rollout_settings},
             status::NodePhase,
@@ -37,6 +37,8 @@ pub(crate) struct DrainCaches {
     pub(crate) pools: Cache<StoredPool>,
     /// The nodes whose drain waits for an administrator, or for a new spec.
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
+    /// The nodes whose request is older than the settings of their config daemon.
+    pub(super) reconfigured: Arc<Mutex<BTreeSet<Box<str>>>>,
     /// `None` on other platforms.
     pub(crate) openshift: Option<OpenShiftCaches>,
     /// True if this leader has seen a config.
@@ -90,8 +92,16 @@ impl DrainCaches {
         });
         let had_config: Arc<AtomicBool> = Arc::default();
         let seen = Arc::clone(&had_config);
+        let reconfigured: Arc<Mutex<BTreeSet<Box<str>>>> = Arc::default();
+        let (outdated, all_nodes) = (Arc::clone(&reconfigured), nodes.clone());
         let config = inputs.watch(caches.config(), move |change, queue| {
             seen.store(true, Ordering::Relaxed);
+            if has_other_daemon(change) {
+                let has_request =
+                    |node: &NodeSummary| protocol::has_drain_request(node.daemon_request());
+                let requesting = all_nodes.find_names(has_request);
+                outdated.lock().extend(requesting);
+            }
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
             if change
@@ -104,6 +114,7 @@ impl DrainCaches {
         Arc::new(Self {
             had_config,
             held: Mutex::default(),
+            reconfigured,
             nodes,
             states,
             config,
@@ -209,6 +220,13 @@ impl OpenShiftCaches {
             waiting,
         }
     }
+}
+
+/// Returns true if the config gives the config daemons other settings, such as other plugins.
+fn has_other_daemon(change: &CacheChange<'_, SriovOperatorConfig>) -> bool {
+    change.before.zip(change.after).is_some_and(|(old, new)| {
+        DaemonSettings::from(&new.spec).replaces_daemon(DaemonSettings::from(&old.spec))
+    })
 }
 
 fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {

@@ -40,8 +40,8 @@ impl DrainController {
         let mut waits = ReconcileOutcome::Done;
         if is_before_cordon(node, state) {
             let (hold, outcome) = self.find_hold(name, node, state, request).await?;
-            if hold.is_some() {
-                // The request waits again, and the next reconcile names the hold.
+            if hold.is_some() || self.is_request_open(name, node, state) {
+                // The request waits again, and the next reconcile names the hold or cancels it.
                 self.writer.end_drain(name, node, state).await?;
                 return Ok(ReconcileOutcome::Done);
             }

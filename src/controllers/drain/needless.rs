@@ -1,8 +1,16 @@
-//! Ends drains whose cause has gone, because a config daemon does not always end them (see
+//! Cancels drains whose cause has gone, because a config daemon does not withdraw its request (see
 //! `rules::node::config_daemon`).
 //!
-//! The operator never decides that a node is configured. It only makes the config daemon compare
-//! the node again. It sends no request until the node has stayed the same for some minutes.
+//! The operator never decides that a node is configured. It only makes a new config daemon compare
+//! the node again, which repeats the request if it needs the drain.
+//!
+//! ```text
+//! doubtful request that the report does not confirm --+
+//! drain whose NICs have matched the spec for minutes -+-> record the pod -> delete it -> wait -> reset
+//! ```
+//!
+//! The write of a spec marks a request as doubtful, and the reset removes the mark. So the operator
+//! cancels a request at most once for each spec.
 
 use std::time::Duration;
 
@@ -20,33 +28,182 @@ use crate::{
     k8s::pod::why_not_running,
     rules::{
         drain::{
-            DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED,
+            DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED,
             protocol::{has_drain_request, is_draining_or_drained},
         },
-        model::{Cluster, NodeSummary},
-        node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
+        model::{Cluster, NodeSummary, daemon_settings::DaemonSettings},
+        node::config_daemon::{
+            DrainCause, NodeEffect, ReportedNode, find_drain_cause, is_request_certain, settle_time,
+        },
         rollout::stored::NodeStateSummary,
     },
 };
 
+/// The interval at which the controller checks if the old config daemon has stopped.
+const STOP_CHECK: Duration = Duration::from_secs(2);
+/// The same after the grace period of its pod, because the pod of a node that is down stays.
+const LATE_STOP_CHECK: Duration = Duration::from_secs(30);
+/// Stands for the uid of the old config daemon if the node has none.
+const NO_POD: &str = "none";
+
 impl DrainController {
+    /// Returns true if no drain may begin, because the request is doubtful, incomplete or being
+    /// canceled.
+    pub(super) fn is_request_open(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> bool {
+        state.canceled_daemon().is_some()
+            || state.lacks_request(node)
+            || self.has_doubtful_request(name, node, state)
+    }
+
+    fn has_doubtful_request(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> bool {
+        (state.has_doubt() || self.caches.reconfigured.lock().contains(name))
+            && (has_drain_request(node.daemon_request()) || state.drain_request(None).is_some())
+            && self.can_restart_daemon(node, state)
+    }
+
+    fn can_restart_daemon(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        can_repeat_request(node, state, self.cluster.read(Cluster::daemon_settings))
+            && !self.caches.is_uninstalled(node)
+    }
+
     /// Ends the drain of a node if its cause has gone. Returns the pause until the next check.
     pub(super) async fn end_needless_drain(&self, name: &str) -> Result<Option<Duration>, Error> {
         let node = self.caches.nodes.get("", name);
-        let found = node.zip(self.caches.states.get(&self.namespace, name));
-        let Some((node, state)) = found.filter(|(node, state)| can_be_needless(node, state)) else {
+        let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
             self.histories.lock().remove(name);
             return Ok(None);
         };
-        let history = self.record_facts(name, &node, &state);
+        let progress = state.drain_progress();
+        if let Some(daemon) = state.canceled_daemon()
+            && progress != Some(DRAIN_COMPLETE)
+        {
+            self.histories.lock().remove(name);
+            return self
+                .continue_cancellation(name, &node, &state, daemon)
+                .await;
+        }
+        if can_be_needless(&node, &state) {
+            return self.check_begun_drain(name, &node, &state).await;
+        }
+        self.histories.lock().remove(name);
+        if !is_draining_or_drained(progress) && self.has_doubtful_request(name, &node, &state) {
+            return self.settle_doubt(name, &node, &state).await;
+        }
+        Ok(None)
+    }
+
+    /// Cancels a doubtful request, unless the report confirms it.
+    async fn settle_doubt(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<Option<Duration>, Error> {
+        if let Some(left) = self.delays.withdraws_in(name) {
+            return Ok(Some(left));
+        }
+        let Some(read) = self.writer.read_state(name).await? else {
+            return Ok(None);
+        };
+        let requests = [node.daemon_request(), state.drain_request(None)];
+        let requested = if requests.contains(&Some(REBOOT_REQUIRED)) {
+            NodeEffect::Restart
+        } else {
+            NodeEffect::Drain
+        };
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        // The report of a node that is down shows VFs that its boot removes.
+        let is_certain = !node.is_down
+            && !state.lacks_request(node)
+            && is_request_certain(&reported_node(&read), &read.spec, settings, requested);
+        if !is_certain {
+            let uid = self
+                .stalled_nodes
+                .pod(name)
+                .await?
+                .and_then(|pod| pod.uid());
+            let daemon = uid.as_deref().unwrap_or(NO_POD);
+            self.writer.start_cancellation(name, state, daemon).await?;
+        } else if state.has_doubt() {
+            self.writer.end_doubt(name, state).await?;
+        }
+        self.caches.reconfigured.lock().remove(name);
+        Ok(Some(Duration::ZERO))
+    }
+
+    /// Restarts the config daemon, and resets its request after it has stopped. The old one would
+    /// repeat the request for a reboot, and can take a new spec for one that it has applied.
+    async fn continue_cancellation(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+        daemon: &str,
+    ) -> Result<Option<Duration>, Error> {
+        let pod = self.stalled_nodes.pod(name).await?;
+        if let Some(pod) = pod.filter(|pod| pod.metadata.uid.as_deref() == Some(daemon)) {
+            match &pod.metadata.deletion_timestamp {
+                Some(deadline) if time::span(deadline.0, time::now()) > LATE_STOP_CHECK => {
+                    return Ok(Some(LATE_STOP_CHECK));
+                }
+                Some(_) => return Ok(Some(STOP_CHECK)),
+                // Drains were just turned off, so the config daemon can be changing the NICs.
+                None if self.cluster.read(Cluster::daemon_settings).disables_drain => {}
+                None => {
+                    self.restart_daemon(name, state, &pod).await?;
+                    return Ok(Some(STOP_CHECK));
+                }
+            }
+        }
+        self.writer.reset_request(name, node, state).await?;
+        let note = "the operator has reset the drain request, and the config daemon repeats it unless the NICs have the settings of the spec or can get them without a drain";
+        self.events
+            .record_step(name, state, Reason::DrainCanceled, note);
+        Ok(None)
+    }
+
+    async fn restart_daemon(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        pod: &Pod,
+    ) -> Result<(), Error> {
+        self.pod_calls.restart(pod).await?;
+        let note = format!(
+            "the config daemon keeps a drain request that it may no longer need, so the operator has deleted its pod {}",
+            pod.name_any()
+        );
+        self.events
+            .record_step(name, state, Reason::ConfigDaemonRestarted, &note);
+        Ok(())
+    }
+
+    /// Looks for the cause of a drain that has begun. Sends no request until the node has stayed
+    /// the same for some minutes.
+    async fn check_begun_drain(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<Option<Duration>, Error> {
+        let history = self.record_facts(name, node, state);
         let pause = settle_time(self.progress_timeout);
         let left = pause.saturating_sub(history.checked.elapsed());
         if !left.is_zero() {
             return Ok(Some(left));
         }
         if let Some(read) = self.writer.read_state(name).await? {
-            self.end_without_cause(name, &node, &state, &read, history)
-                .await?;
+            self.end_without_cause(name, state, &read, history).await?;
         }
         if let Some(history) = self.histories.lock().get_mut(name) {
             history.checked = Instant::now();
@@ -84,16 +241,11 @@ impl DrainController {
     async fn end_without_cause(
         &self,
         name: &str,
-        node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
         read: &SriovNetworkNodeState,
         history: DrainHistory,
     ) -> Result<(), Error> {
-        let reported = read
-            .status
-            .as_ref()
-            .map(ReportedNode::from)
-            .unwrap_or_default();
+        let reported = reported_node(read);
         let settings = self.cluster.read(Cluster::daemon_settings);
         let is_drained = state.drain_progress() == Some(DRAIN_COMPLETE);
         let generation = read.metadata.generation.unwrap_or_default().to_string();
@@ -116,28 +268,36 @@ impl DrainController {
         let Some((since, pod)) = pod.and_then(|pod| Some((running_since(&pod)?, pod))) else {
             return Ok(());
         };
+        if !is_drained {
+            let daemon = pod.uid().unwrap_or_default();
+            return self.writer.start_cancellation(name, state, &daemon).await;
+        }
         // A config daemon that started during the drain applies the spec by itself. So each drain
         // has at most one restart.
         if since <= state.drain_started().unwrap_or(history.seen) {
-            self.pod_calls.restart(&pod).await?;
-            let note = format!(
-                "the NICs have the settings of the spec, but the config daemon keeps its drain request, so the operator has deleted its pod {}",
-                pod.name_any()
-            );
-            self.events
-                .record_step(name, state, Reason::ConfigDaemonRestarted, &note);
-        }
-        if !is_drained {
-            self.writer
-                .cancel_request(name, node, state, &generation)
-                .await?;
-            let note =
-                "the operator cancels the drain, because the NICs have the settings of the spec";
-            self.events
-                .record_step(name, state, Reason::DrainCanceled, note);
+            self.restart_daemon(name, state, &pod).await?;
         }
         Ok(())
     }
+}
+
+fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {
+    let status = state.status.as_ref();
+    status.map(ReportedNode::from).unwrap_or_default()
+}
+
+/// Returns true if the config daemon only waits for this operator, and a new one would ask again.
+/// Nobody has tried this in systemd mode. Without drains, a restart could interrupt a change.
+fn can_repeat_request(
+    node: &NodeSummary,
+    state: &NodeStateSummary,
+    settings: DaemonSettings,
+) -> bool {
+    !settings.uses_systemd
+        && !settings.disables_drain
+        && !state.view().external
+        && state.written.keep_until.is_none()
+        && node.allocation().step.is_none()
 }
 
 /// Returns true if a node drains or is drained, and its config daemon can answer. The operator
@@ -175,7 +335,8 @@ mod tests {
 
     use super::*;
     use crate::rules::{
-        drain::{CURRENT_STATE, DRAINING, EXTERNAL_DRAINER, IDLE, REBOOT_REQUIRED, STATE},
+        drain::{CURRENT_STATE, DRAINING, EXTERNAL_DRAINER, IDLE, STATE},
+        model::allocation::ALLOCATION_MOVE,
         rollout::stored::KEEP_UNTIL,
     };
 
@@ -207,6 +368,40 @@ mod tests {
             }));
             let found = can_be_needless(&serde_json::from_value(node).unwrap(), &state.unwrap());
             assert_eq!(found, expected, "{request} {current} {ready} {other}");
+        }
+    }
+
+    #[test]
+    fn a_doubtful_request_is_canceled_only_where_a_restart_is_known_to_be_safe() {
+        let can_cancel = |of_node: Value, of_state: Value, settings| {
+            let node = json!({"metadata": {"annotations": of_node}});
+            let state = NodeStateSummary::of(&json!({"metadata": {"annotations": of_state}}));
+            can_repeat_request(
+                &serde_json::from_value(node).unwrap(),
+                &state.unwrap(),
+                settings,
+            )
+        };
+        let usual = DaemonSettings::default();
+        assert!(can_cancel(json!({}), json!({}), usual));
+        assert!(!can_cancel(
+            json!({ALLOCATION_MOVE: "Drain"}),
+            json!({}),
+            usual
+        ));
+        assert!(!can_cancel(
+            json!({}),
+            json!({EXTERNAL_DRAINER: "true"}),
+            usual
+        ));
+        assert!(!can_cancel(json!({}), json!({KEEP_UNTIL: "later"}), usual));
+        for (uses_systemd, disables_drain) in [(true, false), (false, true)] {
+            let settings = DaemonSettings {
+                uses_systemd,
+                disables_drain,
+                ..usual
+            };
+            assert!(!can_cancel(json!({}), json!({}), settings));
         }
     }
 

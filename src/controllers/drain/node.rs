@@ -128,6 +128,7 @@ impl DrainController {
         self.move_steps.lock().remove(name);
         self.events.unblock(name);
         self.caches.held.lock().remove(name);
+        self.caches.reconfigured.lock().remove(name);
         self.caches.release_slot(name);
     }
 }

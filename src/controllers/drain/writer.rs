@@ -26,8 +26,9 @@ use crate::{
     rules::{
         drain::{
             CORDONED_BY, CURRENT_STATE, CordonAction, DESIRED_STATE, DRAIN_CANCELED,
-            DRAIN_COMPLETE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED, DRAIN_STARTED,
-            DRAINING, IDLE, MachinePool, STATE, pause, reboots::full_drain_annotations,
+            DRAIN_COMPLETE, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED,
+            DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
+            reboots::full_drain_annotations,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -200,7 +201,8 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations = json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_CANCELED: null });
+        let annotations =
+            json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_CANCELED: null, DRAIN_DOUBT: null });
         self.patch_state(name, state, annotations).await
     }
 
@@ -237,18 +239,45 @@ impl DrainWriter {
         self.patch_state(name, state, without_drain(node)).await
     }
 
-    /// Resets the request of the config daemon, which ends the drain. The config daemon repeats the
-    /// request if it needs the drain.
-    pub(crate) async fn cancel_request(
+    /// Records that the request has a cause.
+    pub(crate) async fn end_doubt(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ DRAIN_DOUBT: null }))
+            .await
+    }
+
+    /// Records the start of a cancellation, so that the next leader finishes it. `daemon` is the
+    /// uid of the pod that must stop.
+    pub(crate) async fn start_cancellation(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        daemon: &str,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ DRAIN_DOUBT: daemon }))
+            .await
+    }
+
+    /// Resets the request of the config daemon, which ends the cancellation and the drain. The
+    /// config daemon repeats the request if it needs the drain.
+    pub(crate) async fn reset_request(
         &self,
         name: &str,
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
-        generation: &str,
     ) -> Result<(), Error> {
-        let annotations = json!({ DESIRED_STATE: IDLE, DRAIN_CANCELED: generation });
-        self.patch_state(name, state, annotations).await?;
-        self.annotate_node(name, node, json!({ STATE: IDLE })).await
+        if node.daemon_request() != Some(IDLE) {
+            self.annotate_node(name, node, json!({ STATE: IDLE }))
+                .await?;
+        }
+        // This is the last write, because only a change of the node state wakes the config daemon.
+        let generation = state.generation.unwrap_or_default().to_string();
+        let annotations =
+            json!({ DESIRED_STATE: IDLE, DRAIN_DOUBT: null, DRAIN_CANCELED: generation });
+        self.patch_state(name, state, annotations).await
     }
 
     /// Reads a whole node state, because the cache has neither its spec nor its VFs.

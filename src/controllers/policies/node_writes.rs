@@ -6,8 +6,10 @@ use serde_json::json;
 use tracing::{debug, warn};
 
 use super::{
-    PolicyController, ReconcileOutcome, mode::label_patch, snapshot::NodeTarget,
-    writer::NodeWriteError,
+    PolicyController, ReconcileOutcome,
+    mode::label_patch,
+    snapshot::NodeTarget,
+    writer::{NodeWriteError, SpecWrite},
 };
 use crate::{
     api::{PLUGIN_DISABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
@@ -16,12 +18,13 @@ use crate::{
     controllers::drift::WriteCause,
     k8s::{apply::RepairReason, call::found},
     rules::{
-        drain::{IDLE, STATE},
+        drain::{IDLE, STATE, protocol::has_drain_request},
         node_state::{FORMER_RESOURCES, NodePlan, ResourceNames, hash_spec},
         rollout::{
             change::{next::NextChange, origin::SpecOrigin},
             hold::CanaryMark,
             plugin_map::PluginEdit,
+            status::DaemonReport,
             stored::{NodeStateSummary, WrittenState},
             tracker::{ChangeRelease, RolloutEvent},
         },
@@ -115,9 +118,10 @@ impl PolicyController {
         };
         // The config daemon may have sent a request during the other writes.
         self.record_spec(name, writes.next == NextChange::Spec);
+        let write = self.spec_write(target, spec);
         let written = self
             .writer
-            .write_state(name, state, spec, wanted, &writes.origin)
+            .write_state(name, state, write, wanted, &writes.origin)
             .await?;
         self.queue.record(RolloutEvent::SpecWritten(name));
         let node: Box<str> = name.into();
@@ -140,6 +144,28 @@ impl PolicyController {
         self.states
             .record(&ObjectKey::new(&self.namespace, name), written);
         Ok(())
+    }
+
+    /// Returns a spec with the doubt that it casts on a drain request. `InProgress` is no result,
+    /// because the config daemon reports it before it requests a drain.
+    fn spec_write<'a>(
+        &self,
+        target: NodeTarget<'_>,
+        spec: &'a SriovNetworkNodeStateSpec,
+    ) -> SpecWrite<'a> {
+        let node = self.nodes.get("", target.name);
+        let has_request = node.is_some_and(|node| has_drain_request(node.daemon_request()));
+        let has_work = target.known.is_some_and(|state| {
+            state.drain_request(None).is_some() || state.report != DaemonReport::Applied
+        });
+        // Only the judge knows if a success is about the stored spec.
+        self.states.wait_for_subscribers();
+        let judged = self.table.get(target.name);
+        let is_unanswered = judged.is_some_and(|it| it.verdict.report != DaemonReport::Applied);
+        SpecWrite {
+            spec,
+            is_request_doubtful: has_request || has_work || is_unanswered,
+        }
     }
 
     /// Keeps the settings of a node, and repairs everything that does not depend on the policies.
@@ -176,7 +202,8 @@ impl PolicyController {
             // The config daemon reports the NICs only if there is a node state.
             let spec = SriovNetworkNodeStateSpec::default();
             let written = WrittenState::new(&spec, hash_spec(&spec), owner);
-            let written = self.writer.write_state(name, None, &spec, written, origin);
+            let write = self.spec_write(target, &spec);
+            let written = self.writer.write_state(name, None, write, written, origin);
             if let Some(state) = written.await? {
                 let key = ObjectKey::new(&self.namespace, name);
                 self.states.record(&key, state);

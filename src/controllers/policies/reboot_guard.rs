@@ -36,7 +36,7 @@ impl RebootGuard {
         }
     }
 
-    /// Adds the drain of all pods to the patch of a node state, if its new spec needs that drain.
+    /// Adds the drain of all pods to the patch of a spec, if the new spec needs that drain.
     pub(super) async fn extend_patch(
         &self,
         node: &str,
@@ -44,9 +44,7 @@ impl RebootGuard {
         spec: &SriovNetworkNodeStateSpec,
         patch: &mut Value,
     ) -> Result<(), Error> {
-        if patch.get("spec").is_none()
-            || !is_partial_drain(state.drain_request(None), state.drain_progress())
-        {
+        if !is_partial_drain(state.drain_request(None), state.drain_progress()) {
             return Ok(());
         }
         let _slot = self.slots.acquire().await;

@@ -8,7 +8,7 @@ use kube::{
     core::Request,
 };
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tracing::{debug, info, warn};
 
 use super::reboot_guard::RebootGuard;
@@ -29,6 +29,7 @@ use crate::{
         object::RawObject,
     },
     rules::{
+        drain::{DOUBTFUL, DRAIN_DOUBT},
         render::DEVICE_PLUGIN,
         rollout::{
             change::origin::{SPEC_ORIGIN, SpecOrigin},
@@ -49,6 +50,14 @@ pub(crate) enum NodeWriteError {
     /// The volume is not extended yet, or other nodes have just taken the last room.
     #[error("the ConfigMaps that the device plugins mount have no room for the node")]
     NoRoom,
+}
+
+/// A spec to write.
+#[derive(Clone, Copy)]
+pub(crate) struct SpecWrite<'a> {
+    pub(crate) spec: &'a SriovNetworkNodeStateSpec,
+    /// True if the config daemon has requested a drain for an earlier spec, or can still do so.
+    pub(crate) is_request_doubtful: bool,
 }
 
 /// Sends the requests about single nodes.
@@ -123,7 +132,7 @@ impl NodeWriter {
         &self,
         node: &str,
         state: Option<&Cached<NodeStateSummary>>,
-        spec: &SriovNetworkNodeStateSpec,
+        spec: SpecWrite<'_>,
         mut written: WrittenState,
         origin: &SpecOrigin,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
@@ -134,7 +143,7 @@ impl NodeWriter {
         }
         let metadata = self.create_state(node, spec, &written, origin).await?;
         written.owner = written.allowed_owner();
-        let mut body = NodeStateSummary::created(written);
+        let mut body = NodeStateSummary::created(written).with_drain_of(&metadata);
         body.origin = origin.clone().into();
         Ok(Some(cached(metadata, body)))
     }
@@ -145,15 +154,28 @@ impl NodeWriter {
         &self,
         node: &str,
         state: &Cached<NodeStateSummary>,
-        spec: Option<&SriovNetworkNodeStateSpec>,
+        write: Option<SpecWrite<'_>>,
         mut written: WrittenState,
         origin: &SpecOrigin,
     ) -> Result<Option<Cached<NodeStateSummary>>, Error> {
+        let spec = write.map(|write| write.spec);
         let mut patch = state_patch(&state.uid, &state.written, spec, &written);
-        if let (Some(patch), Some(spec)) = (&mut patch, spec) {
-            self.reboots.extend_patch(node, state, spec, patch).await?;
+        let mut records = Map::new();
+        if *state.origin != *origin {
+            records.insert(SPEC_ORIGIN.to_owned(), origin.annotation().into());
         }
-        let Some(metadata) = self.patch_with_origin(node, state, patch, origin).await? else {
+        if let (Some(patch), Some(write)) = (&mut patch, write)
+            && patch.get("spec").is_some()
+        {
+            self.reboots
+                .extend_patch(node, state, write.spec, patch)
+                .await?;
+            if write.is_request_doubtful || state.has_doubt() {
+                let doubt = write.is_request_doubtful.then_some(DOUBTFUL);
+                records.insert(DRAIN_DOUBT.to_owned(), doubt.into());
+            }
+        }
+        let Some(metadata) = self.patch_with_records(node, state, patch, records).await? else {
             return Ok(None);
         };
         written.owner = written.allowed_owner();
@@ -161,19 +183,22 @@ impl NodeWriter {
         Ok(Some(cached(metadata, body)))
     }
 
-    /// Sends a patch together with the origin, if that differs. Returns `None` without a write.
-    async fn patch_with_origin(
+    /// Sends a patch together with the annotations that describe the spec. Returns `None` without a
+    /// write.
+    async fn patch_with_records(
         &self,
         node: &str,
         state: &Cached<NodeStateSummary>,
         patch: Option<Value>,
-        origin: &SpecOrigin,
+        records: Map<String, Value>,
     ) -> Result<Option<ObjectMeta>, Error> {
-        if *state.origin != *origin {
+        if !records.is_empty() {
             let mut whole = patch
                 .clone()
                 .unwrap_or_else(|| json!({ "metadata": { "uid": state.uid } }));
-            whole["metadata"]["annotations"][SPEC_ORIGIN] = origin.annotation().into();
+            for (key, value) in records {
+                whole["metadata"]["annotations"][key] = value;
+            }
             match self.patch_state(node, &whole).await {
                 // A node can fill its annotations, which must not keep its spec from changing.
                 Err(error) if error.is_invalid() => {
@@ -191,13 +216,16 @@ impl NodeWriter {
     async fn create_state(
         &self,
         node: &str,
-        spec: &SriovNetworkNodeStateSpec,
+        write: SpecWrite<'_>,
         written: &WrittenState,
         origin: &SpecOrigin,
     ) -> Result<ObjectMeta, Error> {
         info!(node, "creating the node state");
         let owner = written.owner.as_deref().unwrap_or_default();
-        let mut object = new_state(node, spec, owner, written.canary);
+        let mut object = new_state(node, write.spec, owner, written.canary);
+        if write.is_request_doubtful {
+            object["metadata"]["annotations"][DRAIN_DOUBT] = DOUBTFUL.into();
+        }
         if let Some(origin) = origin.annotation() {
             object["metadata"]["annotations"][SPEC_ORIGIN] = origin.into();
         }

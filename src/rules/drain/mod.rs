@@ -51,7 +51,7 @@ pub use crate::api::annotations::{
     CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER,
     STATE,
 };
-pub(crate) use crate::api::annotations::{DRAIN_CANCELED, DRAIN_LEFT_POOL};
+pub(crate) use crate::api::annotations::{DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_LEFT_POOL};
 
 /// There is no request, and no drain.
 pub const IDLE: &str = "Idle";
@@ -59,6 +59,8 @@ pub const IDLE: &str = "Idle";
 pub const DRAIN_REQUIRED: &str = "Drain_Required";
 /// The config daemon requests the eviction of all pods, because it will reboot the node.
 pub const REBOOT_REQUIRED: &str = "Reboot_Required";
+/// The value of `drain-doubt` until the operator has compared the request with the report.
+pub(crate) const DOUBTFUL: &str = "true";
 /// The node is being drained.
 pub const DRAINING: &str = "Draining";
 /// The node is drained, and its config daemon may continue.

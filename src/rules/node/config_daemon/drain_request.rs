@@ -8,6 +8,8 @@
 //!   ends the request. A new config daemon always applies the spec.
 //! - It writes a new report only if a PF has changed. So a VF that lacked its driver for a moment
 //!   stays so in the report.
+//! - It remembers the kernel arguments of each spec that it has read, and the number of the last
+//!   generation that it has applied. So only a new config daemon forgets a reverted reboot.
 //! - Until the node is drained, it does not let a new pod of the device plugin start.
 
 use super::{
@@ -55,7 +57,24 @@ pub(super) fn find_cause(
     if first_difference(reported, &found).is_some() {
         return DrainCause::Possible;
     }
-    let changes = predict(&RolloutView {
+    let changes = remaining_changes(reported, spec, settings, predict);
+    let has_bridges = !spec.ovs_bridges().is_empty();
+    let is_complete = found.interfaces == spec.interfaces;
+    if has_bridges || !is_complete || changes.iter().any(|it| it.effect >= NodeEffect::Drain) {
+        DrainCause::Possible
+    } else {
+        DrainCause::Gone
+    }
+}
+
+/// Returns the changes that a new config daemon finds between a node and its spec.
+pub(super) fn remaining_changes(
+    reported: &ReportedNode,
+    spec: &SriovNetworkNodeStateSpec,
+    settings: DaemonSettings,
+    predict: impl Fn(&RolloutView<'_>) -> Vec<NodeChange>,
+) -> Vec<NodeChange> {
+    predict(&RolloutView {
         reported: &ReportedNode {
             is_synced: false,
             ..reported.clone()
@@ -65,14 +84,7 @@ pub(super) fn find_cause(
         is_spec_changed: false,
         settings_before: settings,
         settings,
-    });
-    let has_bridges = !spec.ovs_bridges().is_empty();
-    let is_complete = found.interfaces == spec.interfaces;
-    if has_bridges || !is_complete || changes.iter().any(|it| it.effect >= NodeEffect::Drain) {
-        DrainCause::Possible
-    } else {
-        DrainCause::Gone
-    }
+    })
 }
 
 /// Returns why the device plugin must not offer the VFs that exist before the drain, such as
@@ -110,7 +122,10 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{api::SriovNetworkNodeStateStatus, rules::node::config_daemon::find_drain_cause};
+    use crate::{
+        api::SriovNetworkNodeStateStatus,
+        rules::node::config_daemon::{find_drain_cause, is_request_certain},
+    };
 
     /// Returns a node with one PF and two VFs, and its spec. The patches change the PF and its
     /// settings.
@@ -168,6 +183,28 @@ mod tests {
             "the last policy is deleted"
         );
         assert_eq!(cause(&ReportedNode::default()), DrainCause::Present);
+    }
+
+    #[test]
+    fn only_the_report_and_the_present_spec_make_a_request_certain() {
+        let vfio = json!({"vfGroups": [{"vfRange": "0-1", "deviceType": "vfio-pci"}]});
+        let without_vfs = json!({"numVfs": 0, "Vfs": null});
+        for (status, settings, drain, reboot) in [
+            (json!({}), json!({}), false, false),
+            (json!({}), json!({"numVfs": 4}), true, false),
+            (without_vfs, json!({}), false, false),
+            // The report does not show the kernel arguments.
+            (json!({}), vfio, true, false),
+            (json!({"vendor": "15b3"}), json!({}), true, true),
+            // Another program can have created the VFs of a NIC that the spec lacks.
+            (json!({}), json!({"pciAddress": "other"}), false, false),
+        ] {
+            let (reported, spec) = node(&status, &settings);
+            let found = [NodeEffect::Drain, NodeEffect::Restart].map(|requested| {
+                is_request_certain(&reported, &spec, DaemonSettings::default(), requested)
+            });
+            assert_eq!(found, [drain, reboot], "{status} {settings}");
+        }
     }
 
     #[test]

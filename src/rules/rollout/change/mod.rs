@@ -1,7 +1,7 @@
 //! Decides the next change of one node.
 //!
-//! The config daemon never withdraws a drain request, so a spec that is wrong for one second costs
-//! a drain. The controller of policies, `plan` and `diff` all take this path before a spec changes:
+//! The config daemon never withdraws a drain request, so a spec that is wrong for one second can
+//! cost a drain. The controller of policies, `plan` and `diff` all take this path before a spec changes:
 //!
 //! ```text
 //! stored origin, labels, policies, pools --> waits --+

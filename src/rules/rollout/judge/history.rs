@@ -79,6 +79,10 @@ fn needs_other_spec(state: &NodeStateSummary) -> bool {
     !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
 }
 
+fn awaits_daemon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    state.canceled_daemon().is_some() || state.lacks_request(node)
+}
+
 impl NodeHistory {
     /// Continues the history in the conditions. `since` applies if they have no time for the
     /// current spec.
@@ -261,6 +265,10 @@ impl NodeHistory {
         }
         match phase_of_report(report, self.seen.awaited_drain()) {
             phase if node.is_down => self.find_outage(phase),
+            // The old config daemon has to stop, or a config daemon has to complete its request.
+            NodePhase::WaitingForDrain if !is_away && awaits_daemon(node, state) => {
+                NodePhase::Configuring
+            }
             phase @ (NodePhase::WaitingForDrain | NodePhase::Draining) if !is_away => phase,
             _ if is_away => NodePhase::Away,
             // A config daemon that needs a reboot waits for the end of the move, and shows nothing

@@ -183,6 +183,12 @@ impl NodeVerdict {
                     .into()
             }
             NodePhase::NotOffered => with(" ", Some(&self.missing.join(", "))),
+            NodePhase::Configuring if state.canceled_daemon().is_some() => {
+                "the operator restarts the config daemon, whose drain request can be outdated".into()
+            }
+            NodePhase::Stalled if state.canceled_daemon().is_some() => {
+                with(", and ", Some("its deleted pod does not stop"))
+            }
             NodePhase::Stalled if self.is_spec_unread => {
                 with(", and ", Some("has not read the new settings"))
             }

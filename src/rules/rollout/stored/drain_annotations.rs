@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use crate::{
     base::{names::MAX_SUBDOMAIN, text::shorten},
     rules::drain::{
-        CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
+        CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
         EXTERNAL_DRAINER, IDLE,
     },
 };
@@ -25,6 +25,7 @@ pub(super) struct DrainAnnotations {
     pub(super) started_at: Option<Timestamp>,
     pub(super) given_up_at: Option<Timestamp>,
     pub(super) left_pool: Option<Box<str>>,
+    pub(super) doubt: Option<Box<str>>,
 }
 
 impl DrainAnnotations {
@@ -41,6 +42,7 @@ impl DrainAnnotations {
             started_at: time(DRAIN_STARTED),
             given_up_at: time(DRAIN_GIVEN_UP),
             left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_SUBDOMAIN).into()),
+            doubt: annotation(DRAIN_DOUBT).map(|doubt| shorten(doubt, MAX_REQUEST_BYTES).into()),
         }
     }
 }

@@ -13,7 +13,8 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
         drain::{
-            DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, StateView, protocol::is_draining_or_drained,
+            DOUBTFUL, DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, StateView,
+            protocol::{has_drain_request, is_draining_or_drained},
             reboots::is_partial_drain,
         },
         model::{NodeSummary, nic_selector::Nic},
@@ -176,13 +177,22 @@ impl NodeStateSummary {
             written,
             generation: answer.generation,
             changed_at: changed_at(answer).or(self.changed_at),
-            drain: DrainAnnotations::read(|key| annotations?.get(key).map(String::as_str)),
             report: if is_new {
                 DaemonReport::Outdated
             } else {
                 self.report.clone()
             },
             ..self.clone()
+        }
+        .with_drain_of(answer)
+    }
+
+    /// Returns the state with the drain annotations of an answer of the API server.
+    pub(crate) fn with_drain_of(self, answer: &ObjectMeta) -> Self {
+        let annotations = answer.annotations.as_ref();
+        Self {
+            drain: DrainAnnotations::read(|key| annotations?.get(key).map(String::as_str)),
+            ..self
         }
     }
 
@@ -226,6 +236,24 @@ impl NodeStateSummary {
             (Some(DRAIN_REQUIRED), copy @ Some(REBOOT_REQUIRED)) | (None, copy) => copy,
             _ => original,
         }
+    }
+
+    /// Returns true if the Node has a request that the node state lacks. The config daemon writes
+    /// the Node first. After a drain without its copy, it would wait without end, or reboot with
+    /// the pods.
+    pub(crate) fn lacks_request(&self, node: &NodeSummary) -> bool {
+        has_drain_request(node.daemon_request()) && self.drain.request.is_none()
+    }
+
+    /// Returns true if a drain request can be for an earlier spec, or is being canceled.
+    pub(crate) fn has_doubt(&self) -> bool {
+        self.drain.doubt.is_some()
+    }
+
+    /// Returns the uid of the pod that must stop before the operator resets the request.
+    pub(crate) fn canceled_daemon(&self) -> Option<&str> {
+        let doubt = self.drain.doubt.as_deref();
+        doubt.filter(|doubt| *doubt != DOUBTFUL)
     }
 
     /// Returns the time when the operator began to drain the node.

@@ -12,7 +12,7 @@
 //!
 //! | fact | writer | reader |
 //! | --- | --- | --- |
-//! | the node state is not yet compared with the policies | `policies` | `rollout_status` |
+//! | the node state is not yet compared with the policies | `policies` | `drain`, `rollout_status` |
 //! | a change waits for a decision, is held, or is released | `policies` | `policies`, `rollout_status` |
 //! | a node waits for something that is missing | `policies` | `policies`, `rollout_status` |
 //! | another field manager keeps changing the node state | `policies` | `rollout_status` |
@@ -157,6 +157,20 @@ impl RolloutTracker {
         self.reconciles
             .as_ref()
             .is_none_or(|it| it.has_node(name) && !it.has_failed(name))
+    }
+
+    /// Returns true if a reconcile of the node is queued or runs.
+    pub(crate) fn is_comparing(&self, name: &str) -> bool {
+        self.reconciles
+            .as_ref()
+            .is_none_or(|it| it.is_unfinished(name))
+    }
+
+    /// Returns the nodes that keep their settings, each with the reason.
+    pub(crate) fn held(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.nodes
+            .iter()
+            .filter_map(|(name, node)| Some((&**name, node.shown_hold()?.text)))
     }
 
     /// Returns the nodes that wait for something that is missing.

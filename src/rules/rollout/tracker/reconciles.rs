@@ -50,7 +50,11 @@ impl Reconciles {
     }
 
     pub(super) fn has_node(&self, node: &str) -> bool {
-        [&self.queued, &self.running, &self.failed]
+        self.is_unfinished(node) || self.has_failed(node) || self.has_failed(ALL_NODES)
+    }
+
+    pub(super) fn is_unfinished(&self, node: &str) -> bool {
+        [&self.queued, &self.running]
             .into_iter()
             .any(|nodes| nodes.contains(node) || nodes.contains(ALL_NODES))
     }
