@@ -1,6 +1,7 @@
 //! The reports that several commands use. They are based on `snapshot` and `output`, and know no
 //! command.
 
+pub(crate) mod kept_states;
 pub(crate) mod pod_nics;
 pub(crate) mod probe;
 pub(crate) mod rollout;

@@ -1,5 +1,6 @@
 //! Finds the problems outside of the components, for the condition `Degraded`: lasting errors of
-//! controllers and watches, and settings that have no effect. This sends no request.
+//! controllers and watches, settings that have no effect, and missing node states. This sends no
+//! request.
 
 use std::time::Duration;
 
@@ -157,6 +158,7 @@ impl ClusterWarnings {
         let mut warnings = Vec::new();
         warnings.extend(self.check_daemon_nodes(config));
         warnings.extend(self.check_nic_ids());
+        warnings.extend(self.check_held_states());
         warnings.extend(self.context.failures().warnings());
         warnings.extend(self.check_annotations(config));
         warnings.extend(self.context.caches.blocked_duties());
@@ -204,6 +206,26 @@ impl ClusterWarnings {
             Some(_) => return None,
         };
         Some(format!("the ConfigMap {CONFIG_MAP} {problem}"))
+    }
+
+    /// Names the held nodes whose node state is deleted. The operator does not know their earlier
+    /// spec, so it cannot create the node state before the end of the hold.
+    fn check_held_states(&self) -> Option<String> {
+        let caches = &self.context.caches;
+        let states = caches.node_states();
+        let held: Vec<(String, String)> = self.context.delays.read(|tracker| {
+            tracker
+                .held()
+                .filter(|(node, _)| states.get(caches.namespace(), node).is_none())
+                .map(|(node, cause)| (node.to_owned(), cause.to_owned()))
+                .collect()
+        });
+        let (_, cause) = held.first()?;
+        let names: ShortList = held.iter().map(|(node, _)| node).collect();
+        Some(format!(
+            "the SriovNetworkNodeState of {} is missing, so a reboot leaves the node without VFs; the node state returns when this hold ends: {cause}",
+            names.join(", ")
+        ))
     }
 
     fn check_annotations(&self, config: &SriovOperatorConfig) -> Option<String> {

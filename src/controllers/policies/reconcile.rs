@@ -49,7 +49,11 @@ impl PolicyController {
             Ok(snapshot) => snapshot,
             Err(reason) => return self.reconcile_unselected(name, state, reason).await,
         };
-        let absences = std::mem::take(&mut snapshot.absences);
+        let mut absences = std::mem::take(&mut snapshot.absences);
+        if state.is_none() {
+            // A new policy needs a node state, so the wait for that policy would never end.
+            absences.retain(|absence| absence.wait.reason != WaitReason::NoPolicy);
+        }
         let absence = self.waits.record_absences(name, absences);
         // Subscribers record the time of each edit. Wait for them, or the node could get an edit in
         // the snapshot without waiting for further edits.

@@ -43,6 +43,7 @@ use crate::{
     certs::secrets::removal,
     cli::{
         output,
+        reports::kept_states::KeptStates,
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
@@ -148,6 +149,13 @@ impl CleanupCommand {
             output::print_progress("there is nothing to delete");
         } else if !self.dry_run {
             output::print_progress("everything is deleted");
+        }
+        if !cleaner.is_second
+            && let Some(kept) = KeptStates::read(&cleaner.client, &cleaner.namespace).await?
+        {
+            output::print_to_stderr(format_args!("note: {}.", kept.problem()));
+            output::print_to_stderr(KeptStates::advice());
+            output::print_to_stderr(format_args!("  {}", kept.command()));
         }
         Ok(())
     }

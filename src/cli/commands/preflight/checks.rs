@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     base::text::{ShortList, node_count, quote},
-    cli::snapshot::live::WHEREABOUTS_GROUP,
+    cli::{reports::kept_states::KeptStates, snapshot::live::WHEREABOUTS_GROUP},
     k8s::apply::Kind,
     rules::{
         model::{Node, daemon_nodes::default_daemon_nodes},
@@ -27,7 +27,7 @@ const ENFORCE_LABEL: &str = "pod-security.kubernetes.io/enforce";
 const OPENSHIFT_GROUP: &str = "config.openshift.io";
 
 pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
-    let checks = [
+    let mut checks = vec![
         ("kubernetes", "Kubernetes", kubernetes(facts)),
         ("nodes", "Nodes", nodes(facts)),
         ("multus", "Multus", multus(facts)),
@@ -36,17 +36,27 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
         ("permissions", "Permissions", permissions(facts)),
         ("otherOperator", "Other operator", other_operator(facts)),
     ];
-    let checks = checks.map(|(name, title, finding)| Check {
-        name,
-        title,
-        finding,
-    });
+    if let Some(kept) = &facts.kept_states {
+        let finding = Warning
+            .because(kept.problem())
+            .with_fix(KeptStates::advice())
+            .with_fix(kept.command());
+        checks.push(("nodeStates", "Node states", finding));
+    }
+    let checks: Vec<Check> = checks
+        .into_iter()
+        .map(|(name, title, finding)| Check {
+            name,
+            title,
+            finding,
+        })
+        .collect();
     PreflightReport {
         ready: checks
             .iter()
             .all(|check| matches!(check.finding.result, Passed | Warning)),
         namespace: facts.namespace.clone(),
-        checks: checks.into(),
+        checks,
     }
 }
 

@@ -13,11 +13,14 @@ use serde_json::Value;
 use super::permissions;
 use crate::{
     certs::published::WebhookConfiguration,
-    cli::snapshot::{
-        client::ConnectedCluster,
-        operator_settings::{OPERATOR_VARIABLE, is_operator},
-        readable::Readable,
-        reader::FactReader,
+    cli::{
+        reports::kept_states::KeptStates,
+        snapshot::{
+            client::ConnectedCluster,
+            operator_settings::{OPERATOR_VARIABLE, is_operator},
+            readable::Readable,
+            reader::FactReader,
+        },
     },
     k8s::{call::call, collection::Collection},
     rules::model::{NodeSummary, Nodes},
@@ -41,6 +44,8 @@ pub(super) struct ClusterFacts {
     /// calls.
     pub(super) webhooks: Readable<Vec<(String, String)>>,
     pub(super) missing_permissions: Readable<Vec<String>>,
+    /// The node states of an earlier installation. `None` beside an operator.
+    pub(super) kept_states: Option<KeptStates>,
 }
 
 /// The DaemonSets that the operator needs, or that compete with it.
@@ -112,7 +117,14 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     );
     let version = version?.git_version;
     let api_groups = groups?;
+    let mut kept_states = None;
+    if listed_operators.read().is_some() && operators.is_empty() {
+        // The check of the permissions reports a user who may not install the operator.
+        let read = KeptStates::read(&cluster.client, &cluster.namespace).await;
+        kept_states = read.ok().flatten();
+    }
     Ok(ClusterFacts {
+        kept_states,
         namespace: cluster.namespace.clone(),
         version,
         has_exclusive_cilium: read_exclusive_cilium(&reader, &api_groups).await,

@@ -68,6 +68,7 @@ fn ready_cluster() -> ClusterFacts {
         operators: Readable::Read(Vec::new()),
         webhooks: Readable::Read(Vec::new()),
         missing_permissions: Readable::Read(Vec::new()),
+        kept_states: None,
     }
 }
 

@@ -8,6 +8,7 @@
 //! | the key of a label is missing | for `--missing-label-delay` |
 //! | a policy or pool is missing with a CRD | until the CRD returns |
 //! | a policy or pool is missing after a new config or CRD | as for a label, if any policy exists |
+//! | no policy exists after a new config or CRD | until one does, or the node state is deleted |
 //! | the config is missing | until it returns (`node_state::placement`) |
 //! | a report lacks a NIC | until the report is stable (`node_state::nic_reports`) |
 //! | the config daemon has left the node | until it returns (`controllers::policies::stale`) |
@@ -106,7 +107,7 @@ impl CurrentObjects<'_> {
         }
         if !self.cluster.has_any_policy() {
             let text = format!(
-                "{text} since the installation, and no policy exists; the node keeps its settings until you apply a policy"
+                "{text} since the installation, and no policy exists; the node keeps its settings until you apply a policy or delete its SriovNetworkNodeState, which drains a node with VFs"
             );
             return Absence::new(WaitReason::NoPolicy, text, None);
         }

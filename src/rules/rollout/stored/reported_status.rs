@@ -91,14 +91,18 @@ impl ReportedStatus {
             details.reboot_causes = RebootCauses::new(reported, spec);
         }
         let reported = reported.map(ReportedNode::without_unbound_vfs);
+        let is_compared = reported.as_ref().is_some_and(|it| !it.pfs.is_empty());
         let difference = reported.and_then(|reported| first_difference(&reported, spec));
-        (self.report(difference), details)
+        (self.report(is_compared, difference), details)
     }
 
-    fn report(&self, difference: Option<String>) -> DaemonReport {
+    fn report(&self, is_compared: bool, difference: Option<String>) -> DaemonReport {
         let error = one_line(&self.last_sync_error);
         let error = Box::from(&*shorten(&error, MAX_ERROR_BYTES));
         match &*self.sync_status {
+            // A config daemon takes a new node state for the earlier one if both have the same
+            // generation. If it finds no difference, it reports only the NICs.
+            "" if is_compared && difference.is_none() => DaemonReport::Applied,
             "" => DaemonReport::Missing,
             "Succeeded" => match difference {
                 Some(difference) => {
