@@ -52,3 +52,4 @@ pub(crate) const NETWORK_READY: &str = "NetworkReady";
 pub(crate) const NAMESPACE_NOT_FOUND: &str = "NamespaceNotFound";
 pub(crate) const DEFINITION_INVALID: &str = "NetworkAttachmentDefinitionInvalid";
 pub(crate) const DEFINITION_NOT_FOUND: &str = "NetworkAttachmentDefinitionNotFound";
+pub(crate) const OFFERS_RECORDED: &str = "OffersRecorded";

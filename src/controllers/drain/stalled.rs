@@ -106,7 +106,10 @@ impl StalledNodeFinder {
         stalled.retain(|(_, node)| {
             !matches!(
                 node.verdict.phase,
-                NodePhase::NotOffered | NodePhase::VfsLost | NodePhase::NoRoom
+                NodePhase::NotOffered
+                    | NodePhase::VfsLost
+                    | NodePhase::OfferLost
+                    | NodePhase::NoRoom
             )
         });
         // List draining and drained nodes first, because other nodes wait for them.

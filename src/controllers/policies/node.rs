@@ -17,7 +17,10 @@ use crate::{
         drain::protocol::has_drain_request,
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
         rollout::{
-            change::next::{ComparedNode, NextChange},
+            change::{
+                next::{ComparedNode, NextChange},
+                shrunk::ShrunkResources,
+            },
             hold::{NodeWait, WaitReason},
             plugin_map::PluginEdit,
             stored::NodeStateSummary,
@@ -118,8 +121,13 @@ impl PolicyController {
         };
         let is_complete =
             !is_report_unconfirmed && known.is_some_and(|known| !known.nics.is_empty());
+        let mut origin = compared.new_origin(snapshot.installation, &snapshot.pools, is_complete);
+        if state.is_none() {
+            // With the deletion of the node state, a user accepts a loss.
+            origin.shrunk = ShrunkResources::default();
+        }
         let writes = NodeWrites {
-            origin: compared.new_origin(snapshot.installation, &snapshot.pools, is_complete),
+            origin,
             plan: &plan,
             spec_hash,
             cause,

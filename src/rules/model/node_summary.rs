@@ -12,7 +12,11 @@ use super::{
     operating_system::OperatingSystem,
     taint::NodeTaint,
 };
-use crate::base::{fingerprint::fingerprint, quantity::ParsedQuantity, text::shorten};
+use crate::base::{
+    fingerprint::{fingerprint, stable_hash},
+    quantity::ParsedQuantity,
+    text::shorten,
+};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
@@ -44,6 +48,8 @@ pub struct NodeSummary {
     pub is_down: bool,
     /// The time of the last transition of the condition `Ready`.
     pub(crate) ready_changed_at: Option<Timestamp>,
+    /// The stable hash of the uid.
+    pub(crate) identity: u32,
     /// The fingerprint of the boot ID.
     pub(crate) boot: Option<u64>,
     /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the
@@ -70,6 +76,7 @@ struct NodeBody {
 
 #[derive(Deserialize)]
 struct NodeMetadata {
+    uid: Option<String>,
     #[serde(default)]
     labels: LabelList,
     annotations: Option<AnnotationFields>,
@@ -168,6 +175,7 @@ impl From<NodeBody> for NodeSummary {
         };
         Self {
             labels: metadata.labels,
+            identity: stable_hash(&metadata.uid.unwrap_or_default()),
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
             operating_system: OperatingSystem::parse(&os_image.unwrap_or_default()),
             is_down: ready.is_some_and(|ready| ready.status != "True"),

@@ -14,7 +14,10 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::Interface},
-    base::{fingerprint::fingerprint, text::non_empty},
+    base::{
+        fingerprint::fingerprint,
+        text::{ShortList, non_empty},
+    },
     rules::model::{ParsedPolicy, nic_selector::Nic},
 };
 
@@ -28,6 +31,18 @@ struct ExpectedNic {
     pci_address: u64,
     name: Option<Box<str>>,
     external_vfs: i64,
+    /// The fingerprints of its resources.
+    resources: Box<[u64]>,
+}
+
+impl ExpectedNic {
+    fn is_in(&self, reported: &[Nic]) -> bool {
+        reported.iter().any(|nic| {
+            fingerprint(&*nic.pci_address) == self.pci_address
+                && (is_virtual(nic) || self.name.as_ref().is_none_or(|name| *nic.name == **name))
+                && nic.num_vfs >= self.external_vfs
+        })
+    }
 }
 
 impl ConfiguredNics {
@@ -40,6 +55,10 @@ impl ConfiguredNics {
                 pci_address: fingerprint(interface.pci_address.as_str()),
                 name: non_empty(interface.name.as_ref()).map(Box::from),
                 external_vfs: external_vfs(interface),
+                resources: interface
+                    .groups()
+                    .filter_map(|group| group.resource_name.as_deref().map(fingerprint))
+                    .collect(),
             });
         Self(nics.collect())
     }
@@ -47,17 +66,19 @@ impl ConfiguredNics {
     /// Returns true if a report lacks one of the NICs, its name or its externally managed VFs. Then
     /// a plan needs the stored spec.
     pub(crate) fn has_gaps(&self, reported: &[Nic]) -> bool {
-        !self.0.iter().all(|configured| {
-            reported.iter().any(|nic| {
-                fingerprint(&*nic.pci_address) == configured.pci_address
-                    && (is_virtual(nic)
-                        || configured
-                            .name
-                            .as_ref()
-                            .is_none_or(|name| *nic.name == **name))
-                    && nic.num_vfs >= configured.external_vfs
-            })
-        })
+        !self.0.iter().all(|configured| configured.is_in(reported))
+    }
+
+    /// Returns the names of the NICs of a resource that have such a gap, or `None` if none has.
+    pub(crate) fn gaps_of(&self, resource: &str, reported: &[Nic]) -> Option<String> {
+        let resource = fingerprint(resource);
+        let names: ShortList = self
+            .0
+            .iter()
+            .filter(|nic| nic.resources.contains(&resource) && !nic.is_in(reported))
+            .map(|nic| nic.name.as_deref().unwrap_or("without a name"))
+            .collect();
+        (!names.is_empty()).then(|| names.join(", "))
     }
 
     /// Gives the NICs of a virtual machine the names that they have in the stored spec. Such a NIC

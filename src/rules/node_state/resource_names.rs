@@ -2,21 +2,74 @@
 //! renamed or deleted, and the next drain has to find this pod.
 
 pub(crate) use crate::api::annotations::FORMER_RESOURCES;
-use crate::{api::SriovNetworkNodeStateSpec, base::names::check_resource_name};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    base::{fingerprint::stable_hash_of, names::check_resource_name, text::non_empty},
+    rules::model::vf_range::VfRange,
+};
 
 /// The number of former resources that a Node keeps.
 const MAX_FORMER: usize = 64;
 
-/// The resources in the spec of a node state, without their prefix. They are one text, which needs
-/// less memory than a list.
+/// The resources in the spec of a node state, without their prefix.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ResourceNames(Box<str>);
+pub struct ResourceNames {
+    /// One text needs less memory than a list.
+    names: Box<str>,
+    /// In the order of the names.
+    settings: Box<[ResourceSettings]>,
+}
+
+/// The VFs of one resource in a spec. The default stands for a resource that the spec lacks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ResourceSettings {
+    pub(crate) vfs: u32,
+    /// A stable hash of their settings. The names of policies and NICs are no part of it.
+    pub(crate) hash: u32,
+}
+
+impl ResourceSettings {
+    fn new(spec: &SriovNetworkNodeStateSpec, resource: &str) -> Self {
+        let mut sum = Self::default();
+        for nic in spec.interfaces.iter().flatten() {
+            for group in nic.groups() {
+                if group.resource_name.as_deref() != Some(resource) {
+                    continue;
+                }
+                let vfs = VfRange::of_group(group)
+                    .map_or(0, |range| (range.end() - range.start()).saturating_add(1));
+                let hash = stable_hash_of(&(
+                    nic.num_vfs.unwrap_or_default(),
+                    &group.vf_range,
+                    group.mtu.unwrap_or_default(),
+                    non_empty(group.device_type.as_ref()).unwrap_or("netdevice"),
+                    group.is_rdma.unwrap_or_default(),
+                    non_empty(group.vdpa_type.as_ref()),
+                ));
+                sum.vfs = sum.vfs.saturating_add(vfs);
+                sum.hash = sum.hash.wrapping_add(hash);
+            }
+        }
+        sum
+    }
+}
 
 impl ResourceNames {
     pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
         let groups = spec.groups();
         let names = groups.filter_map(|group| group.resource_name.as_deref());
-        Self(join(names, usize::MAX))
+        let names = join(names, usize::MAX);
+        let settings = split(&names)
+            .map(|name| ResourceSettings::new(spec, name))
+            .collect();
+        Self { names, settings }
+    }
+
+    pub(crate) fn settings(&self, resource: &str) -> ResourceSettings {
+        self.iter()
+            .zip(&self.settings)
+            .find_map(|(name, settings)| (name == resource).then_some(*settings))
+            .unwrap_or_default()
     }
 
     /// Returns the value of [`FORMER_RESOURCES`] after `next` has replaced these resources, or
@@ -28,7 +81,7 @@ impl ResourceNames {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
-        split(&self.0)
+        split(&self.names)
     }
 
     /// Returns these resources, and those in the value of [`FORMER_RESOURCES`].

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use super::{
     judge::NodeVerdict,
-    status::{NodeHold, NodePhase, NodeReadiness, SelectedNodes},
+    status::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness, SelectedNodes},
     stored::NodeStateSummary,
 };
 use crate::{
@@ -38,15 +38,21 @@ pub(crate) struct SelectionSummary<'a> {
     has_vfs: bool,
 }
 
-/// Returns true if the node has VFs of the policy, or may get some.
+/// Returns true if the node has VFs of the policy, has lost them, or may get some.
 fn is_concerned(policy: &ParsedPolicy, node: &LabeledNode<'_>) -> bool {
-    node.judged.is_none_or(|(state, _)| {
+    node.judged.is_none_or(|(state, verdict)| {
         // A config daemon that starts reports no NICs.
         let is_unknown = state.nics.is_empty() && !state.is_applied_empty();
         is_unknown
             || state.written.policies.contains(policy.name())
+            || has_lost(policy, verdict)
             || state.nics.iter().any(|nic| policy.nics().is_match(nic))
     })
+}
+
+fn has_lost(policy: &ParsedPolicy, verdict: &NodeVerdict) -> bool {
+    let resource = policy.spec().resource_name.as_str();
+    verdict.lost.iter().any(|it| **it == *resource)
 }
 
 /// Returns true if a node is down, and no rollout has to wait for it.
@@ -120,13 +126,25 @@ impl<'a> SelectionSummary<'a> {
         self.has_vfs |= has_vfs;
         let resource = policy.spec().resource_name.as_str();
         let is_missing = has_vfs && verdict.missing.iter().any(|it| **it == *resource);
+        let is_lost = has_lost(policy, verdict);
+        let is_applied =
+            verdict.report == DaemonReport::Applied && verdict.drain == DrainPhase::Idle;
         match verdict.phase {
             NodePhase::Offering if is_missing => (
                 NodeReadiness::UNCHECKED,
                 format!("the node does not offer the resource {resource} yet").into(),
             ),
+            NodePhase::Offering | NodePhase::Ready if is_lost => (
+                NodeReadiness::UNCHECKED,
+                format!("the node offers fewer VFs of the resource {resource} than before").into(),
+            ),
             // The resource of another policy is missing.
-            NodePhase::NotOffered if !is_missing => (NodeReadiness::READY, Cow::default()),
+            NodePhase::NotOffered if !is_missing && !is_lost => {
+                (NodeReadiness::READY, Cow::default())
+            }
+            NodePhase::OfferLost if is_applied && !is_lost => {
+                (NodeReadiness::READY, Cow::default())
+            }
             _ => own,
         }
     }

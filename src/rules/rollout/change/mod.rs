@@ -10,6 +10,7 @@
 
 pub(crate) mod next;
 pub(crate) mod origin;
+pub(crate) mod shrunk;
 #[cfg(test)]
 mod tests;
 pub(crate) mod versions;

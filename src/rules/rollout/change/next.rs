@@ -2,6 +2,7 @@
 
 use super::{
     origin::{SelectedBy, SpecOrigin},
+    shrunk::policies_of,
     versions::{Change, ChangeContent, Versions},
 };
 use crate::{
@@ -149,6 +150,9 @@ impl ComparedNode<'_> {
         if self.is_applied() {
             origin.forget_earlier_spec();
         }
+        if let Some(stored) = self.stored {
+            self.update_shrunk(&mut origin, &stored.written.resources);
+        }
         self.with_selection(origin, installation, pools)
     }
 
@@ -162,8 +166,10 @@ impl ComparedNode<'_> {
     ) -> SpecOrigin {
         let mut origin = self.stored_origin();
         if self.has_new_spec() {
-            origin.replace(self.spec, self.versions(), self.is_applied());
             let next = ResourceNames::new(self.spec);
+            self.record_shrunk(&mut origin, &next);
+            self.update_shrunk(&mut origin, &next);
+            origin.replace(self.spec, self.versions(), self.is_applied());
             if let Some(stored) = self.stored
                 && let Some(former) = stored
                     .written
@@ -180,8 +186,12 @@ impl ComparedNode<'_> {
             if self.can_be_held || !origin.has_known_versions() || !has_same_policies {
                 origin.confirm(self.spec, versions);
             }
+            if let Some(stored) = self.stored {
+                self.update_shrunk(&mut origin, &stored.written.resources);
+            }
             let has_vfs = self.stored.is_some_and(NodeStateSummary::has_vfs);
-            if origin.versions.is_empty() && self.is_applied() && !has_vfs {
+            let has_settings = !origin.versions.is_empty() || !origin.shrunk.is_empty();
+            if !has_settings && self.is_applied() && !has_vfs {
                 origin = SpecOrigin::default();
             }
         }
@@ -190,6 +200,35 @@ impl ComparedNode<'_> {
             return origin;
         }
         self.with_selection(origin, installation, pools)
+    }
+
+    /// Records the resources that the new spec reduces for a missing NIC, and forgets those that it
+    /// changes for a user.
+    fn record_shrunk(&self, origin: &mut SpecOrigin, next: &ResourceNames) {
+        let Some(stored) = self.stored else {
+            return;
+        };
+        let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
+        for resource in stored.written.resources.iter() {
+            let before = stored.written.resources.settings(resource);
+            let after = next.settings(resource);
+            let is_edited = |policy| origin.versions.has_earlier_version(policy);
+            if let Some(nics) = stored.written.nics.gaps_of(resource, &stored.nics) {
+                if after.vfs < before.vfs {
+                    origin.shrunk.add(resource, before.vfs, &nics, &policies);
+                }
+            } else if after != before && policies_of(resource, &policies).any(is_edited) {
+                origin.shrunk.remove(resource);
+            }
+        }
+    }
+
+    fn update_shrunk(&self, origin: &mut SpecOrigin, resources: &ResourceNames) {
+        // A policy or a label that is missing may return.
+        if self.wait.is_none() && !origin.shrunk.is_empty() {
+            let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
+            origin.shrunk.update(resources, &policies);
+        }
     }
 
     fn with_selection(
@@ -205,7 +244,10 @@ impl ComparedNode<'_> {
         let policies: Vec<&ParsedPolicy> = self
             .selected
             .policies()
-            .filter(|policy| is_used(policy.name()))
+            .filter(|policy| {
+                let resource = &policy.spec().resource_name;
+                is_used(policy.name()) || origin.shrunk.missing_nics(resource).is_some()
+            })
             .collect();
         let installation = installation.or(origin.selected_by.installation);
         let mut selected_by = SelectedBy::new(installation, &self.node.labels, &policies, pools);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::versions::Versions;
+use super::{shrunk::ShrunkResources, versions::Versions};
 pub(crate) use crate::api::annotations::SPEC_ORIGIN;
 use crate::{
     api::SriovNetworkNodeStateSpec,
@@ -34,6 +34,8 @@ pub(crate) struct SpecOrigin {
     /// registers again loses that annotation, and its pods keep their VFs.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub(crate) former_resources: Box<str>,
+    #[serde(skip_serializing_if = "ShrunkResources::is_empty")]
+    pub(crate) shrunk: ShrunkResources,
 }
 
 /// The objects that select a node, and the labels by which they do it.

@@ -87,6 +87,12 @@ impl Versions {
         self.0.keys().filter_map(|key| key.strip_prefix(POLICY))
     }
 
+    /// Returns true if a policy has an effect on the spec, in another version than this one.
+    pub(crate) fn has_earlier_version(&self, policy: &ParsedPolicy) -> bool {
+        let subject = [POLICY, policy.name()].concat();
+        self.has_other_version(&Change::new(&subject, policy.version()))
+    }
+
     /// Returns the known versions, as the changes that lead to them.
     pub(crate) fn known(&self) -> impl Iterator<Item = Change> {
         // A node that works without an RDMA mode proves the revert of one.

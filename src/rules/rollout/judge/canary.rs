@@ -57,7 +57,7 @@ impl NodeVerdict {
     /// The reason has only facts that last, because it becomes a part of the conditions of all
     /// nodes that wait.
     pub(super) fn canary_progress(&self) -> CanaryProgress {
-        let reason = match self.phase {
+        let reason = match self.trial_phase {
             NodePhase::Ready => return CanaryProgress::Ready,
             // The change may have cut the network of the node.
             NodePhase::Down => "the Node is not ready",

@@ -10,7 +10,7 @@ use crate::{
             ConditionKind::{
                 Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready,
             },
-            DrainPhase, NodeHold, PHASE, WantedCondition,
+            DrainPhase, NodeHold, OFFERED, PHASE, WantedCondition,
         },
         stored::NodeStateSummary,
     },
@@ -47,6 +47,11 @@ impl NodeVerdict {
             generation,
             since,
         ));
+        conditions.extend(self.offers.as_ref().map(|offers| {
+            let message = offers.to_string();
+            let reason = reason::OFFERS_RECORDED;
+            Condition::new(&[], OFFERED, "True", reason, &message, generation, since)
+        }));
         conditions
     }
 

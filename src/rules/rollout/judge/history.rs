@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::{
     answer::SpecAnswer,
     evidence::FailureEvidence,
+    loss::{OfferHistory, OfferView},
     lost_vfs::LostVfs,
     observation::NodeObservation,
     verdict::{NodeVerdict, ShortResource, has_lasted, short_resources},
@@ -50,6 +51,7 @@ pub(crate) struct NodeHistory {
     answer: SpecAnswer,
     evidence: FailureEvidence,
     lost_vfs: LostVfs,
+    offers: OfferHistory,
     seen: NodeObservation,
 }
 
@@ -126,6 +128,7 @@ impl NodeHistory {
             answer: SpecAnswer::recover(state, since),
             evidence: FailureEvidence::recover(phase, state),
             lost_vfs: LostVfs::recover(node, state),
+            offers: OfferHistory::recover(phase, state),
             seen: NodeObservation::new(node, state, None, skips_drains),
         }
     }
@@ -206,6 +209,17 @@ impl NodeHistory {
         self.activity = Some(activity);
         let phase = self.advance(activity, has_step, awaits_offer, settings.timeout, now);
 
+        let view = OfferView {
+            node,
+            state,
+            report: &report,
+            activity,
+            prefix: settings.prefix,
+        };
+        let losses = self.offers.record(view, settings.timeout, now);
+        // `Offering` has its own time limit, which begins again after each boot and each change.
+        let shows_loss = view.is_resting() && activity != NodePhase::Offering;
+
         let mut verdict = NodeVerdict::of_report(phase, self.since, report, seen.drain);
         verdict.has_lost_vfs = has_lost_vfs;
         if self.answer.is_missing(state) {
@@ -218,6 +232,10 @@ impl NodeHistory {
         let is_settled = has_lasted(self.since, SETTLING, now);
         verdict.add_findings(node, state, activity, short, is_settled);
         verdict.add_facts(node, state, self.evidence.lost_settings.as_deref());
+        verdict.offers.clone_from(&self.offers.record);
+        if activity != NodePhase::Unselected {
+            verdict.add_losses(state, &losses, shows_loss);
+        }
         verdict
     }
 
@@ -247,7 +265,9 @@ impl NodeHistory {
             let left = limit.saturating_sub(span(self.since?, now));
             (!left.is_zero()).then_some(left)
         });
-        left.chain(self.answer.left(now)).min()
+        left.chain(self.answer.left(now))
+            .chain(self.offers.next_check_after(timeout, now))
+            .min()
     }
 
     /// Returns what the node does, whether or not it has failed.

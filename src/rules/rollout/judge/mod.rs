@@ -18,12 +18,15 @@
 //! - A step is a sign of progress, such as a new drain phase, a boot or more VFs. A condition or a
 //!   mark that the operator writes is not a step.
 //! - A failure lasts until a success or a new spec, so that the next attempt does not hide it.
+//! - A loss of offered VFs is a failure after the progress timeout, even if the spec has followed a
+//!   report without their NIC.
 
 mod answer;
 mod canary;
 mod conditions;
 mod evidence;
 mod history;
+mod loss;
 mod lost_vfs;
 mod observation;
 #[cfg(test)]

@@ -1,16 +1,17 @@
 //! The verdict about a node: its phase, its findings and their text.
 
-use std::{borrow::Cow, time::Duration};
+use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 
+use super::loss::Loss;
 use crate::{
-    base::time::span,
+    base::{text::ShortList, time::span},
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
         rollout::{
             hold::CANARY_SINCE,
-            status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness},
+            status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness, OfferRecord},
             stored::NodeStateSummary,
         },
     },
@@ -32,6 +33,11 @@ pub(crate) struct NodeVerdict {
     pub(crate) has_lost_vfs: bool,
     /// The resources that the node has yet to offer.
     pub(crate) missing: Box<[Box<str>]>,
+    /// The resources of which the node offers fewer VFs than it did.
+    pub(crate) lost: Box<[Box<str>]>,
+    pub(super) offers: Option<Arc<OfferRecord>>,
+    /// The phase that counts in a trial. It ignores the losses that are older than the change.
+    pub(super) trial_phase: NodePhase,
     pub(crate) findings: Vec<NodeFinding>,
     /// The phase with its facts, for users.
     pub(crate) text: Cow<'static, str>,
@@ -121,6 +127,9 @@ impl NodeVerdict {
             is_spec_unread: false,
             has_lost_vfs: false,
             missing: Box::default(),
+            lost: Box::default(),
+            offers: None,
+            trial_phase: phase,
             findings: Vec::new(),
             text,
         }
@@ -183,6 +192,23 @@ impl NodeVerdict {
                     .into()
             }
             NodePhase::NotOffered => with(" ", Some(&self.missing.join(", "))),
+            NodePhase::VfsLost | NodePhase::OfferLost => {
+                let cause = match self.phase {
+                    NodePhase::VfsLost => text,
+                    _ => "the node offers no VFs while its drain is held",
+                };
+                let lacking: ShortList = state
+                    .written
+                    .resources
+                    .iter()
+                    .filter(|resource| node.offered(None, resource) == Some(0))
+                    .collect();
+                if lacking.is_empty() {
+                    cause.to_owned().into()
+                } else {
+                    format!("{cause}, so pods cannot get {}", lacking.join(", ")).into()
+                }
+            }
             NodePhase::Configuring if state.canceled_daemon().is_some() => {
                 "the operator restarts the config daemon, whose drain request can be outdated".into()
             }
@@ -214,6 +240,39 @@ impl NodeVerdict {
         if node.is_down && matches!(self.phase, NodePhase::Stalled | NodePhase::Failing) {
             self.text = format!("the node is NotReady, and {}", self.text).into();
         }
+    }
+
+    /// Adds the losses of the node. `can_fail` is false while something runs that can end them.
+    pub(super) fn add_losses(&mut self, state: &NodeStateSummary, losses: &[Loss], can_fail: bool) {
+        self.lost = losses.iter().map(|it| it.resource.clone()).collect();
+        let is_old = |resource: &str| {
+            let mut old = losses.iter().filter(|it| it.precedes_trial);
+            old.any(|it| *it.resource == *resource)
+        };
+        if !self.missing.is_empty() && self.missing.iter().all(|it| is_old(it)) {
+            self.trial_phase = NodePhase::Ready;
+        }
+        for loss in losses.iter().filter(|it| !it.precedes_trial) {
+            if loss.is_late && can_fail && !self.trial_phase.is_failure() {
+                self.trial_phase = NodePhase::OfferLost;
+            } else if self.trial_phase == NodePhase::Ready {
+                self.trial_phase = NodePhase::Offering;
+            }
+        }
+        let late: Vec<&Loss> = losses.iter().filter(|it| it.is_late).collect();
+        if late.is_empty() || !can_fail || self.phase.is_failure() {
+            return;
+        }
+        let facts: ShortList = late.iter().map(|loss| loss.describe(state)).collect();
+        // A held node does not get a deleted node state back.
+        let way_out = if state.conditions.verdict.is_held() {
+            "bring the VFs back, or end the hold"
+        } else {
+            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss"
+        };
+        self.phase = NodePhase::OfferLost;
+        self.since = late.iter().map(|loss| loss.since).min();
+        self.text = format!("{}; {way_out}", facts.join(", and ")).into();
     }
 
     fn finished_text(&self, node: &NodeSummary, state: &NodeStateSummary) -> Cow<'static, str> {

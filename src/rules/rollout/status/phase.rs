@@ -11,7 +11,7 @@ pub(crate) const PHASE: &str = "Phase";
 
 const LOST_VFS: &str =
     "the node has lost its VFs, and the config daemon creates them only after a drain";
-const LOST_OFFER: &str = "the node offers no VFs while its drain is held";
+const LOST_OFFER: &str = "the node offers fewer VFs than before";
 const NO_ROOM: &str = "the node lacks its policies, because its device plugin cannot get them";
 
 /// The one thing that a node does now.
@@ -113,7 +113,7 @@ impl NodePhase {
             Self::WaitingWithoutVfs => ("WaitingWithoutVfs", Open, LOST_VFS),
             // The end of the hold, or a drain that evicts no pod.
             Self::VfsLost => ("VfsLost", Failure(RESOURCE_NOT_OFFERED), LOST_VFS),
-            // The end of the hold, or a device plugin that starts.
+            // The return of the VFs, a change of the resource, or the deletion of the node state.
             Self::OfferLost => ("OfferLost", Failure(RESOURCE_NOT_OFFERED), LOST_OFFER),
             // Room in a ConfigMap of the device plugin.
             Self::NoRoom => ("NoRoom", Failure(PLUGIN_CONFIG_FULL), NO_ROOM),

@@ -1,11 +1,13 @@
 //! The conditions that an object has in the cluster, small enough to keep for thousands of nodes.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{ConditionKind, NodePhase, PHASE, STATUS_MANAGER, WantedCondition};
+use super::{
+    ConditionKind, NodePhase, OFFERED, OfferRecord, PHASE, STATUS_MANAGER, WantedCondition,
+};
 use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
@@ -46,6 +48,7 @@ pub(crate) struct StoredVerdict {
     pub(crate) has_pending_drain: bool,
     /// The reason why the node keeps its settings.
     pub(crate) wait: Option<WaitReason>,
+    pub(crate) offers: Option<Arc<OfferRecord>>,
 }
 
 impl StoredVerdict {
@@ -162,8 +165,11 @@ impl StoredConditions {
             verdict.add(phase);
         }
         let phase = phase.map(|it| (&it.reason, &it.message, verdict.since));
+        let offers = conditions.iter().find(|it| it.type_ == OFFERED);
+        let offers = offers.map(|it| &it.message);
+        verdict.offers = offers.and_then(|it| OfferRecord::parse(it)).map(Arc::new);
         Self {
-            content: fingerprint((content, phase)),
+            content: fingerprint((content, phase, offers)),
             transitions: transitions.into(),
             others,
             is_resting: conditions.iter().any(|it| {

@@ -43,6 +43,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         .any(|it| matches!(it, NodeFinding::ShortResource(_)));
     let explain = match judged.verdict.phase {
         NodePhase::NotOffered => Explanation::problem,
+        NodePhase::OfferLost if has_finding => Explanation::problem,
         NodePhase::Ready if !is_new => Explanation::problem,
         NodePhase::Offering if !is_new && has_finding => Explanation::problem,
         NodePhase::Offering if !is_new && judged.is_quiet() => Explanation::information,

@@ -1,0 +1,81 @@
+//! The resources that have lost VFs in a spec, because the spec has followed a report without their
+//! NICs. Without this record, the judge would take the smaller spec for the wish of a user.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    base::fingerprint::stable_hash_of,
+    rules::{model::ParsedPolicy, node_state::ResourceNames},
+};
+
+/// The shrunk resources by name. The origin of the spec stores them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct ShrunkResources(BTreeMap<Box<str>, ShrunkResource>);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default)]
+struct ShrunkResource {
+    /// The number of VFs in the spec before the loss.
+    vfs: u32,
+    /// The names of the missing NICs.
+    nics: Box<str>,
+    /// The hash of the NIC selectors of its policies. With others, a user has chosen the NICs anew.
+    selectors: u32,
+}
+
+/// Returns the policies that give a resource VFs.
+pub(super) fn policies_of<'a>(
+    resource: &'a str,
+    policies: &'a [&'a ParsedPolicy],
+) -> impl Iterator<Item = &'a ParsedPolicy> {
+    policies
+        .iter()
+        .copied()
+        .filter(move |policy| policy.spec().resource_name == resource && policy.vf_count() > 0)
+}
+
+/// Returns `None` if no policy of the resource selects the node.
+fn hash_selectors(resource: &str, policies: &[&ParsedPolicy]) -> Option<u32> {
+    let selectors: BTreeSet<u32> = policies_of(resource, policies)
+        .map(|policy| stable_hash_of(&policy.spec().nic_selector))
+        .collect();
+    (!selectors.is_empty()).then(|| stable_hash_of(&selectors))
+}
+
+impl ShrunkResources {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the names of the missing NICs of a resource, or `None` if it has not shrunk.
+    pub(crate) fn missing_nics(&self, resource: &str) -> Option<&str> {
+        self.0.get(resource).map(|shrunk| &*shrunk.nics)
+    }
+
+    /// Records that a resource with `vfs` VFs loses these NICs. `policies` select the node.
+    pub(super) fn add(&mut self, resource: &str, vfs: u32, nics: &str, policies: &[&ParsedPolicy]) {
+        let Some(selectors) = hash_selectors(resource, policies) else {
+            return;
+        };
+        let shrunk = self.0.entry(resource.into()).or_default();
+        *shrunk = ShrunkResource {
+            vfs: shrunk.vfs.max(vfs),
+            nics: nics.into(),
+            selectors,
+        };
+    }
+
+    pub(super) fn remove(&mut self, resource: &str) {
+        self.0.remove(resource);
+    }
+
+    /// Forgets the resources that have their VFs again, or for which a user has chosen other NICs.
+    pub(super) fn update(&mut self, resources: &ResourceNames, policies: &[&ParsedPolicy]) {
+        self.0.retain(|resource, shrunk| {
+            resources.settings(resource).vfs < shrunk.vfs
+                && hash_selectors(resource, policies) == Some(shrunk.selectors)
+        });
+    }
+}
