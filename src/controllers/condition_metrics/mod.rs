@@ -137,12 +137,18 @@ impl ConditionMetrics {
 
     fn export_nodes(&self, metrics: &Metrics) {
         let states = self.caches.node_states();
+        let nodes = self.caches.nodes();
         if !states.health().is_filled() {
             return;
         }
+        let has_nodes = nodes.health().is_filled();
         let without_phase = metrics.nodes.with(["Unknown"]);
         let phases = NodePhase::ALL.map(|phase| (phase, metrics.nodes.with([phase.name()])));
         KindCounts::of_cache(metrics, NODE_STATE.kind, &states, |counts, key, state| {
+            // The node state outlasts its Node for some time, with the last conditions.
+            if has_nodes && nodes.get("", &key.name).is_none() {
+                return;
+            }
             let phase = state.conditions.verdict.phase;
             phases
                 .iter()
@@ -152,7 +158,6 @@ impl ConditionMetrics {
             // The state of a node without a config daemon only waits for its deletion.
             if phase != Some(NodePhase::Unselected) {
                 let mut health = ObjectHealth::with_rollout(&state.conditions, state.generation);
-                // The policies do not show such a node while another node is held or changes.
                 if state.written.configures
                     && matches!(phase, Some(NodePhase::Down | NodePhase::Interrupted))
                 {

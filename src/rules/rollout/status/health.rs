@@ -1,6 +1,8 @@
 //! Sums up the stored conditions of an object for the metrics.
 //!
 //! `Ready=False` counts as a problem unless a rollout is running or waits for an administrator.
+//! If some nodes of a policy or a pool are ready and none has failed, the others are down. Each of
+//! them is its own problem, because healthy nodes can reboot in turn for hours.
 
 use super::{ConditionKind, StoredConditions};
 use crate::api::Condition;
@@ -68,7 +70,7 @@ impl ObjectHealth {
         }
         if conditions.status(ConditionKind::Degraded) == Some(true) {
             health.problems.push(ObjectProblem::Degraded);
-        } else if is_ready == Some(false) && conditions.is_resting {
+        } else if is_ready == Some(false) && conditions.is_resting && !conditions.is_partial {
             health.problems.push(ObjectProblem::NotReady);
         }
         if conditions.status(ConditionKind::DrainDegraded) == Some(true) {

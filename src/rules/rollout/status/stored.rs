@@ -12,8 +12,8 @@ use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
         condition_reason::{
-            CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, NOT_PROGRESSING, REBOOT_LOOP,
-            SPEC_NOT_READ,
+            CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, NOT_PROGRESSING, PARTIALLY_APPLIED,
+            REBOOT_LOOP, SPEC_NOT_READ,
         },
     },
     base::fingerprint::fingerprint,
@@ -31,6 +31,8 @@ pub struct StoredConditions {
     others: Box<[ConditionKind]>,
     /// `Progressing` names neither a change nor a wait.
     pub(super) is_resting: bool,
+    /// Some nodes of a policy or a pool are ready, and the object itself has no fault.
+    pub(super) is_partial: bool,
     pub(crate) verdict: StoredVerdict,
 }
 
@@ -175,6 +177,7 @@ impl StoredConditions {
             is_resting: conditions.iter().any(|it| {
                 it.type_ == ConditionKind::Progressing.name() && it.reason == NOT_PROGRESSING
             }),
+            is_partial: conditions.iter().any(|it| it.reason == PARTIALLY_APPLIED),
             verdict,
         }
     }
