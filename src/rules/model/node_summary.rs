@@ -282,6 +282,11 @@ impl NodeSummary {
         former().unwrap_or_default()
     }
 
+    /// Returns true if the cluster autoscaler is about to delete the Node.
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.taints.iter().any(NodeTaint::announces_deletion)
+    }
+
     /// Returns true if the node is cordoned.
     pub(crate) fn is_cordoned(&self) -> bool {
         self.unschedulable

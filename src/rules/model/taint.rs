@@ -20,6 +20,11 @@ impl NodeTaint {
         &*self.effect == "PreferNoSchedule" || tolerations.iter().any(|it| self.is_tolerated_by(it))
     }
 
+    /// Returns true if the cluster autoscaler is about to delete the Node.
+    pub(crate) fn announces_deletion(&self) -> bool {
+        &*self.key == "ToBeDeletedByClusterAutoscaler"
+    }
+
     fn is_tolerated_by(&self, toleration: &Toleration) -> bool {
         let has_value = match non_empty(toleration.operator.as_ref()) {
             Some("Exists") => true,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use super::{
-    canary_mark::MarkChange,
+    canary_mark::{CANARY_SINCE, MarkChange},
     decision::{CanaryProgress, HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
@@ -67,9 +67,9 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         }
     }
 
-    /// Returns the canaries that have not passed with any version of the subject of a change. They
-    /// keep their places, because an edit that leaves a failed canary as it is corrects nothing.
-    fn unfinished(&self, change: &Change, trials: &PoolTrials) -> Vec<&'m RolloutMember<'a>> {
+    /// Returns the existing canaries that have not passed their own time, whatever they test. So
+    /// one policy for each node is as safe as one for all.
+    fn unfinished(&self, trials: &PoolTrials) -> Vec<&'m RolloutMember<'a>> {
         // A canary without a record can have any change.
         let mut canaries = self.marked.clone();
         canaries.retain(|member| {
@@ -81,12 +81,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 continue;
             };
             let is_testing = member.is_marked() && !self.has_passed(member);
-            let has_subject = record
-                .changes
-                .iter()
-                .any(|own| own.subject == change.subject && (is_testing || member.wants(own)));
-            // The correction can be a new policy that replaces the missing one.
-            if has_subject || (is_testing && member.has_absence) {
+            if is_testing || record.changes.iter().any(|own| member.wants(own)) {
                 canaries.push(member);
             }
         }
@@ -99,7 +94,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         if taken.contains(name) {
             return true;
         }
-        let unfinished = self.unfinished(change, trials);
+        let unfinished = self.unfinished(trials);
         if unfinished.iter().all(|member| member.node.name != name) {
             taken.extend(unfinished.iter().map(|member| member.node.name));
         }
@@ -115,7 +110,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         let canaries: BTreeMap<&str, &RolloutMember<'_>> = self
             .active_testers(trials, change)
             .into_iter()
-            .chain(self.unfinished(change, trials))
+            .chain(self.unfinished(trials))
             .map(|member| (member.node.name, member))
             .collect();
         let failure = canaries
@@ -127,7 +122,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             });
         let (reason, text) = if let Some((node, reason)) = failure {
             let text = format!(
-                "node {node} of {owner} changed first and has failed: {reason}. To continue, correct the policy, or remove the annotation {CANARY_NODES}"
+                "node {node} of {owner} changed first and has failed: {reason}. To continue, correct the policy, or remove the annotation {CANARY_NODES}. If the node itself is defective, remove the annotation {CANARY_SINCE} of its node state, and another node takes its place"
             );
             (HoldReason::CanaryFailed, text)
         } else if canaries.is_empty() {

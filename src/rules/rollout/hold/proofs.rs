@@ -54,11 +54,14 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     pub(super) fn update(&self, trials: &mut PoolTrials, all: &[RolloutMember<'_>]) {
         trials.canaries.retain(|name, record| {
             let index = all.binary_search_by_key(&&**name, |member| member.node.name);
-            match index.ok().and_then(|index| all.get(index)) {
+            let member = index.ok().and_then(|index| all.get(index));
+            record.is_gone = member.is_none();
+            match member {
                 Some(member) => self.update_record(record, member),
                 None => !record.changes.is_empty(),
             }
         });
+        trials.forget_freed();
         let wanted = self.wanted();
         self.adopt_canaries(trials, &wanted);
         let is_compared = self.members.values().all(|member| !member.is_uncompared);
@@ -80,6 +83,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
 
     /// Returns false if the node no longer counts as a canary.
     fn update_record(&self, record: &mut CanaryRecord, member: &RolloutMember<'_>) -> bool {
+        record_readiness(record, member);
         if member.is_uncompared {
             return true;
         }
@@ -126,6 +130,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             let record = CanaryRecord {
                 changes,
                 marked_node: Some(member.uid.clone()),
+                ..CanaryRecord::default()
             };
             trials.canaries.insert((*name).into(), record);
         }
@@ -185,5 +190,17 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             }
         }
         trials.proven.push(change);
+    }
+}
+
+/// Stores with which changes a canary works, because nobody can find that out after its deletion.
+fn record_readiness(record: &mut CanaryRecord, member: &RolloutMember<'_>) {
+    let works = |change: &&Change| member.is_marked() && member.is_ready() && member.has(change);
+    record.ready_with = record.changes.iter().filter(works).cloned().collect();
+    if !member.is_leaving {
+        record.tainted_with = None;
+    } else if record.tainted_with.is_none() {
+        // The taint alone proves nothing, because a broken canary is empty and attracts it.
+        record.tainted_with = Some(record.ready_with.clone());
     }
 }

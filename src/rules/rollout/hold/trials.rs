@@ -12,7 +12,8 @@ use crate::rules::rollout::change::versions::Change;
 pub(crate) const TRIALS: &str = "sriov-operator-trials";
 /// The key of the nodes without a pool. No pool can have this name.
 const WITHOUT_POOL: &str = "_default";
-/// The number of proven changes that a pool remembers although no node has them any more.
+/// The number of proven changes, and of freed canaries, that a pool remembers although no node has
+/// them any more.
 const MAX_UNUSED: usize = 32;
 
 /// Returns the key of a pool in the ConfigMap.
@@ -90,6 +91,26 @@ pub(super) struct CanaryRecord {
     /// The uid of the Node, until the operator removes its mark. If this Node lacks the mark, a
     /// person has removed it.
     pub(super) marked_node: Option<Box<str>>,
+    /// The changes with which the node was ready when the operator last saw it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) ready_with: BTreeSet<Change>,
+    /// The same at the time when the autoscaler tainted the Node. The server can stop before its
+    /// Node is deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) tainted_with: Option<BTreeSet<Change>>,
+    /// The Node is deleted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_gone: bool,
+}
+
+impl CanaryRecord {
+    /// Returns true if the node takes one of the places of a change. A node that worked until its
+    /// deletion says nothing against the change.
+    pub(super) fn takes_place(&self, change: &Change) -> bool {
+        let mut working = self.tainted_with.iter().chain([&self.ready_with]);
+        let is_freed = self.is_gone && working.any(|changes| changes.contains(change));
+        self.changes.contains(change) && !is_freed
+    }
 }
 
 impl PoolTrials {
@@ -97,16 +118,29 @@ impl PoolTrials {
         self.proven.contains(change)
     }
 
-    /// Returns the names of the nodes that have got a change as canaries.
+    /// Returns the names of the nodes that take the places of a change.
     pub(super) fn testers<'a>(&'a self, change: &'a Change) -> impl Iterator<Item = &'a str> {
         self.canaries
             .iter()
-            .filter(|(_, record)| record.changes.contains(change))
+            .filter(|(_, record)| record.takes_place(change))
             .map(|(name, _)| &**name)
     }
 
     pub(super) fn is_on_trial(&self, change: &Change) -> bool {
-        self.testers(change).next().is_some()
+        let mut records = self.canaries.values();
+        records.any(|record| record.changes.contains(change))
+    }
+
+    /// Limits the records of deleted nodes that take no place, because an autoscaler can delete
+    /// each canary before it passes.
+    pub(super) fn forget_freed(&mut self) {
+        let mut freed = 0;
+        self.canaries.retain(|_, record| {
+            let is_freed =
+                record.is_gone && record.changes.iter().all(|it| !record.takes_place(it));
+            freed += usize::from(is_freed);
+            !is_freed || freed <= MAX_UNUSED
+        });
     }
 
     /// Removes the oldest of the proven changes that are not in use.
