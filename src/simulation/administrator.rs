@@ -304,7 +304,13 @@ fn remove_zone(world: &World, intent: &mut Intent) {
     let operator = world.operator.clone();
     spawn_local(async move {
         sleep(LABEL_WAIT + GRACE).await;
-        while !operator.is_current_for(LABEL_WAIT + GRACE) {
+        // The wait also begins again when the config daemon returns.
+        let has_waited = || {
+            let since = server.truth().has_daemon_since;
+            operator.is_current_for(LABEL_WAIT + GRACE)
+                && since.is_some_and(|at| at.elapsed() >= LABEL_WAIT + GRACE)
+        };
+        while !has_waited() {
             sleep(GRACE).await;
         }
         server.change(|truth| truth.former_zone = None);

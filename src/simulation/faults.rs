@@ -159,7 +159,7 @@ fn reboot(world: &Rc<World>, server: &Rc<Server>) -> bool {
 fn is_long(server: &Server, duration: Option<Duration>) -> bool {
     let start = server.pace.boot + server.pace.driver_start;
     duration.is_none_or(|duration| duration + start > HARMLESS_ABSENCE)
-        || !server.truth().has_daemon
+        || server.truth().has_daemon_since.is_none()
 }
 
 fn switch_off(world: &Rc<World>, server: &Rc<Server>) -> bool {
@@ -240,7 +240,7 @@ fn glitch(world: &Rc<World>, server: &Rc<Server>, glitch: NicGlitch, after_reboo
     let server = Rc::clone(server);
     spawn_local(async move {
         server
-            .wait_until(|| !server.truth().is_down() && server.truth().has_daemon)
+            .wait_until(|| !server.truth().is_down() && server.truth().has_daemon_since.is_some())
             .await;
         sleep(duration).await;
         server.change_host(|truth| {

@@ -160,6 +160,14 @@ impl Intent {
         ))
     }
 
+    /// Returns true if a node has canaries, also in one of several pools.
+    pub(super) fn has_canaries(&self, node: &str) -> bool {
+        match self.group_of(node) {
+            NodeGroup::SeveralPools => self.pools.values().any(|it| it.holds.canaries.is_some()),
+            group => self.canaries(group).is_some(),
+        }
+    }
+
     pub(super) fn uses_dra(&self, node: &str) -> bool {
         self.pool_of(node).is_some_and(|pool| pool.uses_dra)
     }

@@ -195,7 +195,7 @@ impl Kubelet {
         };
         self.plugin.take_if(|plugin| !runs(&plugin.pod));
         if self.daemon.take_if(|(pod, _)| !runs(pod)).is_some() {
-            self.server.change(|truth| truth.has_daemon = false);
+            self.server.change(|truth| truth.has_daemon_since = None);
         }
     }
 
@@ -259,7 +259,8 @@ impl Kubelet {
                 has_firmware_plugin,
             );
             self.daemon = Some((name.to_owned(), AbortOnDropHandle::new(spawn_local(daemon))));
-            self.server.change(|truth| truth.has_daemon = true);
+            self.server
+                .change(|truth| truth.has_daemon_since = Some(Instant::now()));
         }
     }
 

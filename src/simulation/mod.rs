@@ -14,7 +14,7 @@
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
-//! | `timers`, `large_pool` | scripted tests of the timers of the operator, with exact limits |
+//! | `script`, `timers`, `reverts`, `losses`, `large_pool` | scripted tests, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -40,6 +40,7 @@ mod intent;
 mod journal;
 mod kubelet;
 mod large_pool;
+mod losses;
 mod machine_pool;
 mod mistakes;
 mod nic;
@@ -49,6 +50,8 @@ mod operator;
 mod random;
 mod recordings;
 mod repair;
+mod reverts;
+mod script;
 mod seed;
 mod server;
 mod summary;

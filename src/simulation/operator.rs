@@ -93,6 +93,14 @@ fn settings(platform: Platform) -> Settings {
     Settings::try_parse_from(arguments).unwrap()
 }
 
+/// The ways in which one write can go wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum WriteFault {
+    Fails,
+    LosesAnswer,
+    StopsLeader,
+}
+
 /// One leader after the other. Clones are the same operator.
 #[derive(Clone)]
 pub(super) struct Operator {
@@ -110,6 +118,8 @@ struct OperatorState {
     writes_until_stop: Option<u64>,
     answers_to_lose: u64,
     writes_to_fail: u64,
+    /// A fault that comes after this number of further writes, without those of a status.
+    planned_fault: Option<(u64, WriteFault)>,
     /// The watches whose path contains the text deliver nothing until this time.
     watch_delay: (&'static str, Instant),
 }
@@ -123,6 +133,7 @@ impl Operator {
             writes_until_stop: None,
             answers_to_lose: 0,
             writes_to_fail: 0,
+            planned_fault: None,
             watch_delay: ("", Instant::now()),
         };
         Self {
@@ -223,6 +234,26 @@ impl Operator {
         self.state.lock().writes_to_fail = writes;
     }
 
+    /// Lets one write go wrong after this number of others. Writes of a status do not count.
+    pub(super) fn plan_fault(&self, after_writes: u64, fault: WriteFault) {
+        self.state.lock().planned_fault = Some((after_writes, fault));
+    }
+
+    pub(super) fn has_planned_fault(&self) -> bool {
+        self.state.lock().planned_fault.is_some()
+    }
+
+    fn begin_planned_fault(&self) {
+        let planned = self.state.lock().planned_fault.take();
+        match planned {
+            None => {}
+            Some((0, WriteFault::Fails)) => self.fail_writes(1),
+            Some((0, WriteFault::LosesAnswer)) => self.lose_answers(1),
+            Some((0, WriteFault::StopsLeader)) => self.stop_after_writes(1),
+            Some((left, fault)) => self.plan_fault(left - 1, fault),
+        }
+    }
+
     pub(super) fn delay_watches(&self, path: &'static str, time: Duration) {
         self.state.lock().watch_delay = (path, Instant::now() + time);
     }
@@ -251,6 +282,9 @@ impl Operator {
                     "sriov-operator".try_into().unwrap(),
                 );
                 operator.travel(term).await;
+                if is_write && !path.ends_with("/status") {
+                    operator.begin_planned_fault();
+                }
                 if is_write && operator.take_failure() {
                     return Err(broken_connection());
                 }

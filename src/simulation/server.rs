@@ -127,7 +127,7 @@ pub(super) struct ServerTruth {
     pub(super) omits_vfs_since: Option<Instant>,
     /// Counts the changes that the config daemon finds only by polling.
     pub(super) host_changes: u64,
-    pub(super) has_daemon: bool,
+    pub(super) has_daemon_since: Option<Instant>,
     /// The last time at which NICs have got other names or addresses for good.
     pub(super) rebuilt_at: Option<Instant>,
     pub(super) work: SpecWork,

@@ -1,154 +1,36 @@
 //! Scripted tests of the timers of the operator, with their default durations and exact limits.
 //!
 //! `tests/cluster` checks the flags and the annotations of these timers against the real API
-//! server. A test that fails here prints each write with its virtual time.
+//! server.
 
-use std::{rc::Rc, sync::Arc, time::Duration};
+use std::{rc::Rc, time::Duration};
 
-use futures::StreamExt as _;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::{
-    cluster::{self, in_virtual_time},
+    cluster::in_virtual_time,
     installation::BUDGETS,
-    intent::{Intent, NicSettings, NodeChoice, Policy, Pool},
-    journal::Detail,
     nic::{Nic, NicGlitch},
     objects::{
-        CANARY_READY_SINCE, CANARY_SINCE, CONFIG_DAEMON, CONFIGS, CURRENT_STATE, DRAIN_COMPLETE,
-        EVENTS, IDLE, KEEP_UNTIL, NODES, ObjectFields, POLICIES, POOLS, STATES, annotation_patch,
+        CANARY_READY_SINCE, CANARY_SINCE, CONFIG_DAEMON, CONFIGS, KEEP_UNTIL, NODES, ObjectFields,
+        POOLS, STATES,
     },
-    operator::Platform,
-    random::Random,
-    server::{Server, ServerFault, ServerPace},
+    script::{
+        POOL, PROGRESS_TIMEOUT, add_pool, annotate, assert_stays, find_pod, has_message,
+        is_degraded_by, is_drained, is_idle, is_rolled_out, minutes, policy, ready_cluster,
+        request_eight_vfs, wait_exactly, wait_for, wait_for_event, wanted_vfs,
+    },
+    server::{Server, ServerFault},
     world::World,
 };
 
-const PROGRESS_TIMEOUT: Duration = minutes(30);
 const SETTLE_TIME: Duration = minutes(5);
 const CANARY_READY_FOR: Duration = minutes(10);
 const AWAY_TIME: Duration = minutes(30);
 const CLEANUP_DELAY: Duration = minutes(30);
 /// A pool has no default, so [`give_up_drains`] sets this value.
 const DRAIN_TIMEOUT: Duration = minutes(10);
-
-/// Annotations and conditions store whole seconds, and a controller collects changes for one
-/// second.
-const TOLERANCE: Duration = Duration::from_secs(3);
-/// A time that is longer than each timer.
-const LONG: Duration = minutes(40);
-
-const POLICY: &str = "p0";
-const POOL: &str = "all";
-const ADMIN: &str = "kubectl";
-
-const fn minutes(count: u64) -> Duration {
-    Duration::from_secs(count * 60)
-}
-
-/// Starts a cluster whose nodes have four VFs on their first NIC, and a pod with a VF. `prepare`
-/// adds pools and budgets.
-async fn ready_cluster(nodes: u64, prepare: impl FnOnce(&mut Intent)) -> Rc<World> {
-    let mut intent = Intent::default();
-    let mut servers = Vec::new();
-    for index in 0..nodes {
-        let nics = [1, 2].map(|bus| Nic::new(bus, format!("ens{bus}"), false));
-        let name = format!("n{index}");
-        intent.zones.insert(name.clone(), "a");
-        servers.push(Server::new(
-            name,
-            nics.into(),
-            ServerPace::RECORDED,
-            Random::new(index),
-        ));
-    }
-    let policy = Policy {
-        nodes: NodeChoice::All,
-        nic: Some("ens1"),
-        settings: NicSettings {
-            num_vfs: 4,
-            mtu: None,
-            is_vfio: false,
-            resource: "fast".to_owned(),
-        },
-    };
-    intent.policies.insert(0, policy);
-    prepare(&mut intent);
-    let platform = Platform::default();
-    let random = Random::new(nodes);
-    let world = Rc::new(World::new(
-        platform,
-        servers,
-        intent,
-        random,
-        Detail::Printed,
-    ));
-    cluster::start(&world, |_, _, _| {});
-    sleep(minutes(10)).await;
-    assert!(is_rolled_out(&world), "the first rollout must end");
-    world
-}
-
-fn add_pool(intent: &mut Intent, max_unavailable: usize) {
-    let pool = Pool {
-        max_unavailable: Some(max_unavailable),
-        ..Pool::default()
-    };
-    intent.pools.insert(POOL, pool);
-}
-
-/// Returns true as soon as `is_true` does, or false after [`LONG`].
-async fn becomes_true(world: &World, is_true: impl Fn() -> bool) -> bool {
-    let mut changes = world.api.observe();
-    let waited = timeout(LONG, async {
-        while !is_true() {
-            changes.next().await;
-        }
-    });
-    waited.await.is_ok()
-}
-
-/// Returns the time of the write that makes `is_true` true.
-async fn wait_for(world: &World, what: &str, is_true: impl Fn() -> bool) -> Instant {
-    let has_happened = becomes_true(world, is_true).await;
-    assert!(has_happened, "failed to wait for {what}");
-    Instant::now()
-}
-
-/// Like [`wait_for`], but the write must come `limit` after `start`, and neither earlier nor later.
-async fn wait_exactly(
-    world: &World,
-    (start, limit): (Instant, Duration),
-    what: &str,
-    is_true: impl Fn() -> bool,
-) -> Instant {
-    let at = wait_for(world, what, is_true).await;
-    let waited = at.duration_since(start);
-    assert!(
-        waited.abs_diff(limit) <= TOLERANCE,
-        "{what} took {waited:?}, but must take {limit:?}"
-    );
-    at
-}
-
-/// Checks that `is_true` stays true for [`LONG`].
-async fn assert_stays(world: &World, what: &str, is_true: impl Fn() -> bool) {
-    let has_ended = becomes_true(world, || !is_true()).await;
-    assert!(!has_ended, "{what} must stay");
-}
-
-/// Sets an annotation, and lets the operator see it. `name` has no prefix.
-async fn annotate(world: &World, (collection, object): (&str, &str), name: &str, value: &str) {
-    let patch = annotation_patch(&format!("sriovnetwork.openshift.io/{name}"), value);
-    world.api.writer(ADMIN).merge(collection, object, &patch);
-    sleep(TOLERANCE).await;
-}
-
-fn request_eight_vfs(world: &World) {
-    let patch = json!({ "spec": { "numVfs": 8 } });
-    world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
-}
 
 /// Writes a report for a config daemon that idles or hangs. `change` makes the first NIC differ
 /// from the truth.
@@ -159,58 +41,6 @@ fn report(world: &World, server: &Server, sync_status: &str, change: impl FnOnce
     let status = json!({ "syncStatus": sync_status, "interfaces": nics });
     let writer = world.api.writer("config-daemon");
     writer.merge_status(STATES, &server.name, status);
-}
-
-fn policy(world: &World) -> Arc<Value> {
-    world.api.read(POLICIES, POLICY).unwrap()
-}
-
-/// Returns true if this version of the policy is ready on all nodes.
-fn is_rolled_out(world: &World) -> bool {
-    let policy = policy(world);
-    policy.is("Ready")
-        && !policy.is("Degraded")
-        && policy.condition("Ready")["observedGeneration"] == policy.generation()
-        && policy["status"]["readyNodeCount"] == world.servers.len()
-}
-
-fn has_message(object: &Value, type_: &str, text: &str) -> bool {
-    object.condition(type_)["message"].text().contains(text)
-}
-
-/// Returns the number of VFs in the spec of a node state.
-fn wanted_vfs(world: &World, server: &Server) -> u64 {
-    world.state(server)["spec"]["interfaces"][0]["numVfs"].number()
-}
-
-fn is_drained(world: &World, server: &Server) -> bool {
-    world.state(server).annotation(CURRENT_STATE) == DRAIN_COMPLETE
-        && world.node(server).is_cordoned()
-}
-
-fn is_idle(world: &World, server: &Server) -> bool {
-    world.state(server).annotation(CURRENT_STATE) == IDLE && !world.node(server).is_cordoned()
-}
-
-/// Returns the name of the pod with this label `app`, unless the pod is being deleted.
-fn find_pod(world: &World, server: &Server, app: &str) -> Option<String> {
-    world
-        .pods_on(&server.name)
-        .into_iter()
-        .find(|pod| pod.label("app") == app && pod["metadata"]["deletionTimestamp"].is_null())
-        .map(|pod| pod.name().to_owned())
-}
-
-async fn wait_for_event(world: &World, server: &Server, (type_, reason): (&str, &str), text: &str) {
-    let exists = || {
-        world.api.list(EVENTS).iter().any(|event| {
-            event["involvedObject"]["name"] == server.name
-                && event["type"] == type_
-                && event["reason"] == reason
-                && event["message"].text().contains(text)
-        })
-    };
-    wait_for(world, reason, exists).await;
 }
 
 /// Starts a pool that drains one node at a time, and gives up after [`DRAIN_TIMEOUT`]. Budgets
@@ -377,11 +207,6 @@ fn a_success_without_the_settings_is_degraded_after_30_minutes() {
         let names_node = || is_degraded_by(&world, server);
         wait_exactly(&world, limit, "a degraded policy", names_node).await;
     });
-}
-
-fn is_degraded_by(world: &World, server: &Server) -> bool {
-    let policy = policy(world);
-    policy.is("Degraded") && has_message(&policy, "Degraded", &server.name)
 }
 
 #[test]

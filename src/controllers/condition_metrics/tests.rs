@@ -11,6 +11,7 @@ use crate::{
     rules::rollout::{hold::NodeWait, tracker::RolloutEvent},
 };
 
+const NODES: &str = "/api/v1/nodes";
 const READY: &[[&str; 3]] = &[
     ["Ready", "True", "NodeConfigurationReady"],
     ["Phase", "True", "Ready"],
@@ -40,6 +41,13 @@ fn put(api: &FakeApi, plural: &str, object: Value) {
         &format!("/apis/{API_VERSION}/namespaces/sriov/{plural}"),
         object,
     );
+}
+
+/// Adds a node state with its Node.
+fn put_node(api: &FakeApi, state: Value) {
+    let node = json!({"metadata": {"name": state["metadata"]["name"]}});
+    api.put(NODES, node);
+    put(api, "sriovnetworknodestates", state);
 }
 
 /// A replica that leads.
@@ -99,7 +107,7 @@ async fn only_broken_nodes_add_series_and_their_number_has_a_limit() {
     {
         for number in 0..80 {
             let state = object(&format!("w-{number}"), conditions);
-            put(&api, "sriovnetworknodestates", state);
+            put_node(&api, state);
         }
         assert_eq!(replica.scrape("{").await.len(), without_nodes + added);
         replica
@@ -186,14 +194,36 @@ async fn a_policy_that_asks_for_no_vfs_is_no_problem() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_down_is_a_problem_if_it_has_settings() {
+async fn a_node_that_is_down_is_a_problem_if_it_has_settings_and_a_node() {
     let api = FakeApi::default();
     let down = [["Ready", "False", "NotReady"], ["Phase", "True", "Down"]];
     let mut used = object("used", &down);
     used["spec"] = json!({"interfaces": [{"pciAddress": "0000:18:00.0", "numVfs": 4}]});
-    put(&api, "sriovnetworknodestates", used);
-    put(&api, "sriovnetworknodestates", object("plain", &down));
+    put_node(&api, used);
+    put_node(&api, object("plain", &down));
     let replica = Replica::start(&api);
     assert_eq!(replica.scrape(r#""used",problem="Down""#).await.len(), 1);
     assert_eq!(replica.scrape(r#""plain",problem="Down""#).await.len(), 0);
+    api.delete(NODES, "used");
+    assert_eq!(replica.scrape(r#"name="used""#).await, [""; 0]);
+    replica.assert_has(r#"nodes{phase="Down"} 1"#).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_policy_or_a_pool_with_ready_nodes_leaves_those_that_are_down_to_their_own_alert() {
+    let api = FakeApi::default();
+    for (name, reason) in [("some", "PartiallyApplied"), ("none", "PolicyNotReady")] {
+        let conditions = [
+            ["Ready", "False", reason],
+            ["Progressing", "False", "NotProgressing"],
+        ];
+        for plural in ["sriovnetworknodepolicies", "sriovnetworkpoolconfigs"] {
+            let mut resource = object(name, &conditions);
+            resource["status"]["matchedNodeCount"] = json!(3);
+            put(&api, plural, resource);
+        }
+    }
+    let replica = Replica::start(&api);
+    assert_eq!(replica.scrape(r#"name="some""#).await.len(), 0);
+    assert_eq!(replica.scrape(r#"name="none""#).await.len(), 2);
 }

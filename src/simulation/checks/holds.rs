@@ -53,7 +53,7 @@ pub(super) fn is_held_in_outage(world: &World, server: &Server) -> bool {
     let hides_vfs = truth.offered.is_empty() && truth.nics.iter().any(|nic| nic.num_vfs() > 0);
     let moments = [time::now(), time::before(time::now(), GRACE)];
     let holds = |intent: &Intent| {
-        let can_wait_for_canary = intent.canaries(intent.group_of(&server.name)).is_some()
+        let can_wait_for_canary = intent.has_canaries(&server.name)
             && !specs::is_wanted(world, server, &world.state(server)["spec"]);
         can_wait_for_canary
             || moments

@@ -201,7 +201,7 @@ pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
     let intent = world.intent();
     let group = intent.group_of(&server.name);
     if group == NodeGroup::SeveralPools {
-        return intent.pools.values().any(|it| it.holds.canaries.is_some());
+        return intent.has_canaries(&server.name);
     }
     let intents = world.intents_within(Duration::MAX);
     let has_failed_or_left = |other: &Server| {

@@ -90,7 +90,7 @@ impl Versions {
     /// Returns true if a policy has an effect on the spec, in another version than this one.
     pub(crate) fn has_earlier_version(&self, policy: &ParsedPolicy) -> bool {
         let subject = [POLICY, policy.name()].concat();
-        self.has_other_version(&Change::new(&subject, policy.version()))
+        self.has_other_version(&Change::new(&subject, &policy.version()))
     }
 
     /// Returns the known versions, as the changes that lead to them.

@@ -253,9 +253,74 @@ fn a_canary_proves_only_the_change_that_it_has() {
     let mut pool = TestPool::new();
     pool.want("a b", "x2 y1");
     pool.want("c d", "x1 y2");
-    assert_eq!(pool.decide(), "canary ac, WaitingForCanary bd");
+    assert_eq!(pool.decide(), "canary a, WaitingForCanary bcd");
+    assert_eq!(
+        pool.decide_later(),
+        "release b, canary c, WaitingForCanary d"
+    );
     pool.fail("c");
-    assert_eq!(pool.decide_later(), "release b, CanaryFailed d");
+    assert_eq!(pool.decide_later(), "CanaryFailed d");
+}
+
+#[test]
+fn one_policy_for_each_node_is_as_safe_as_one_for_all() {
+    let mut pool = TestPool::new();
+    for (name, wanted) in [("a", "x1 y1 a1"), ("b", "x1 y1 b1"), ("c", "x1 y1 c1")] {
+        pool.want(name, wanted);
+    }
+    assert_eq!(pool.decide(), "canary a, WaitingForCanary bc");
+    pool.fail("a");
+    assert_eq!(pool.decide_later(), "CanaryFailed bc");
+    pool.want("a", "x1 y1 a2");
+    assert_eq!(pool.decide(), "canary a, WaitingForCanary bc");
+    assert_eq!(pool.decide_later(), "canary b, WaitingForCanary c");
+    // A deleted canary counts only for its own change.
+    pool.fail("b");
+    pool.decide();
+    pool.members.remove(1);
+    assert_eq!(pool.decide(), "canary c");
+}
+
+#[test]
+fn a_deleted_canary_frees_its_place_only_if_it_has_worked() {
+    const FREED: &str = "canary b, WaitingForCanary cd";
+    const TAKEN: &str = "CanaryFailed bcd";
+    for (steps, expected) in [
+        ("ready", FREED),
+        ("ready taint down", FREED),
+        ("down taint ready", FREED),
+        ("ready down", TAKEN),
+        ("down taint", TAKEN),
+        ("down taint ready down", TAKEN),
+        ("ready taint untaint down", TAKEN),
+    ] {
+        let mut pool = TestPool::new();
+        pool.want("a b c d", "x2 y1");
+        pool.decide();
+        for step in steps.split(' ') {
+            match step {
+                "ready" => pool.member("a").node.progress = CanaryProgress::Ready,
+                "down" => pool.fail("a"),
+                taint => pool.member("a").is_leaving = taint == "taint",
+            }
+            assert!(!pool.decide().contains("canary b"), "{steps}");
+        }
+        pool.members.remove(0);
+        assert_eq!(pool.decide(), expected, "{steps}");
+    }
+}
+
+#[test]
+fn a_freed_canary_counts_again_when_it_returns() {
+    let mut pool = TestPool::new();
+    pool.want("a", "x2 y1");
+    assert_eq!(pool.decide(), "canary a");
+    pool.decide();
+    let canary = pool.members.remove(0);
+    pool.decide();
+    pool.members.insert(0, canary);
+    pool.want("b", "x2 y1");
+    assert_eq!(pool.decide(), "WaitingForCanary b");
 }
 
 #[test]
