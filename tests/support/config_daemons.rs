@@ -75,6 +75,8 @@ pub(crate) struct ConfigDaemon {
     read: i64,
     pub(crate) num_vfs: i64,
     is_asking: bool,
+    /// Never withdraws a request, as version 1.6 and later.
+    keeps_request: bool,
     pub(crate) behavior: DaemonBehavior,
     is_down: bool,
     /// The number of failed attempts or of reboots for this generation.
@@ -120,6 +122,13 @@ impl ConfigDaemons {
         self.nodes.entry(node.to_owned()).or_default().behavior = behavior;
     }
 
+    /// Makes the config daemons keep a request that they no longer need.
+    pub(crate) fn keep_requests(&mut self) {
+        for daemon in self.nodes.values_mut() {
+            daemon.keeps_request = true;
+        }
+    }
+
     /// Returns the number of virtual functions of each node.
     pub(crate) fn reported(&self) -> Vec<i64> {
         self.nodes.values().map(|daemon| daemon.num_vfs).collect()
@@ -139,6 +148,8 @@ impl ConfigDaemons {
                 .as_i64()
                 .unwrap_or_default();
             let fails = self.failing == Some(wanted);
+            // After a reset of its request, a config daemon compares the node again.
+            daemon.is_asking &= annotation(state, DESIRED) != IDLE;
             for step in daemon.next_steps(generation, wanted, annotation(state, CURRENT), fails) {
                 // One new pod changes no result, and pods for all nodes would double the time of a
                 // rollout.
@@ -184,7 +195,8 @@ impl ConfigDaemon {
             return steps;
         }
         // Config daemon 1.5 withdraws its request, but only before the drain begins.
-        let needs_drain = self.is_asking && (wanted != self.num_vfs || progress != IDLE);
+        let needs_drain =
+            self.is_asking && (self.keeps_request || wanted != self.num_vfs || progress != IDLE);
         if needs_drain
             && (progress != COMPLETE || self.behavior == DaemonBehavior::HangWith(wanted))
         {

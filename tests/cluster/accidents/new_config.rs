@@ -10,8 +10,9 @@ use crate::support::config_daemons::{
     COMPLETE, CURRENT, DESIRED, DRAIN, IDLE, STATE, annotation, set_drain_request,
 };
 use crate::support::helm::{Helm, RELEASE, chart, path, values_file};
-use crate::support::kinds::{CONFIG, DAEMON_SET, NODE, NODE_STATE, POD, POLICY, POOL};
+use crate::support::kinds::{CONFIG, DAEMON_SET, DEPLOYMENT, NODE, NODE_STATE, POD, POLICY, POOL};
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
+use crate::support::shell::Shell;
 use crate::support::user::User;
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, manifests, world};
@@ -148,6 +149,30 @@ async fn a_new_installation_changes_no_spec() -> Result<()> {
         .await?;
     scene.configure(&json!({})).await?;
     is_undisturbed(&mut scene, &before).await
+}
+
+#[tokio::test]
+async fn cleanup_and_preflight_print_a_command_that_deletes_the_kept_node_states() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    configure_nodes(&mut scene, &json!({})).await?;
+    scene.operator.stop().await?;
+    let kept = "2 node states keep their settings, and an installation applies them again";
+    let preflight = async || cli::run(&kubeconfig, &["preflight", "-n", NAMESPACE]).await;
+    ensure!(!preflight().await?.out.contains(kept), "beside an operator");
+
+    let cleanup = cli::run(&kubeconfig, &["cleanup"]).await?;
+    scene.admin().delete(DEPLOYMENT, "sriov-operator").await?;
+    let command = format!("kubectl -n {NAMESPACE} delete sriovnetworknodestates --all");
+    for text in [cleanup.err, preflight().await?.out] {
+        for part in [kept, "nodes with VFs then drain", &command] {
+            ensure!(text.contains(part), "{part} is not in: {text}");
+        }
+    }
+    let shell = Shell::new(&scene.cluster, Helm::Four)?;
+    shell.run(&command).await?;
+    ensure!(!preflight().await?.out.contains("keep their settings"));
+    Ok(())
 }
 
 /// With `PREVIOUS_OPERATOR`, the first start of each replica runs that release. The test is then an

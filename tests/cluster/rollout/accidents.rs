@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::harness::{CANARY_NODES, CANARY_READY_FOR, NODES, PAUSED, Rollout, policy};
 use crate::support::{
     cli,
-    config_daemons::{COMPLETE, CURRENT, annotation},
+    config_daemons::{COMPLETE, CURRENT, DaemonBehavior, annotation, offer},
     kinds::{CONFIG_MAP, CRD, DAEMON_SET, NODE, NODE_STATE, POLICY, POOL},
     world::condition,
 };
@@ -59,12 +59,6 @@ impl Rollout {
                 .all(|it| annotation(it, ORIGIN).contains(text)))
         })
         .await
-    }
-
-    async fn restart(&mut self) -> Result<()> {
-        self.scene.operator.kill();
-        self.scene.operator.start()?;
-        self.scene.operator.ready().await
     }
 }
 
@@ -177,5 +171,107 @@ async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
         .merge(CONFIG_MAP, "sriov-operator-trials", &removal)
         .await?;
     rollout.until_specs(&[64, 64, 4]).await?;
+    rollout.scene.was_allowed_everything()
+}
+
+/// With `PREVIOUS_OPERATOR`, the restart is an upgrade. One canary is ready, and one is drained.
+#[tokio::test]
+async fn a_healthy_trial_and_its_drain_outlast_the_leader() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(3, &[]).await?;
+    let canaries = json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1h" });
+    rollout.annotate(&canaries).await?;
+    rollout.until_ready().await?;
+    let slow = DaemonBehavior::HangWith(8);
+    rollout.daemons.set_behavior(NODES[1], slow);
+    let limit = json!({ "spec": { "maxUnavailable": 2 } });
+    rollout.admin.merge(POOL, "workers", &limit).await?;
+    rollout.change(8).await?;
+    rollout.until(&[8, 4, 4]).await?;
+    rollout.until_drained(&NODES[1..2]).await?;
+    let before = rollout.generations().await?;
+
+    rollout.restart().await?;
+    rollout
+        .is_shown(&NODES[2..3], "WaitingForCanary", "w-0, w-1")
+        .await?;
+    rollout.until_origins_contain("policy/fast").await?;
+    rollout
+        .run_until("the new leader must record the offers", async |rollout| {
+            let states = rollout.admin.list(NODE_STATE).await?;
+            for state in &states {
+                ensure!(
+                    condition(state, "Degraded")?["status"] == "False",
+                    "{state}"
+                );
+            }
+            Ok(condition(&states[0], "Offered").is_ok())
+        })
+        .await?;
+    rollout.keeps(&[8, 8, 4]).await?;
+    ensure!(rollout.generations().await? == before);
+    let usual = DaemonBehavior::Configure;
+    rollout.daemons.set_behavior(NODES[1], usual);
+    rollout.until(&[8, 8, 4]).await?;
+    rollout.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_loss_outlasts_the_leader_until_the_node_state_is_deleted() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(2, &["--node-progress-timeout=2s"]).await?;
+    rollout
+        .run_until("the offer must be recorded", async |rollout| {
+            let state = rollout.admin.must_get(NODE_STATE, "w-0").await?;
+            Ok(condition(&state, "Offered").is_ok())
+        })
+        .await?;
+    rollout.scene.operator.kill();
+    offer(&rollout.admin, "w-0", "fast", 1).await?;
+    rollout.scene.operator.start()?;
+    let loss = "the node offers 1 of its former 4 VFs of fast";
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    rollout
+        .run_until("the policy must name the loss", async |rollout| {
+            let policy = rollout.admin.must_get(POLICY, "fast").await?;
+            Ok(condition(&policy, "Degraded")?.to_string().contains(loss))
+        })
+        .await?;
+    let series = r#"sriov_operator_nodes{phase="OfferLost"} "#;
+    rollout
+        .run_until("the metric must count the loss", async |rollout| {
+            Ok(rollout.scene.operator.metric(series).await? == Some(1.0))
+        })
+        .await?;
+    for command in [&["status"][..], &["explain", "node/w-0"]] {
+        let report = cli::run(&kubeconfig, command).await?.out;
+        ensure!(report.contains(loss), "{report}");
+    }
+
+    rollout.admin.delete(NODE_STATE, "w-0").await?;
+    rollout
+        .run_until("the loss must end", async |rollout| {
+            let policy = rollout.admin.must_get(POLICY, "fast").await?;
+            Ok(condition(&policy, "Degraded")?["status"] == "False")
+        })
+        .await?;
+    rollout.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_held_node_without_its_node_state_is_reported() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(2, &[]).await?;
+    rollout.annotate(&json!({ PAUSED: "true" })).await?;
+    rollout.change(8).await?;
+    rollout.is_in_status(&NODES[..2], "Paused", "").await?;
+    rollout.admin.delete(NODE_STATE, "w-0").await?;
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    for is_held in [true, false] {
+        rollout
+            .run_until("status must follow the node state", async |_| {
+                let report = cli::run(&kubeconfig, &["status", "-o", "json"]).await?.out;
+                Ok(report.contains("SriovNetworkNodeState of w-0 is missing") == is_held)
+            })
+            .await?;
+        rollout.annotate(&json!({ PAUSED: null })).await?;
+    }
     rollout.scene.was_allowed_everything()
 }

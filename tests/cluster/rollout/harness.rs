@@ -65,6 +65,12 @@ impl Rollout {
         Ok(rollout)
     }
 
+    pub(super) async fn restart(&mut self) -> Result<()> {
+        self.scene.operator.kill();
+        self.scene.operator.start()?;
+        self.scene.operator.ready().await
+    }
+
     pub(super) async fn change(&self, num_vfs: i64) -> Result<()> {
         let patch = json!({ "spec": { "numVfs": num_vfs } });
         self.admin.merge(POLICY, "fast", &patch).await.map(drop)

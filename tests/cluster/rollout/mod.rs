@@ -6,3 +6,4 @@ mod harness;
 mod hold;
 mod monitoring;
 mod plugin_maps;
+mod reverts;
