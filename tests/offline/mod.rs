@@ -9,6 +9,7 @@ mod layers;
 mod release;
 pub(crate) mod released_names;
 mod released_paths;
+mod released_structs;
 mod set_up;
 mod settings;
 mod stand_in;
