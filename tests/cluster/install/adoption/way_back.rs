@@ -1,5 +1,5 @@
 //! The move back: the upstream operator adopts the objects of this operator, as
-//! `docs/install/migrate.md` describes.
+//! `docs/install/migrate-back.md` describes.
 
 use std::time::Duration;
 
