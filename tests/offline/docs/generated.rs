@@ -1,5 +1,5 @@
 //! The generated parts of the documentation: the command line, the settings, the feature gates, the
-//! metrics, the images, the NICs and the errors of the config daemon.
+//! metrics, the Events, the images, the NICs and the errors of the config daemon.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -271,6 +271,29 @@ fn the_metrics() -> Result<()> {
         )?;
     }
     Page::read("docs/reference/metrics.md")?.settle("metrics", &text)
+}
+
+/// The reasons are private, so the test reads the table in their source.
+#[test]
+fn the_events() -> Result<()> {
+    let source = std::fs::read_to_string(root().join("src/api/event_reason.rs"))?;
+    let (_, table) = source.split_once("\nreasons! {\n").context("no table")?;
+    let mut rows = Vec::new();
+    let mut comment = Vec::new();
+    for line in table.lines().take_while(|line| *line != "}") {
+        if let Some(words) = line.trim().strip_prefix("/// ") {
+            comment.push(words);
+            continue;
+        }
+        let (reason, rest) = line.trim().split_once(": ").context("no reason")?;
+        let (kind, _action) = rest.split_once(' ').context("no type")?;
+        let meaning = std::mem::take(&mut comment).join(" ");
+        rows.push(format!("| `{reason}` | {kind} | {meaning} |\n"));
+    }
+    rows.sort();
+    let rows = rows.concat();
+    let text = format!("| Reason | Type | Meaning |\n| --- | --- | --- |\n{rows}");
+    Page::read("docs/reference/conditions.md")?.settle("events", &text)
 }
 
 #[test]
