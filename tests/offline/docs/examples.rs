@@ -1,5 +1,5 @@
-//! Examples with their output: the manifests in `tests/data/admission`, and the YAML blocks of some
-//! pages. `sriov-operator` checks each example for the recorded nodes.
+//! Examples with their output: the manifests in `tests/data/admission` and `examples`, and the YAML
+//! blocks of some pages. `sriov-operator` checks each example for the recorded nodes.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -8,12 +8,18 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
-use super::pages::Page;
+use super::pages::{Page, fenced};
 use crate::support::generated;
 use crate::support::manifests::{read_yaml, root};
 use crate::support::operator::binary;
 
 const CHECK: [&str; 4] = ["check", "--cluster-state", "tests/data/seed.yaml", "-"];
+const PLAN: [&str; 4] = [
+    "plan",
+    "--cluster-state",
+    "tests/data/new-node.yaml",
+    "-f=-",
+];
 /// The line of an example after which `make generate` writes the output, as comments.
 const OUTPUT: &str = "\n# Output:\n";
 
@@ -62,6 +68,44 @@ fn the_readme_shows_a_real_plan() -> Result<()> {
     let plan = output_for(&policy.text, &["plan", "--cluster-state", &cluster, "-f=-"])?;
     let mut readme = Page::read("README.md")?;
     readme.settle_lines(first(&readme, "text")?.lines, &plan)
+}
+
+/// The quick start shows what its own command `generate` prints, and the plan for these objects.
+#[test]
+fn the_quick_start_shows_real_objects_and_their_plan() -> Result<()> {
+    let mut page = Page::read("docs/start/quick-start.md")?;
+    let (_, rest) = page
+        .text
+        .split_once("kubectl sriov generate ")
+        .context("the page generates nothing")?;
+    let (flags, _) = rest.split_once('>').context("no file gets the objects")?;
+    let mut generate = vec!["generate", "--offline"];
+    generate.extend(flags.split_whitespace().filter(|word| *word != "\\"));
+    let objects = output_for("", &generate)?;
+    page.settle("objects", &fenced("yaml", &objects))?;
+    page.settle("plan", &fenced("text", &output_for(&objects, &PLAN)?))
+}
+
+/// Each page shows the custom resources of its example, and their plan for a node without VFs.
+#[test]
+fn the_workloads_show_their_objects_and_their_plan() -> Result<()> {
+    for file in std::fs::read_dir(root().join("examples"))? {
+        let path = file?.path();
+        let name = path.file_stem().context("no name")?.display();
+        let example = std::fs::read_to_string(&path)?;
+        let mut objects = Vec::new();
+        // The first two lines describe the file, and send its reader to the page.
+        let body = example.splitn(3, '\n').last().unwrap_or_default();
+        for object in body.split("---\n") {
+            if !object.contains("\nkind: Deployment\n") {
+                objects.push(object);
+            }
+        }
+        let mut page = Page::read(&format!("docs/workloads/{name}.md"))?;
+        page.settle("objects", &fenced("yaml", &objects.join("---\n")))?;
+        page.settle("plan", &fenced("text", &output_for(&example, &PLAN)?))?;
+    }
+    Ok(())
 }
 
 /// Compares the output of a command for each YAML block with the next text block. Returns the

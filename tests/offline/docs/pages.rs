@@ -57,6 +57,11 @@ pub(crate) fn commands(mark: &str) -> Result<String> {
     bail!("no page has a block with the mark {mark}")
 }
 
+/// Returns a code block with this text, which ends with a line break.
+pub(crate) fn fenced(language: &str, text: &str) -> String {
+    format!("```{language}\n{text}```\n")
+}
+
 fn collect(directory: &Path, deep: bool, pages: &mut Vec<Page>) -> Result<()> {
     for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
@@ -124,8 +129,8 @@ impl Page {
         Ok(blocks)
     }
 
-    /// Compares a generated part with the expected text, or updates the part.
-    pub(crate) fn settle(&mut self, name: &str, wanted: &str) -> Result<()> {
+    /// Returns the position of a generated part in the text.
+    pub(crate) fn find_part(&self, name: &str) -> Result<std::ops::Range<usize>> {
         let begin = format!("<!-- generated: {name} -->\n");
         let end = format!("<!-- end: {name} -->\n");
         let path = self.path.display();
@@ -133,7 +138,13 @@ impl Page {
         let Some((start, stop)) = found else {
             bail!("{path} has no generated part {name}");
         };
-        let part = start + begin.len()..stop;
+        Ok(start + begin.len()..stop)
+    }
+
+    /// Compares a generated part with the expected text, or updates the part.
+    pub(crate) fn settle(&mut self, name: &str, wanted: &str) -> Result<()> {
+        let part = self.find_part(name)?;
+        let path = self.path.display();
         if self.text.get(part.clone()) == Some(wanted) {
             return Ok(());
         }
