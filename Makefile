@@ -91,6 +91,8 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 	GENERATE=1 $(CARGO) test --quiet --lib rules::render::tests::golden
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::custom_resources docs::examples
+	@$(call set_up,etcd kube-apiserver,test --quiet --no-run --test suite); \
+	GENERATE=1 tests/on-loopback.sh $(CARGO) test --quiet --test suite -- commands::screens
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \
 	deploy/install-manifest.sh operator >"$$part"; cat "$$part" >deploy/install.yaml; \
 	deploy/install-manifest.sh namespace-and-crds >"$$part"; cat "$$part" >deploy/namespace-and-crds.yaml

@@ -38,7 +38,17 @@ impl Outcome {
 
 /// Runs `sriov-operator` with these arguments. The environment contains only this kubeconfig.
 pub(crate) async fn run(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
-    let output = Command::new(binary()?)
+    run_program(&binary()?, kubeconfig, arguments).await
+}
+
+/// Does the same with `kubectl-sriov`, whose hints name `kubectl sriov`.
+pub(crate) async fn run_plugin(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
+    let plugin = binary()?.with_file_name("kubectl-sriov");
+    run_program(&plugin, kubeconfig, arguments).await
+}
+
+async fn run_program(program: &Path, kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
+    let output = Command::new(program)
         .args(arguments)
         .env_clear()
         .env("KUBECONFIG", kubeconfig)

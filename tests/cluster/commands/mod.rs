@@ -11,6 +11,7 @@ mod operations;
 mod plan;
 mod reader;
 mod released_fields;
+mod screens;
 mod situations;
 mod status;
 mod tenant;
