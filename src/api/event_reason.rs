@@ -58,7 +58,7 @@ reasons! {
     AmbiguousPools: Warning Validate,
     /// The node selector of the config is invalid.
     InvalidNodeSelector: Warning Validate,
-    /// The ConfigMap has no room for the device plugin configuration of all nodes.
+    /// No ConfigMap has room for the device plugin configuration of a node.
     DevicePluginConfigFull: Warning Configure,
     /// An annotation that limits the time of drains is invalid.
     InvalidDrainTimeout: Warning Validate,
@@ -74,9 +74,9 @@ reasons! {
     DrainCompleted: Normal DrainNode,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
-    /// The operator has canceled a drain whose cause has gone.
+    /// The operator has reset a drain request whose cause can have gone.
     DrainCanceled: Normal DrainNode,
-    /// The operator has restarted a config daemon that did not end its drain.
+    /// The operator has restarted a config daemon whose drain request can be outdated.
     ConfigDaemonRestarted: Normal DrainNode,
     /// A new pod of the device plugin cannot start before the node is drained.
     DevicePluginWaiting: Warning ConfigureNode,

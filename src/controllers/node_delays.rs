@@ -1,7 +1,7 @@
 //! Shares the [`RolloutTracker`] and the [`SharedNodeTable`] between the controllers. This file
 //! owns the lock of the tracker, its clock and the notification about its changes.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
@@ -57,11 +57,6 @@ impl NodeDelays {
     pub(super) fn has_outdated_request(&self, node: &str) -> bool {
         self.get(node)
             .has_outdated_request(Instant::now().into_std())
-    }
-
-    /// Returns the time that the config daemon of a node still has to withdraw its request.
-    pub(super) fn withdraws_in(&self, node: &str) -> Option<Duration> {
-        self.get(node).withdraws_in(Instant::now().into_std())
     }
 
     /// Waits until a hold or a blocked drain changes, and returns the nodes. Only one task may call

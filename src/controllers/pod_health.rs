@@ -19,7 +19,7 @@ use crate::{
         collection::Collection,
         pod::{container_statuses, is_creating, waiting_cause},
     },
-    rules::render::{Component, DEVICE_PLUGIN},
+    rules::render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
 };
 
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to
@@ -50,10 +50,14 @@ pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
 /// A pod of a component.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Pod")]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct ComponentPod {
     /// `None` if the pod does not count for the readiness of its component.
     pub(super) health: Option<PodHealth>,
     pub(super) node: Option<Box<str>>,
+    /// True if it is a pod of the config daemon.
+    pub(super) is_daemon: bool,
+    pub(super) is_deleted: bool,
     /// The time of its creation, if it is a pod of the device plugin.
     pub(super) plugin_since: Option<Timestamp>,
     /// True if it is a pod of the device plugin that waits for the config daemon.
@@ -64,16 +68,17 @@ pub(super) struct ComponentPod {
 
 impl From<Pod> for ComponentPod {
     fn from(pod: Pod) -> Self {
-        let is_plugin = pod
-            .labels()
-            .get("app")
-            .is_some_and(|app| app == DEVICE_PLUGIN);
+        let app = pod.labels().get("app").map(String::as_str);
+        let is_plugin = app == Some(DEVICE_PLUGIN);
+        let is_deleted = pod.metadata.deletion_timestamp.is_some();
         Self {
             health: PodHealth::new(&pod),
+            is_daemon: app == Some(CONFIG_DAEMON),
+            is_deleted,
             waits_for_daemon: is_plugin && pod.annotations().contains_key(WAIT_FOR_CONFIG),
             has_started_early: is_plugin
                 && pod.annotations().contains_key(STARTED_EARLY)
-                && pod.metadata.deletion_timestamp.is_none(),
+                && !is_deleted,
             node: pod.spec.and_then(|spec| spec.node_name).map(Box::from),
             plugin_since: if is_plugin {
                 pod.metadata.creation_timestamp.map(|time| time.0)

@@ -55,7 +55,8 @@ fn set_limit(world: &World, max_unavailable: usize) {
     });
 }
 
-/// Makes a mistake while no node may drain, and reverts it after the request.
+/// Makes a mistake while no node may drain, and reverts it after the request. The operator has not
+/// seen the revert yet.
 async fn revert_before_drain(world: &World, mistake: Mistake) {
     let right = world.intent();
     act(world, "make a mistake", mistake);
@@ -65,7 +66,6 @@ async fn revert_before_drain(world: &World, mistake: Mistake) {
     act(world, "revert", |_, it| {
         it.policies.clone_from(&right.policies);
     });
-    sleep(Duration::from_secs(5)).await;
 }
 
 async fn wait_until_settled(world: &World) {
@@ -102,7 +102,8 @@ fn a_revert_costs_only_the_node_whose_drain_has_begun() {
     }
 }
 
-/// The writes are the start of the cancellation, the deletion of the pod, and the two resets.
+/// The writes are the spec, the start of the cancellation, the deletion of the pod, the two resets
+/// and some Events.
 #[test]
 fn a_cancellation_survives_each_fault_of_each_write() {
     use WriteFault::{Fails, LosesAnswer, StopsLeader};
@@ -115,17 +116,20 @@ fn a_cancellation_survives_each_fault_of_each_write() {
             let world = ready_cluster_on(platform, 1, |intent| add_pool(intent, 1)).await;
             let server = &world.servers[0];
             let before = workload(&world, server);
-            for write in 0..4 {
+            for write in 0.. {
                 for (fault, mistake) in
                     [(Fails, VFIO), (LosesAnswer, MORE_VFS), (StopsLeader, VFIO)]
                 {
                     set_limit(&world, 0);
                     revert_before_drain(&world, mistake).await;
-                    set_limit(&world, 1);
                     world.operator.plan_fault(write, fault);
+                    set_limit(&world, 1);
                     wait_until_settled(&world).await;
-                    assert!(!world.operator.has_planned_fault(), "{fault:?} {write}");
                     assert_eq!(workload(&world, server), before, "{fault:?} {write}");
+                    if world.operator.has_planned_fault() {
+                        assert!(write >= 5, "a cancellation has only {write} writes");
+                        return;
+                    }
                 }
             }
         });
@@ -197,9 +201,9 @@ fn a_config_daemon_that_does_not_stop_blocks_no_other_node_and_is_named() {
         let admin = world.api.writer(ADMIN);
         admin.merge(PODS, &pod, &finalizers(json!(["example.com/stuck"])));
         revert_before_drain(&world, MORE_VFS).await;
-        set_limit(&world, 1);
         let restarts = || has_message(&world.state(stuck), "Ready", "restarts the config daemon");
         let began = wait_for(&world, "the cancellation", restarts).await;
+        set_limit(&world, 1);
         wait_for(&world, "the other node", || world.state(other).is("Ready")).await;
         other.change_host(|truth| truth.nics[0].is_up = false);
         wait_for(&world, "its drain", || world.node(other).is_cordoned()).await;
@@ -221,6 +225,16 @@ fn no_drain_begins_for_a_request_that_the_node_state_lacks() {
         })
         .await;
         assert!(world.state(server).is("Degraded"));
+    });
+}
+
+#[test]
+fn a_doubt_ends_when_the_config_daemon_has_applied_the_spec() {
+    in_virtual_time(async {
+        // The first spec with VFs comes while the config daemon works on the empty one.
+        let world = ready_cluster(1, |_| {}).await;
+        let state = world.state(&world.servers[0]);
+        assert!(!state.has_annotation("sriovnetwork.openshift.io/drain-doubt"));
     });
 }
 

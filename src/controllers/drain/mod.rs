@@ -129,6 +129,13 @@ impl Controller for DrainController {
                 {
                     queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
                 }
+                // A cancellation waits for the end of a config daemon.
+                if let Some(pod) = change.before.filter(|pod| pod.is_daemon)
+                    && change.after.is_none_or(|after| after.uid != pod.uid)
+                    && let Some(node) = &pod.node
+                {
+                    queue.add(DrainKey::Node(node.clone()));
+                }
             }
         }));
         // The policies name the resources whose pods a drain evicts. A change can also outdate a

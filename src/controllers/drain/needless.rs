@@ -12,7 +12,7 @@
 //! The write of a spec marks a request as doubtful, and the reset removes the mark. So the operator
 //! cancels a request at most once for each spec.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
@@ -24,8 +24,8 @@ use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
     base::{fingerprint::fingerprint, time},
     caches::Cached,
-    controllers::Error,
-    k8s::pod::why_not_running,
+    controllers::{Error, pod_health::ComponentPod},
+    k8s::{call::found, pod::why_not_running},
     rules::{
         drain::{
             DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED,
@@ -35,14 +35,12 @@ use crate::{
         node::config_daemon::{
             DrainCause, NodeEffect, ReportedNode, find_drain_cause, is_request_certain, settle_time,
         },
-        rollout::stored::NodeStateSummary,
+        rollout::{status::DaemonReport, stored::NodeStateSummary},
     },
 };
 
-/// The interval at which the controller checks if the old config daemon has stopped.
-const STOP_CHECK: Duration = Duration::from_secs(2);
-/// The same after the grace period of its pod, because the pod of a node that is down stays.
-const LATE_STOP_CHECK: Duration = Duration::from_secs(30);
+/// The interval at which the controller checks if the pods are listed.
+const LIST_CHECK: Duration = Duration::from_secs(2);
 /// Stands for the uid of the old config daemon if the node has none.
 const NO_POD: &str = "none";
 
@@ -67,7 +65,7 @@ impl DrainController {
         state: &NodeStateSummary,
     ) -> bool {
         (state.has_doubt() || self.caches.reconfigured.lock().contains(name))
-            && (has_drain_request(node.daemon_request()) || state.drain_request(None).is_some())
+            && has_request(node, state)
             && self.can_restart_daemon(node, state)
     }
 
@@ -99,7 +97,19 @@ impl DrainController {
         if !is_draining_or_drained(progress) && self.has_doubtful_request(name, &node, &state) {
             return self.settle_doubt(name, &node, &state).await;
         }
+        // A later request has another cause than the specs that made the doubt.
+        if state.has_doubt() && !has_request(&node, &state) && self.has_applied(name, &state) {
+            self.writer.end_doubt(name, &state).await?;
+        }
         Ok(None)
+    }
+
+    /// Returns true if the config daemon has reported success for the spec of this node state.
+    fn has_applied(&self, name: &str, state: &NodeStateSummary) -> bool {
+        self.table.get(name).is_some_and(|judged| {
+            judged.state.generation == state.generation
+                && judged.verdict.report == DaemonReport::Applied
+        })
     }
 
     /// Cancels a doubtful request, unless the report confirms it.
@@ -109,8 +119,8 @@ impl DrainController {
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) -> Result<Option<Duration>, Error> {
-        if let Some(left) = self.delays.withdraws_in(name) {
-            return Ok(Some(left));
+        if !self.component_pods.health().is_filled() {
+            return Ok(Some(LIST_CHECK));
         }
         let Some(read) = self.writer.read_state(name).await? else {
             return Ok(None);
@@ -122,17 +132,14 @@ impl DrainController {
             NodeEffect::Drain
         };
         let settings = self.cluster.read(Cluster::daemon_settings);
+        let reported = reported_node(&read).without_unbound_vfs();
         // The report of a node that is down shows VFs that its boot removes.
         let is_certain = !node.is_down
             && !state.lacks_request(node)
-            && is_request_certain(&reported_node(&read), &read.spec, settings, requested);
+            && is_request_certain(&reported, &read.spec, settings, requested);
         if !is_certain {
-            let uid = self
-                .stalled_nodes
-                .pod(name)
-                .await?
-                .and_then(|pod| pod.uid());
-            let daemon = uid.as_deref().unwrap_or(NO_POD);
+            let pod = self.find_daemon(|pod| pod.node.as_deref() == Some(name));
+            let daemon = pod.as_ref().map_or(NO_POD, |(_, pod)| &pod.uid);
             self.writer.start_cancellation(name, state, daemon).await?;
         } else if state.has_doubt() {
             self.writer.end_doubt(name, state).await?;
@@ -150,19 +157,18 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
         daemon: &str,
     ) -> Result<Option<Duration>, Error> {
-        let pod = self.stalled_nodes.pod(name).await?;
-        if let Some(pod) = pod.filter(|pod| pod.metadata.uid.as_deref() == Some(daemon)) {
-            match &pod.metadata.deletion_timestamp {
-                Some(deadline) if time::span(deadline.0, time::now()) > LATE_STOP_CHECK => {
-                    return Ok(Some(LATE_STOP_CHECK));
-                }
-                Some(_) => return Ok(Some(STOP_CHECK)),
-                // Drains were just turned off, so the config daemon can be changing the NICs.
-                None if self.cluster.read(Cluster::daemon_settings).disables_drain => {}
-                None => {
-                    self.restart_daemon(name, state, &pod).await?;
-                    return Ok(Some(STOP_CHECK));
-                }
+        if !self.component_pods.health().is_filled() {
+            return Ok(Some(LIST_CHECK));
+        }
+        // The end of the pod triggers the next reconcile.
+        if let Some((pod_name, pod)) = self.find_daemon(|pod| *pod.uid == *daemon) {
+            if pod.is_deleted {
+                return Ok(None);
+            }
+            // If drains were just turned off, the config daemon can be changing the NICs.
+            if !self.cluster.read(Cluster::daemon_settings).disables_drain {
+                self.restart_daemon(name, state, &pod_name, daemon).await?;
+                return Ok(None);
             }
         }
         self.writer.reset_request(name, node, state).await?;
@@ -172,16 +178,30 @@ impl DrainController {
         Ok(None)
     }
 
+    /// Returns a pod of the config daemon with its name, if possible one that is not deleted. One
+    /// revert can cancel the requests of all nodes, so this sends no request.
+    fn find_daemon(
+        &self,
+        is_wanted: impl Fn(&Cached<ComponentPod>) -> bool,
+    ) -> Option<(Box<str>, Arc<Cached<ComponentPod>>)> {
+        self.component_pods.read(|pods| {
+            pods.iter()
+                .filter(|(_, pod)| pod.is_daemon && is_wanted(pod))
+                .min_by_key(|(_, pod)| pod.is_deleted)
+                .map(|(key, pod)| (key.name.clone(), Arc::clone(pod)))
+        })
+    }
+
     async fn restart_daemon(
         &self,
         name: &str,
         state: &Cached<NodeStateSummary>,
-        pod: &Pod,
+        pod: &str,
+        uid: &str,
     ) -> Result<(), Error> {
-        self.pod_calls.restart(pod).await?;
+        found(self.pod_calls.delete_pod(&self.namespace, pod, uid).await)?;
         let note = format!(
-            "the config daemon keeps a drain request that it may no longer need, so the operator has deleted its pod {}",
-            pod.name_any()
+            "the config daemon keeps a drain request that it may no longer need, so the operator has deleted its pod {pod}"
         );
         self.events
             .record_step(name, state, Reason::ConfigDaemonRestarted, &note);
@@ -268,17 +288,22 @@ impl DrainController {
         let Some((since, pod)) = pod.and_then(|pod| Some((running_since(&pod)?, pod))) else {
             return Ok(());
         };
+        let daemon = pod.uid().unwrap_or_default();
         if !is_drained {
-            let daemon = pod.uid().unwrap_or_default();
             return self.writer.start_cancellation(name, state, &daemon).await;
         }
         // A config daemon that started during the drain applies the spec by itself. So each drain
         // has at most one restart.
         if since <= state.drain_started().unwrap_or(history.seen) {
-            self.restart_daemon(name, state, &pod).await?;
+            self.restart_daemon(name, state, &pod.name_any(), &daemon)
+                .await?;
         }
         Ok(())
     }
+}
+
+fn has_request(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    has_drain_request(node.daemon_request()) || state.drain_request(None).is_some()
 }
 
 fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {

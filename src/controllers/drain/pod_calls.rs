@@ -3,7 +3,7 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
-    Api, Client, ResourceExt,
+    Api, Client,
     api::{GetParams, Patch, PostParams},
     core::Request,
 };
@@ -125,14 +125,6 @@ impl PodCalls {
         })
         .await?;
         Ok(pods)
-    }
-
-    /// Deletes a pod of a DaemonSet, which then creates a new pod.
-    pub(super) async fn restart(&self, pod: &Pod) -> Result<(), Error> {
-        let namespace = pod.namespace().unwrap_or_default();
-        let name = pod.name_any();
-        let uid = pod.uid().unwrap_or_default();
-        found(self.delete_pod(&namespace, &name, &uid).await).map(drop)
     }
 
     /// Removes the annotation for which a pod of the device plugin waits. `is_early` is true if the

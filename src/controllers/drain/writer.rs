@@ -239,7 +239,7 @@ impl DrainWriter {
         self.patch_state(name, state, without_drain(node)).await
     }
 
-    /// Records that the request has a cause.
+    /// Records that the request has a cause, or that no request can be for an earlier spec.
     pub(crate) async fn end_doubt(
         &self,
         name: &str,

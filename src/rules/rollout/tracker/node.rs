@@ -97,16 +97,10 @@ impl NodeRolloutFacts {
     /// Returns true if a drain request can be for an earlier spec. After a revert of a policy, such
     /// a drain would evict pods for nothing, or let the node apply the reverted settings.
     pub(crate) fn has_outdated_request(&self, now: Instant) -> bool {
-        matches!(self.new_spec, Some(NewSpec::Unwritten { .. })) || self.withdraws_in(now).is_some()
-    }
-
-    /// Returns the time that the config daemon still has to withdraw its request.
-    pub(crate) fn withdraws_in(&self, now: Instant) -> Option<Duration> {
-        let Some(NewSpec::Written(at)) = self.new_spec else {
-            return None;
-        };
-        let left = WITHDRAW_WITHIN.saturating_sub(now.duration_since(at));
-        (!left.is_zero()).then_some(left)
+        self.new_spec.is_some_and(|spec| match spec {
+            NewSpec::Unwritten { .. } => true,
+            NewSpec::Written(at) => now.duration_since(at) < WITHDRAW_WITHIN,
+        })
     }
 
     pub(super) fn has_decision(&self) -> bool {
