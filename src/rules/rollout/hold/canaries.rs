@@ -107,14 +107,22 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             Some(pool) => format!("pool {pool}"),
             None => "the nodes without a pool".to_owned(),
         };
+        // With one policy for each node, the names of the other canaries would change the message of
+        // each waiting node after each canary.
+        let (related, others): (Vec<_>, Vec<_>) = self
+            .unfinished(trials)
+            .into_iter()
+            .partition(|member| may_test_subject(member, change, trials));
         let canaries: BTreeMap<&str, &RolloutMember<'_>> = self
             .active_testers(trials, change)
             .into_iter()
-            .chain(self.unfinished(trials))
+            .chain(related)
             .map(|member| (member.node.name, member))
             .collect();
+        let is_full = trials.testers(change).count() >= self.canary.nodes;
         let failure = canaries
             .values()
+            .chain(others.iter().filter(|_| !is_full))
             .filter(|member| member.is_marked() && !is_released(member, decisions))
             .find_map(|member| match &member.node.progress {
                 CanaryProgress::Failed { reason } => Some((member.node.name, reason)),
@@ -125,6 +133,12 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 "node {node} of {owner} changed first and has failed: {reason}. To continue, correct the policy, or remove the annotation {CANARY_NODES}. If the node itself is defective, remove the annotation {CANARY_SINCE} of its node state, and another node takes its place"
             );
             (HoldReason::CanaryFailed, text)
+        } else if canaries.is_empty() && !is_full {
+            let text = format!(
+                "the canaries of {owner} test another change, and must be ready for {} before the others change",
+                format_duration(self.canary.ready_for)
+            );
+            (HoldReason::WaitingForCanary, text)
         } else if canaries.is_empty() {
             let text = format!(
                 "the canaries of {owner} for {change} were deleted, relabeled or given another policy before they passed: {}. Correct the change, or remove the key {} from the ConfigMap {TRIALS} to start a new trial",
@@ -182,6 +196,17 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             _ => member.passes_at(self.canary).filter(|at| *at > self.now),
         }
     }
+}
+
+/// Returns true if a canary can be testing a version of the subject of a change.
+fn may_test_subject(member: &RolloutMember<'_>, change: &Change, trials: &PoolTrials) -> bool {
+    trials.canaries.get(member.node.name).is_none_or(|record| {
+        let mut versions = record
+            .changes
+            .iter()
+            .filter(|it| it.subject == change.subject);
+        versions.any(|own| member.has(own) || member.wants(own))
+    })
 }
 
 /// Returns true if a canary gets a new spec now, with a new mark.

@@ -269,6 +269,8 @@ fn one_policy_for_each_node_is_as_safe_as_one_for_all() {
         pool.want(name, wanted);
     }
     assert_eq!(pool.decide(), "canary a, WaitingForCanary bc");
+    // A name would change the message of each waiting node after each canary.
+    assert!(pool.text.ends_with("the others change"), "{}", pool.text);
     pool.fail("a");
     assert_eq!(pool.decide_later(), "CanaryFailed bc");
     pool.want("a", "x1 y1 a2");
