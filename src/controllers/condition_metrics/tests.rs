@@ -9,6 +9,7 @@ use crate::{
     api::{API_VERSION, Condition},
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
     rules::rollout::{hold::NodeWait, tracker::RolloutEvent},
+    testing::policy_spec,
 };
 
 const NODES: &str = "/api/v1/nodes";
@@ -219,6 +220,10 @@ async fn a_policy_or_a_pool_with_ready_nodes_leaves_those_that_are_down_to_their
         ];
         for plural in ["sriovnetworknodepolicies", "sriovnetworkpoolconfigs"] {
             let mut resource = object(name, &conditions);
+            resource["spec"] = policy_spec("ens1", &json!({}));
+            if plural == "sriovnetworkpoolconfigs" {
+                resource["spec"] = json!({"maxUnavailable": 1});
+            }
             resource["status"]["matchedNodeCount"] = json!(3);
             put(&api, plural, resource);
         }

@@ -175,7 +175,7 @@ impl From<NodeBody> for NodeSummary {
         };
         Self {
             labels: metadata.labels,
-            identity: stable_hash(&metadata.uid.unwrap_or_default()),
+            identity: metadata.uid.as_deref().map_or(0, stable_hash),
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
             operating_system: OperatingSystem::parse(&os_image.unwrap_or_default()),
             is_down: ready.is_some_and(|ready| ready.status != "True"),

@@ -13,11 +13,8 @@ use super::{
     waiting::waiting_nics,
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, node_state::Interface},
-    base::{
-        fingerprint::fingerprint,
-        text::{ShortList, non_empty},
-    },
+    api::{SriovNetworkNodeStateSpec, node_policy::NicSelector, node_state::Interface},
+    base::{fingerprint::fingerprint, text::non_empty},
     rules::model::{ParsedPolicy, nic_selector::Nic},
 };
 
@@ -26,8 +23,9 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfiguredNics(Box<[ExpectedNic]>);
 
+/// One NIC in a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct ExpectedNic {
+pub(crate) struct ExpectedNic {
     pci_address: u64,
     name: Option<Box<str>>,
     external_vfs: i64,
@@ -36,6 +34,26 @@ struct ExpectedNic {
 }
 
 impl ExpectedNic {
+    pub(crate) fn label(&self) -> &str {
+        self.name.as_deref().unwrap_or("without a name")
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.pci_address == other.pci_address
+    }
+
+    /// Returns true if a selector lists names or addresses, and those of this NIC are not among them.
+    pub(crate) fn is_omitted_by(&self, selector: &NicSelector) -> bool {
+        let lacks = |entries: &Option<Vec<String>>, is_own: &dyn Fn(&str) -> bool| {
+            let entries = entries.as_deref().unwrap_or_default();
+            let mut names = entries.iter().filter_map(|it| it.split('#').next());
+            !entries.is_empty() && !names.any(is_own)
+        };
+        let is_address = |address: &str| fingerprint(address) == self.pci_address;
+        lacks(&selector.pf_names, &|name| name == self.label())
+            || lacks(&selector.root_devices, &is_address)
+    }
+
     fn is_in(&self, reported: &[Nic]) -> bool {
         reported.iter().any(|nic| {
             fingerprint(&*nic.pci_address) == self.pci_address
@@ -69,16 +87,26 @@ impl ConfiguredNics {
         !self.0.iter().all(|configured| configured.is_in(reported))
     }
 
-    /// Returns the names of the NICs of a resource that have such a gap, or `None` if none has.
-    pub(crate) fn gaps_of(&self, resource: &str, reported: &[Nic]) -> Option<String> {
+    /// Returns the NICs that give a resource VFs.
+    pub(crate) fn of_resource(&self, resource: &str) -> impl Iterator<Item = &ExpectedNic> {
         let resource = fingerprint(resource);
-        let names: ShortList = self
-            .0
-            .iter()
-            .filter(|nic| nic.resources.contains(&resource) && !nic.is_in(reported))
-            .map(|nic| nic.name.as_deref().unwrap_or("without a name"))
-            .collect();
-        (!names.is_empty()).then(|| names.join(", "))
+        let nics = self.0.iter();
+        nics.filter(move |nic| nic.resources.contains(&resource))
+    }
+
+    /// Returns the NICs of a resource that have a gap in a report.
+    pub(crate) fn gaps_of(
+        &self,
+        resource: &str,
+        reported: &[Nic],
+    ) -> impl Iterator<Item = &ExpectedNic> {
+        self.of_resource(resource)
+            .filter(move |nic| !nic.is_in(reported))
+    }
+
+    /// Returns true if another program creates the VFs of a NIC.
+    pub(crate) fn has_external(&self) -> bool {
+        self.0.iter().any(|nic| nic.external_vfs > 0)
     }
 
     /// Gives the NICs of a virtual machine the names that they have in the stored spec. Such a NIC

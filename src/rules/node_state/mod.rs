@@ -69,6 +69,7 @@ use crate::{
 pub use comparison::{hash_spec, is_same_plugin_config};
 pub use desired_state::{NodePlan, NodeView};
 pub use incomplete_report::ConfiguredNics;
+pub(crate) use incomplete_report::ExpectedNic;
 use incomplete_report::IncompleteReport;
 use merge::MergedNic;
 pub use merge::PolicyProblem;

@@ -40,6 +40,8 @@ impl ResourceSettings {
                     .map_or(0, |range| (range.end() - range.start()).saturating_add(1));
                 let hash = stable_hash_of(&(
                     nic.num_vfs.unwrap_or_default(),
+                    non_empty(nic.e_switch_mode.as_ref()).unwrap_or("legacy"),
+                    non_empty(nic.link_type.as_ref()).map(str::to_ascii_lowercase),
                     &group.vf_range,
                     group.mtu.unwrap_or_default(),
                     non_empty(group.device_type.as_ref()).unwrap_or("netdevice"),

@@ -16,7 +16,7 @@ use crate::{
         node::config_daemon::{
             NodeEffect, ReportedNode, RolloutView, adds_reboot, predict_changes,
         },
-        node_state::{ResourceNames, hash_spec, placement::SelectedNode},
+        node_state::{ConfiguredNics, ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
             hold::{NodeWait, PendingChange, is_drain_needed},
             moves::{can_begin, is_unused},
@@ -151,7 +151,7 @@ impl ComparedNode<'_> {
             origin.forget_earlier_spec();
         }
         if let Some(stored) = self.stored {
-            self.update_shrunk(&mut origin, &stored.written.resources);
+            self.update_shrunk(&mut origin, &stored.written.resources, &stored.written.nics);
         }
         self.with_selection(origin, installation, pools)
     }
@@ -167,8 +167,9 @@ impl ComparedNode<'_> {
         let mut origin = self.stored_origin();
         if self.has_new_spec() {
             let next = ResourceNames::new(self.spec);
-            self.record_shrunk(&mut origin, &next);
-            self.update_shrunk(&mut origin, &next);
+            let nics = ConfiguredNics::new(self.spec);
+            self.record_shrunk(&mut origin, &next, &nics);
+            self.update_shrunk(&mut origin, &next, &nics);
             origin.replace(self.spec, self.versions(), self.is_applied());
             if let Some(stored) = self.stored
                 && let Some(former) = stored
@@ -187,7 +188,7 @@ impl ComparedNode<'_> {
                 origin.confirm(self.spec, versions);
             }
             if let Some(stored) = self.stored {
-                self.update_shrunk(&mut origin, &stored.written.resources);
+                self.update_shrunk(&mut origin, &stored.written.resources, &stored.written.nics);
             }
             let has_vfs = self.stored.is_some_and(NodeStateSummary::has_vfs);
             let has_settings = !origin.versions.is_empty() || !origin.shrunk.is_empty();
@@ -204,7 +205,7 @@ impl ComparedNode<'_> {
 
     /// Records the resources that the new spec reduces for a missing NIC, and forgets those that it
     /// changes for a user.
-    fn record_shrunk(&self, origin: &mut SpecOrigin, next: &ResourceNames) {
+    fn record_shrunk(&self, origin: &mut SpecOrigin, next: &ResourceNames, nics: &ConfiguredNics) {
         let Some(stored) = self.stored else {
             return;
         };
@@ -212,22 +213,39 @@ impl ComparedNode<'_> {
         for resource in stored.written.resources.iter() {
             let before = stored.written.resources.settings(resource);
             let after = next.settings(resource);
-            let is_edited = |policy| origin.versions.has_earlier_version(policy);
-            if let Some(nics) = stored.written.nics.gaps_of(resource, &stored.nics) {
-                if after.vfs < before.vfs {
-                    origin.shrunk.add(resource, before.vfs, &nics, &policies);
-                }
-            } else if after != before && policies_of(resource, &policies).any(is_edited) {
+            let own = || policies_of(resource, &policies);
+            let is_edited = own().any(|policy| origin.versions.has_earlier_version(policy));
+            let mut lost: Vec<_> = stored
+                .written
+                .nics
+                .gaps_of(resource, &stored.nics)
+                .collect();
+            lost.retain(|nic| {
+                let is_given_up =
+                    is_edited && own().all(|policy| nic.is_omitted_by(&policy.spec().nic_selector));
+                !is_given_up && !nics.of_resource(resource).any(|kept| kept.is_same(nic))
+            });
+            if lost.is_empty() && after != before && is_edited {
                 origin.shrunk.remove(resource);
+            }
+            for nic in lost {
+                origin
+                    .shrunk
+                    .add(resource, before.vfs, nic.label(), &policies);
             }
         }
     }
 
-    fn update_shrunk(&self, origin: &mut SpecOrigin, resources: &ResourceNames) {
+    fn update_shrunk(
+        &self,
+        origin: &mut SpecOrigin,
+        resources: &ResourceNames,
+        nics: &ConfiguredNics,
+    ) {
         // A policy or a label that is missing may return.
         if self.wait.is_none() && !origin.shrunk.is_empty() {
             let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
-            origin.shrunk.update(resources, &policies);
+            origin.shrunk.update(resources, nics, &policies);
         }
     }
 
@@ -246,7 +264,7 @@ impl ComparedNode<'_> {
             .policies()
             .filter(|policy| {
                 let resource = &policy.spec().resource_name;
-                is_used(policy.name()) || origin.shrunk.missing_nics(resource).is_some()
+                is_used(policy.name()) || origin.shrunk.contains(resource)
             })
             .collect();
         let installation = installation.or(origin.selected_by.installation);

@@ -7,7 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     base::fingerprint::stable_hash_of,
-    rules::{model::ParsedPolicy, node_state::ResourceNames},
+    rules::{
+        model::ParsedPolicy,
+        node_state::{ConfiguredNics, ResourceNames},
+    },
 };
 
 /// The shrunk resources by name. The origin of the spec stores them.
@@ -20,7 +23,7 @@ struct ShrunkResource {
     /// The number of VFs in the spec before the loss.
     vfs: u32,
     /// The names of the missing NICs.
-    nics: Box<str>,
+    nics: BTreeSet<Box<str>>,
     /// The hash of the NIC selectors of its policies. With others, a user has chosen the NICs anew.
     selectors: u32,
 }
@@ -49,32 +52,45 @@ impl ShrunkResources {
         self.0.is_empty()
     }
 
-    /// Returns the names of the missing NICs of a resource, or `None` if it has not shrunk.
-    pub(crate) fn missing_nics(&self, resource: &str) -> Option<&str> {
-        self.0.get(resource).map(|shrunk| &*shrunk.nics)
+    pub(crate) fn contains(&self, resource: &str) -> bool {
+        self.0.contains_key(resource)
     }
 
-    /// Records that a resource with `vfs` VFs loses these NICs. `policies` select the node.
-    pub(super) fn add(&mut self, resource: &str, vfs: u32, nics: &str, policies: &[&ParsedPolicy]) {
+    /// Returns the names of the missing NICs of a resource.
+    pub(crate) fn missing_nics(&self, resource: &str) -> impl Iterator<Item = &str> {
+        let shrunk = self.0.get(resource).into_iter();
+        shrunk.flat_map(|shrunk| &shrunk.nics).map(AsRef::as_ref)
+    }
+
+    /// Records that a resource with `vfs` VFs loses a NIC. `policies` select the node.
+    pub(super) fn add(&mut self, resource: &str, vfs: u32, nic: &str, policies: &[&ParsedPolicy]) {
         let Some(selectors) = hash_selectors(resource, policies) else {
             return;
         };
         let shrunk = self.0.entry(resource.into()).or_default();
-        *shrunk = ShrunkResource {
-            vfs: shrunk.vfs.max(vfs),
-            nics: nics.into(),
-            selectors,
-        };
+        shrunk.vfs = shrunk.vfs.max(vfs);
+        shrunk.nics.insert(nic.into());
+        shrunk.selectors = selectors;
     }
 
     pub(super) fn remove(&mut self, resource: &str) {
         self.0.remove(resource);
     }
 
-    /// Forgets the resources that have their VFs again, or for which a user has chosen other NICs.
-    pub(super) fn update(&mut self, resources: &ResourceNames, policies: &[&ParsedPolicy]) {
+    /// Forgets the resources that have their VFs or their NICs again, or for which a user has chosen
+    /// other NICs.
+    pub(super) fn update(
+        &mut self,
+        resources: &ResourceNames,
+        nics: &ConfiguredNics,
+        policies: &[&ParsedPolicy],
+    ) {
         self.0.retain(|resource, shrunk| {
-            resources.settings(resource).vfs < shrunk.vfs
+            for nic in nics.of_resource(resource) {
+                shrunk.nics.remove(nic.label());
+            }
+            !shrunk.nics.is_empty()
+                && resources.settings(resource).vfs < shrunk.vfs
                 && hash_selectors(resource, policies) == Some(shrunk.selectors)
         });
     }

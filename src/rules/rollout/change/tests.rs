@@ -372,3 +372,46 @@ fn the_stored_origin_keeps_its_format_and_its_hashes() {
     let expected = r#"{"selectedBy":{"installation":1,"policies":["fast"],"pools":["bm"],"labels":{"nic":"yes","rack":"1"}},"versions":{"policy/fast":"796d8aa9"},"spec":1396780203,"appliedBefore":null}"#;
     assert_eq!(origin.annotation().unwrap(), expected);
 }
+
+/// Returns a node whose policy has two NICs, after the report has lost the second one.
+fn node_without_second_nic() -> TestNode {
+    let mut test = TestNode::new();
+    let second = reported_nic(&json!({"name": "ens2", "pciAddress": "0000:19:00.0"}));
+    let both = json!({"interfaces": [reported_nic(&json!({})), second]});
+    test.cluster.insert_state("a", object(both));
+    test.policy("fast", &two_nics(4));
+    test.write(DaemonReport::Applied);
+    test.cluster.insert_state("a", object(status()));
+    test
+}
+
+fn two_nics(num_vfs: u32) -> Value {
+    json!({"numVfs": num_vfs, "nicSelector": {"pfNames": ["ens1f0", "ens2"]}})
+}
+
+fn missing_nics(test: &TestNode) -> Vec<&str> {
+    let shrunk = &test.stored.as_ref().unwrap().origin.shrunk;
+    shrunk.missing_nics("fast").collect()
+}
+
+#[test]
+fn a_missing_nic_that_the_user_takes_out_of_the_policy_is_no_loss() {
+    let mut test = node_without_second_nic();
+    test.policy("fast", &json!({}));
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), [""; 0]);
+}
+
+#[test]
+fn a_nic_that_returns_ends_its_loss_although_the_policy_has_fewer_vfs() {
+    let mut test = node_without_second_nic();
+    test.policy("fast", &two_nics(1));
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), ["ens2"]);
+
+    let second = reported_nic(&json!({"name": "ens2", "pciAddress": "0000:19:00.0"}));
+    let both = json!({"interfaces": [reported_nic(&json!({})), second]});
+    test.cluster.insert_state("a", object(both));
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), [""; 0]);
+}

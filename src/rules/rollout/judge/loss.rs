@@ -4,17 +4,20 @@
 //! A node that has always offered fewer VFs than its spec has no loss, because the device plugin
 //! can omit a VF on purpose.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 
 use crate::{
     base::{
         fingerprint::stable_hash,
+        text::ShortList,
         time::{span, whole_second},
     },
     rules::{
+        drain::DRAIN_COMPLETE,
         model::NodeSummary,
+        node_state::ExpectedNic,
         rollout::{
             status::{DaemonReport, NodePhase, Offer, OfferRecord},
             stored::NodeStateSummary,
@@ -47,10 +50,12 @@ impl Loss {
         let text = format!("the node offers {offered} of its former {expected} VFs of {resource}");
         let reported = state.written.nics.gaps_of(resource, &state.nics);
         let earlier = state.origin.shrunk.missing_nics(resource);
-        match reported.as_deref().or(earlier) {
-            Some(nics) => format!("{text}, because its report lacks the NIC {nics} or its VFs"),
-            None => text,
+        let nics: BTreeSet<&str> = reported.map(ExpectedNic::label).chain(earlier).collect();
+        if nics.is_empty() {
+            return text;
         }
+        let nics = nics.into_iter().collect::<ShortList>().join(", ");
+        format!("{text}, because its report lacks the NIC {nics} or its VFs")
     }
 }
 
@@ -92,8 +97,7 @@ impl OfferView<'_> {
     /// Returns true if the node has got a change of this resource from a user.
     fn is_changed(&self, offer: &Offer) -> bool {
         let shrunk = &self.state.origin.shrunk;
-        offer.settings != self.settings(&offer.resource)
-            && shrunk.missing_nics(&offer.resource).is_none()
+        offer.settings != self.settings(&offer.resource) && !shrunk.contains(&offer.resource)
     }
 
     /// Returns the number of VFs that the node must offer. Until it has applied a change, it must
@@ -166,25 +170,33 @@ impl OfferHistory {
     ) -> Option<Loss> {
         let offered = view.offered(&offer.resource);
         let expected = view.expected(offer);
+        // The drain was the last step before the change, so a revert does not bring the VFs back.
+        if view.state.drain_progress() == Some(DRAIN_COMPLETE) {
+            offer.vfs = expected;
+        }
         let earlier = offer.lost_since.take();
+        let was_in_trial = std::mem::take(&mut offer.is_lost_in_trial);
         if offered >= expected {
             return None;
         }
         let since = earlier.or_else(|| view.is_resting().then(|| whole_second(now)))?;
         let canary = view.state.written.canary;
+        // Each further edit renews the mark, but must not excuse the loss of an earlier one.
+        let is_in_trial = canary.is_some_and(|mark| was_in_trial || since >= mark.since);
         let loss = Loss {
             resource: offer.resource.clone(),
             offered,
             expected,
             since,
             is_late: timeout.map_or(self.was_late, |timeout| span(since, now) >= timeout),
-            precedes_trial: canary.is_some_and(|mark| since < mark.since),
+            precedes_trial: canary.is_some() && !is_in_trial,
         };
         // A node that returns gets the whole time again, unless its loss is known to last.
         if view.is_absent() && !loss.is_late && !loss.precedes_trial {
             return None;
         }
         offer.lost_since = Some(since);
+        offer.is_lost_in_trial = is_in_trial;
         Some(loss)
     }
 
@@ -202,7 +214,10 @@ impl OfferHistory {
 fn raise(offers: &mut Vec<Offer>, view: OfferView<'_>) {
     for (resource, existing) in &view.state.vfs {
         // Soon after a change, the Node can still show the VFs of the earlier spec.
-        let vfs = view.offered(resource).min(*existing);
+        let vfs = view.offered(resource);
+        if vfs > *existing {
+            continue;
+        }
         match offers.iter_mut().find(|it| it.resource == *resource) {
             Some(offer) => offer.vfs = offer.vfs.max(vfs),
             None if vfs > 0 => offers.push(Offer {
@@ -210,6 +225,7 @@ fn raise(offers: &mut Vec<Offer>, view: OfferView<'_>) {
                 vfs,
                 settings: view.settings(resource),
                 lost_since: None,
+                is_lost_in_trial: false,
             }),
             None => {}
         }

@@ -111,6 +111,24 @@ impl Followed {
         self.verdict(seconds);
     }
 
+    fn set_group(&mut self, seconds: i64, field: &str, value: &str) {
+        self.state["spec"]["interfaces"][0]["vfGroups"][0][field] = value.into();
+        self.verdict(seconds);
+    }
+
+    fn report_drivers(&mut self, seconds: i64, driver: &str) {
+        let vfs = self.state["status"]["interfaces"][0]["Vfs"].as_array_mut();
+        for vf in vfs.unwrap() {
+            vf["driver"] = driver.into();
+        }
+        self.verdict(seconds);
+    }
+
+    fn mark(&mut self, seconds: i64) {
+        let annotations = json!({CANARY_SINCE: at(seconds)});
+        self.change(seconds, &json!({"metadata": {"annotations": annotations}}));
+    }
+
     fn drain(&mut self, seconds: i64, request: &str, progress: &str) {
         let annotations = json!({DESIRED_STATE: request, CURRENT_STATE: progress});
         self.change(seconds, &json!({"metadata": {"annotations": annotations}}));
@@ -471,6 +489,8 @@ fn a_missing_nic_stalls_only_a_canary() {
 fn a_node_with_fewer_devices_than_vfs_is_ready_but_one_without_any_fails() {
     let configured = |offered| {
         let mut node = Followed::working();
+        node.set_group(0, "deviceType", "vfio-pci");
+        node.report_drivers(0, "vfio-pci");
         node.offer(1, offered);
         node.report(10, "Succeeded");
         node
@@ -489,6 +509,53 @@ fn a_node_with_fewer_devices_than_vfs_is_ready_but_one_without_any_fails() {
     assert!(none.degraded(1810).unwrap().contains("does not offer"));
     none.offer(1900, 4);
     assert_eq!(none.phase(1900), NodePhase::Ready);
+}
+
+#[test]
+fn a_further_edit_does_not_excuse_the_loss_of_a_canary() {
+    for (is_canary_at_loss, passes) in [(true, false), (false, true)] {
+        let mut node = Followed::new();
+        if is_canary_at_loss {
+            node.mark(0);
+        }
+        node.offer(10, 1);
+        node.mark(100);
+        node.change_leader(101, -3600);
+        let progress = node.verdict(2000).canary_progress();
+        assert_eq!(progress == CanaryProgress::Ready, passes, "{progress:?}");
+    }
+}
+
+#[test]
+fn the_offer_of_an_earlier_spec_is_not_expected_of_a_smaller_one() {
+    let mut node = Followed::working();
+    node.set_group(0, "vfRange", "0-1");
+    node.report(10, "Succeeded");
+    node.offer(20, 1);
+    assert_eq!(node.degraded(4000), None);
+}
+
+#[test]
+fn a_reverted_change_that_has_drained_the_node_is_no_loss() {
+    let mut node = Followed::working();
+    node.set_group(0, "vfRange", "0-1");
+    node.drain(1, "Drain_Required", "DrainComplete");
+    node.set_group(2, "vfRange", "0-3");
+    node.offer(3, 2);
+    node.drain(4, "Idle", "Idle");
+    node.report(5, "Succeeded");
+    assert!(node.verdict(4000).lost.is_empty());
+}
+
+#[test]
+fn the_way_out_of_a_loss_warns_of_the_drain_for_externally_managed_nics() {
+    for is_external in [false, true] {
+        let mut node = Followed::new();
+        node.state["spec"]["interfaces"][0]["externallyManaged"] = is_external.into();
+        node.offer(10, 1);
+        let message = node.degraded(2000).unwrap();
+        assert_eq!(message.contains("which drains"), is_external, "{message}");
+    }
 }
 
 /// In systemd mode, the config daemon keeps the text of an error until the next result.

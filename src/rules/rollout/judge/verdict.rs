@@ -267,6 +267,8 @@ impl NodeVerdict {
         // A held node does not get a deleted node state back.
         let way_out = if state.conditions.verdict.is_held() {
             "bring the VFs back, or end the hold"
+        } else if state.written.nics.has_external() {
+            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss, which drains a node with externally managed NICs"
         } else {
             "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss"
         };

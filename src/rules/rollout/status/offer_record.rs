@@ -10,6 +10,8 @@ use crate::base::names::check_resource_name;
 /// The type of the condition. Its message has the form `node 1a2b3c4d; fast 4 5e6f7a8b`, and a time
 /// follows each resource that has a loss.
 pub(crate) const OFFERED: &str = "Offered";
+/// The word after the time of a loss that began during a trial.
+const TRIAL: &str = "trial";
 /// The most resources that are read, because a compromised node can write thousands.
 const MAX_RESOURCES: usize = 128;
 
@@ -31,6 +33,8 @@ pub(crate) struct Offer {
     pub(crate) settings: u32,
     /// The time since which the node offers fewer VFs.
     pub(crate) lost_since: Option<Timestamp>,
+    /// The loss began while the node was a canary, and the node still is one.
+    pub(crate) is_lost_in_trial: bool,
 }
 
 /// Reads a hash. A shorter one is the end of a message that was too long.
@@ -50,6 +54,7 @@ impl Offer {
             vfs: words.next()?.parse().ok()?,
             settings: parse_hash(words.next()?)?,
             lost_since: words.next().and_then(|time| time.parse().ok()),
+            is_lost_in_trial: words.next() == Some(TRIAL),
         })
     }
 }
@@ -78,6 +83,9 @@ impl fmt::Display for OfferRecord {
             )?;
             if let Some(since) = offer.lost_since {
                 write!(f, " {since}")?;
+                if offer.is_lost_in_trial {
+                    write!(f, " {TRIAL}")?;
+                }
             }
         }
         Ok(())
@@ -88,7 +96,8 @@ impl fmt::Display for OfferRecord {
 mod tests {
     use super::*;
 
-    const STORED: &str = "node 0000002a; fast 4 000000ff; dpdk 8 12345678 2030-01-07T00:00:00Z";
+    const STORED: &str =
+        "node 0000002a; fast 4 000000ff; dpdk 8 12345678 2030-01-07T00:00:00Z trial";
 
     #[test]
     fn the_stored_format_stays_readable() {
