@@ -50,7 +50,8 @@ pub(super) fn is_drain_harmless(world: &World, server: &Server) -> bool {
 /// Returns true if a server has lost VFs or their offer, and a hold or an absence delays its drain.
 pub(super) fn is_held_in_outage(world: &World, server: &Server) -> bool {
     let truth = server.truth();
-    let hides_vfs = truth.offered.is_empty() && truth.nics.iter().any(|nic| nic.num_vfs() > 0);
+    let hides_vfs = truth.offered.is_empty() && truth.nics.iter().any(|nic| nic.num_vfs() > 0)
+        || offers_less(world, server);
     let moments = [time::now(), time::before(time::now(), GRACE)];
     let holds = |intent: &Intent| {
         let can_wait_for_canary = intent.has_canaries(&server.name)
@@ -95,7 +96,8 @@ pub(super) fn check_new_spec(
     let is_in_drain =
         change.before.is_in_drain() || is_within(activity.nodes[&server.name].last_in_drain, GRACE);
     let is_restoration = specs::is_restoration(server, &change.after["spec"])
-        || server.truth().is_unplugged && is_reported(&change.after);
+        || server.truth().is_unplugged && is_reported(&change.after)
+        || restores_nics(server, change);
     if is_held(world, &server.name, false)
         && !is_in_drain
         && !is_restoration
@@ -116,6 +118,21 @@ fn is_reported(state: &Value) -> bool {
             .items()
             .iter()
             .all(|entry| interface(status, entry["pciAddress"].text())["numVfs"] == entry["numVfs"])
+}
+
+/// Returns true if a spec takes a change of the NICs back, and only renames resources. A known
+/// limit: a spec with such names counts as applied, although the server was down when it got it.
+fn restores_nics(server: &Server, change: &ObjectChange) -> bool {
+    let without_names = |spec: &Value| {
+        let mut settings = specs::settings(spec);
+        for (_, nic) in &mut settings {
+            nic.resource.clear();
+        }
+        settings
+    };
+    let applied = without_names(&server.truth().applied_spec);
+    without_names(&change.before["spec"]) != applied
+        && without_names(&change.after["spec"]) == applied
 }
 
 /// Checks a server of a settled cluster.

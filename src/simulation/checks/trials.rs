@@ -179,6 +179,11 @@ impl TrialChecks {
                 .map(|it| it.canaries(*group).map_or(usize::MAX, |(count, _)| count));
             let limit = limits.max().unwrap();
             let unfinished = self.unfinished(world, activity, *group);
+            // A canary may always get a correction.
+            let is_testing = self.0.iter().any(|it| {
+                let own = it.recipients.get(name);
+                it.group == *group && !it.is_proven && own.is_some_and(|own| !own.has_passed)
+            });
             let trial = self.find_or_begin(*group, change, false);
             trial.is_proven |= limit == usize::MAX;
             if trial.is_proven || trial.recipients.contains_key(name) {
@@ -190,7 +195,7 @@ impl TrialChecks {
                 && !specs::can_miss_labels(world, &seen.state);
             if is_canary {
                 trial.check_free_place(world, name, limit);
-                if unfinished.len() >= limit && !unfinished.contains(name) {
+                if unfinished.len() >= limit && !is_testing {
                     let rule = "more nodes test changes at one time than the pool has canaries";
                     let facts = format_args!("{name} after {unfinished:?} in {group:?}");
                     world.journal.fail(2, rule, facts);

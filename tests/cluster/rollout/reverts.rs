@@ -47,8 +47,8 @@ impl Rollout {
     async fn count_pods(&self, namespace: &str, app: &str) -> Result<usize> {
         let mut count = 0;
         for node in names() {
-            let pod = self.admin.get(POD, &format!("{namespace}/{app}-{node}"));
-            count += usize::from(pod.await?.is_some());
+            let key = format!("{namespace}/{app}-{node}");
+            count += usize::from(self.admin.get(POD, &key).await?.is_some());
         }
         Ok(count)
     }
