@@ -159,10 +159,19 @@ async fn cleanup_and_preflight_print_a_command_that_deletes_the_kept_node_states
     scene.operator.stop().await?;
     let kept = "2 node states keep their settings, and an installation applies them again";
     let preflight = async || cli::run(&kubeconfig, &["preflight", "-n", NAMESPACE]).await;
+    let labels = json!({ "app": "operator" });
+    let variable = json!({ "name": "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE", "value": "daemon" });
+    let pod = json!({ "containers": [{ "name": "c", "image": "c", "env": [variable] }] });
+    let operator = json!({
+        "apiVersion": DEPLOYMENT.api_version, "kind": DEPLOYMENT.name,
+        "metadata": { "name": "operator", "namespace": NAMESPACE },
+        "spec": { "selector": { "matchLabels": labels }, "template": { "metadata": { "labels": labels }, "spec": pod } },
+    });
+    scene.admin().create(&operator).await?;
     ensure!(!preflight().await?.out.contains(kept), "beside an operator");
+    scene.admin().delete(DEPLOYMENT, "operator").await?;
 
     let cleanup = cli::run(&kubeconfig, &["cleanup"]).await?;
-    scene.admin().delete(DEPLOYMENT, "sriov-operator").await?;
     let command = format!("kubectl -n {NAMESPACE} delete sriovnetworknodestates --all");
     for text in [cleanup.err, preflight().await?.out] {
         for part in [kept, "nodes with VFs then drain", &command] {

@@ -49,7 +49,15 @@ async fn a_drain_evicts_the_pods_of_former_policies_and_no_pod_with_only_a_gpu()
     admin.delete(DISRUPTION_BUDGET, "default/all").await?;
 
     // A new process has never seen the policy.
+    set_drain_request(admin, "one", DRAIN).await?;
     scene.operator.start()?;
+    // The config daemon has not answered the renamed policy, so it must repeat its request.
+    eventually(PATIENCE, "the canceled request", async || {
+        let state = admin.must_get(NODE_STATE, "one").await?;
+        ensure!(annotation(&state, DESIRED) == IDLE);
+        Ok(())
+    })
+    .await?;
     set_drain_request(admin, "one", DRAIN).await?;
     wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(is_deleted(admin, "first").await? && is_deleted(admin, "renamed").await?);

@@ -7,7 +7,9 @@ use super::harness::{Rollout, WORKER};
 use crate::support::{
     NAMESPACE,
     config_daemons::{COMPLETE, CURRENT, DESIRED, DRAIN, DaemonBehavior, IDLE, annotation},
-    kinds::{NODE_STATE, POD, POLICY, text},
+    kinds::{DAEMON_SET, NODE_STATE, POD, POLICY, text},
+    scene::PATIENCE,
+    wait::eventually,
 };
 
 const COUNT: usize = 20;
@@ -33,9 +35,15 @@ impl Rollout {
     async fn with_pods() -> Result<Self> {
         let mut rollout = Self::with_nodes(COUNT, &[]).await?;
         rollout.daemons.keep_requests();
+        let admin = &rollout.admin;
+        let daemon_set = eventually(PATIENCE, "the DaemonSet", async || {
+            admin.must_get(DAEMON_SET, DAEMON).await
+        });
+        let uid = daemon_set.await?["metadata"]["uid"].clone();
+        let owner = json!({ "apiVersion": "apps/v1", "kind": "DaemonSet", "name": DAEMON, "uid": uid, "controller": true });
         for node in names() {
-            let admin = &rollout.admin;
-            let daemon = pod(NAMESPACE, DAEMON, &node, &json!({}));
+            let mut daemon = pod(NAMESPACE, DAEMON, &node, &json!({}));
+            daemon["metadata"]["ownerReferences"] = json!([owner]);
             admin.create(&daemon).await?;
             let vf = json!({ "openshift.io/fast": "1" });
             admin.create(&pod("default", "user", &node, &vf)).await?;

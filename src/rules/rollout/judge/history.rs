@@ -349,7 +349,13 @@ impl NodeHistory {
     fn is_missing(&self, short: &ShortResource, now: Timestamp) -> bool {
         let accepts_fewer = match self.activity {
             Some(NodePhase::Ready | NodePhase::NoRoom) => true,
-            None if self.phase == Some(NodePhase::DrainLoop) => true,
+            None if matches!(
+                self.phase,
+                Some(NodePhase::DrainLoop | NodePhase::OfferLost)
+            ) =>
+            {
+                true
+            }
             Some(NodePhase::Offering) | None => has_lasted(self.since, SETTLING, now),
             Some(_) => false,
         };
