@@ -11,13 +11,13 @@ use super::{
     installation,
     intent::{Intent, NodeChoice},
     objects::{
-        CONFIG_DAEMON, DRAIN_REQUIRED, NODE_REQUEST, NODES, ObjectFields, PODS, STATES,
-        annotation_patch, is_workload,
+        CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, DRAIN_REQUIRED, NODE_REQUEST, NODES,
+        ObjectFields, PODS, STATES, annotation_patch, is_workload,
     },
     operator::{DaemonVersion, Platform, WriteFault},
     script::{
-        ADMIN, POOL, PROGRESS_TIMEOUT, add_pool, assert_stays, find_pod, has_message, is_idle,
-        is_rolled_out, minutes, ready_cluster, ready_cluster_on, wait_exactly, wait_for,
+        ADMIN, POOL, PROGRESS_TIMEOUT, add_pool, assert_stays, find_pod, has_message, is_drained,
+        is_idle, is_rolled_out, minutes, ready_cluster, ready_cluster_on, wait_exactly, wait_for,
         wait_for_event, wanted_vfs,
     },
     server::Server,
@@ -100,6 +100,27 @@ fn a_revert_costs_only_the_node_whose_drain_has_begun() {
             assert_eq!(harmed.count(), 1);
         });
     }
+}
+
+#[test]
+fn a_node_with_a_newer_spec_does_not_count_as_drained_without_its_cordon() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let right = world.intent();
+        act(&world, "make a mistake", MORE_VFS);
+        wait_for(&world, "the drain", || is_drained(&world, server)).await;
+        act(&world, "revert", |_, it| {
+            it.policies.clone_from(&right.policies);
+        });
+        wait_for(&world, "the uncordon", || !world.node(server).is_cordoned()).await;
+        assert_eq!(wanted_vfs(&world, server), 4);
+        assert_ne!(
+            world.state(server).annotation(CURRENT_STATE),
+            DRAIN_COMPLETE
+        );
+        wait_until_settled(&world).await;
+    });
 }
 
 /// The writes are the spec, the start of the cancellation, the deletion of the pod, the two resets

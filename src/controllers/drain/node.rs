@@ -6,7 +6,9 @@ use crate::{
     base::text::quote,
     controllers::{Error, ReconcileOutcome},
     rules::{
-        drain::{CordonAction, DrainStep, NodeView, STATE, find_next_step, protocol},
+        drain::{
+            CordonAction, DRAIN_COMPLETE, DrainStep, NodeView, STATE, find_next_step, protocol,
+        },
         rollout::stored::NodeStateSummary,
     },
 };
@@ -82,6 +84,13 @@ impl DrainController {
                 if wanted {
                     self.writer.initialize_node(name, &node).await?;
                 }
+            }
+            // If the leader stopped after the uncordon, the config daemon would take the node for
+            // drained, and apply the newer spec beside new pods.
+            DrainStep::End { .. }
+                if state.has_doubt() && state.drain_progress() == Some(DRAIN_COMPLETE) =>
+            {
+                self.writer.revoke_completion(name, state).await?;
             }
             DrainStep::End { cordon, report } => {
                 self.stop(name);

@@ -206,6 +206,17 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
+    /// Tells the config daemon that it may no longer change the NICs. The node keeps its share of
+    /// the drain budget.
+    pub(crate) async fn revoke_completion(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ CURRENT_STATE: DRAINING }))
+            .await
+    }
+
     /// Records that the operator has given up the drain, so that the request of the config daemon
     /// waits again.
     pub(crate) async fn give_up_drain(
