@@ -38,10 +38,6 @@ impl ExpectedNic {
         self.name.as_deref().unwrap_or("without a name")
     }
 
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
-        self.pci_address == other.pci_address
-    }
-
     /// Returns true if a selector lists names or addresses, and those of this NIC are not among them.
     pub(crate) fn is_omitted_by(&self, selector: &NicSelector) -> bool {
         let lacks = |entries: &Option<Vec<String>>, is_own: &dyn Fn(&str) -> bool| {
@@ -87,8 +83,22 @@ impl ConfiguredNics {
         !self.0.iter().all(|configured| configured.is_in(reported))
     }
 
+    /// Returns true if a NIC of this name gives a resource VFs, or if the policy of another resource
+    /// has taken it. An externally managed NIC can lack the VFs of only one resource.
+    pub(crate) fn has_name(&self, resource: &str, name: &str) -> bool {
+        let whole = self.0.iter().filter(|nic| nic.external_vfs == 0);
+        let mut nics = self.of_resource(resource).chain(whole);
+        nics.any(|nic| nic.label() == name)
+    }
+
+    /// Returns true if the spec still has a NIC of a resource, by its name or by its address.
+    pub(crate) fn has_nic(&self, resource: &str, nic: &ExpectedNic) -> bool {
+        let mut own = self.of_resource(resource);
+        self.has_name(resource, nic.label()) || own.any(|it| it.pci_address == nic.pci_address)
+    }
+
     /// Returns the NICs that give a resource VFs.
-    pub(crate) fn of_resource(&self, resource: &str) -> impl Iterator<Item = &ExpectedNic> {
+    fn of_resource(&self, resource: &str) -> impl Iterator<Item = &ExpectedNic> {
         let resource = fingerprint(resource);
         let nics = self.0.iter();
         nics.filter(move |nic| nic.resources.contains(&resource))

@@ -223,7 +223,7 @@ impl ComparedNode<'_> {
             lost.retain(|nic| {
                 let is_given_up =
                     is_edited && own().all(|policy| nic.is_omitted_by(&policy.spec().nic_selector));
-                !is_given_up && !nics.of_resource(resource).any(|kept| kept.is_same(nic))
+                !is_given_up && !nics.has_nic(resource, nic)
             });
             if lost.is_empty() && after != before && is_edited {
                 origin.shrunk.remove(resource);

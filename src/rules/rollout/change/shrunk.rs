@@ -86,9 +86,7 @@ impl ShrunkResources {
         policies: &[&ParsedPolicy],
     ) {
         self.0.retain(|resource, shrunk| {
-            for nic in nics.of_resource(resource) {
-                shrunk.nics.remove(nic.label());
-            }
+            shrunk.nics.retain(|name| !nics.has_name(resource, name));
             !shrunk.nics.is_empty()
                 && resources.settings(resource).vfs < shrunk.vfs
                 && hash_selectors(resource, policies) == Some(shrunk.selectors)

@@ -415,3 +415,19 @@ fn a_nic_that_returns_ends_its_loss_although_the_policy_has_fewer_vfs() {
     test.write(DaemonReport::Applied);
     assert_eq!(missing_nics(&test), [""; 0]);
 }
+
+#[test]
+fn a_nic_that_returns_for_the_policy_of_another_resource_is_no_loss() {
+    let mut test = node_without_second_nic();
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), ["ens2"]);
+
+    let moved = reported_nic(&json!({"name": "ens2", "pciAddress": "0000:20:00.0"}));
+    let both = json!({"interfaces": [reported_nic(&json!({})), moved]});
+    test.cluster.insert_state("a", object(both));
+    let selector = json!({"pfNames": ["ens2"]});
+    let other = json!({"resourceName": "other", "priority": 0, "nicSelector": selector});
+    test.policy("other", &other);
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), [""; 0]);
+}
