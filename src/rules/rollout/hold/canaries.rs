@@ -10,7 +10,7 @@ use super::{
     member::RolloutMember,
     proofs::TrialPool,
     reason::{Hold, HoldReason},
-    trials::{PoolTrials, TRIALS, key_of},
+    trials::{CanaryRecord, PoolTrials, TRIALS, key_of},
 };
 use crate::{
     base::text::ShortList,
@@ -107,19 +107,23 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             Some(pool) => format!("pool {pool}"),
             None => "the nodes without a pool".to_owned(),
         };
+        let is_full = trials.testers(change).count() >= self.canary.nodes;
         // With one policy for each node, the names of the other canaries would change the message of
         // each waiting node after each canary.
-        let (related, others): (Vec<_>, Vec<_>) = self
-            .unfinished(trials)
-            .into_iter()
-            .partition(|member| may_test_subject(member, change, trials));
+        let (related, others): (Vec<_>, Vec<_>) =
+            self.unfinished(trials).into_iter().partition(|member| {
+                match trials.canaries.get(member.node.name) {
+                    // If the change has all its canaries, the wait is for them alone.
+                    Some(record) => !is_full && tests_subject(member, record, change),
+                    None => true,
+                }
+            });
         let canaries: BTreeMap<&str, &RolloutMember<'_>> = self
             .active_testers(trials, change)
             .into_iter()
             .chain(related)
             .map(|member| (member.node.name, member))
             .collect();
-        let is_full = trials.testers(change).count() >= self.canary.nodes;
         let failure = canaries
             .values()
             .chain(others.iter().filter(|_| !is_full))
@@ -198,15 +202,10 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     }
 }
 
-/// Returns true if a canary can be testing a version of the subject of a change.
-fn may_test_subject(member: &RolloutMember<'_>, change: &Change, trials: &PoolTrials) -> bool {
-    trials.canaries.get(member.node.name).is_none_or(|record| {
-        let mut versions = record
-            .changes
-            .iter()
-            .filter(|it| it.subject == change.subject);
-        versions.any(|own| member.has(own) || member.wants(own))
-    })
+/// Returns true if a canary tests a version of the subject of a change.
+fn tests_subject(member: &RolloutMember<'_>, record: &CanaryRecord, change: &Change) -> bool {
+    let mut changes = record.changes.iter();
+    changes.any(|own| own.subject == change.subject && (member.has(own) || member.wants(own)))
 }
 
 /// Returns true if a canary gets a new spec now, with a new mark.

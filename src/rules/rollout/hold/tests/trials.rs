@@ -239,6 +239,18 @@ fn a_lost_canary_still_counts_when_it_tests_another_change() {
 }
 
 #[test]
+fn the_failure_of_another_version_does_not_hide_a_lost_canary() {
+    let mut pool = TestPool::with_failed_canary();
+    pool.members.remove(0);
+    pool.want("b c d", "x3 y1");
+    assert_eq!(pool.decide(), "canary b, WaitingForCanary cd");
+    pool.fail("b");
+    pool.want("b c d", "x2 y1");
+    assert_eq!(pool.decide(), "CanaryFailed bcd");
+    assert!(pool.text.ends_with("to start a new trial"), "{}", pool.text);
+}
+
+#[test]
 fn a_correction_gets_a_new_trial_after_the_loss_of_the_canary() {
     let mut pool = TestPool::with_failed_canary();
     pool.members.remove(0);
