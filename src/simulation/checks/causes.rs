@@ -86,8 +86,17 @@ impl CauseChecks {
         let has_firmware_plugin = !world.intent().disables_firmware_plugin;
         let needed = needed_request(server, &world.state(server)["spec"], has_firmware_plugin);
         let causes = self.0.entry(server.name.clone()).or_default();
-        causes.of_drain |= needed != IDLE;
+        causes.of_drain |= needed != IDLE || has_unreported_boot(world, server);
         causes.of_reboot |= needed == REBOOT_REQUIRED;
         *causes
     }
+}
+
+/// Returns true if the report still shows VFs that a boot has removed. The operator cannot know that
+/// this cause has gone, and no pod has these VFs.
+fn has_unreported_boot(world: &World, server: &Server) -> bool {
+    let state = world.state(server);
+    let reported = state["status"]["interfaces"].items();
+    reported.iter().any(|nic| nic["numVfs"].number() > 0)
+        && server.truth().nics.iter().all(|nic| nic.num_vfs() == 0)
 }

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::simulation::{
     activity::{Activity, is_by_operator, is_part_of_rollout, is_within, node_of},
-    intent::{NodeGroup, policy_name},
+    intent::{Intent, NodeGroup, policy_name},
     journal::describe,
     machine_pool,
     objects::{
@@ -196,7 +196,8 @@ fn names_true_obstacle(world: &World, server: &Server) -> bool {
         || state.is("DrainDegraded") && can_be_blocked
 }
 
-/// Returns true if the group of a node has canaries, and one of its servers has failed or left.
+/// Returns true if the group of a node has canaries, and one of its servers has failed, left, or got
+/// another policy.
 pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
     let intent = world.intent();
     let group = intent.group_of(&server.name);
@@ -204,11 +205,19 @@ pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
         return intent.has_canaries(&server.name);
     }
     let intents = world.intents_within(Duration::MAX);
+    let has_other_policy = |other: &Server| {
+        other.truth().nics.iter().any(|nic| {
+            let policy = |it: &Intent| it.wanted(&other.name, nic).map(|(number, _)| number);
+            let mut earlier = intents.iter().filter_map(|it| policy(it));
+            policy(&intent).is_some_and(|current| earlier.any(|it| it != current))
+        })
+    };
     let has_failed_or_left = |other: &Server| {
         let name = &other.name;
         !is_healthy(world, other)
             || other.truth().is_away()
             || other.truth().rebuilt_at.is_some()
+            || has_other_policy(other)
             || intent.group_of(name) != group
             || intents
                 .iter()
