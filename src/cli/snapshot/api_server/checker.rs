@@ -8,7 +8,6 @@ use serde_json::Value;
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
-    input::Document,
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
@@ -20,7 +19,7 @@ use super::{
 use crate::{
     api,
     base::field_error::FieldError,
-    cli::output::print_warning,
+    cli::{output::print_warning, snapshot::input::Document},
     rules::{
         model::ClusterView,
         network::NetworkSettings,

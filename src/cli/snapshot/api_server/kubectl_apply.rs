@@ -3,14 +3,15 @@
 use serde_json::{Value, json};
 
 use super::{
-    client::ConnectedCluster,
-    input::Document,
     metadata,
     server_side::{self, DEFAULT_MANAGER, LAST_APPLIED, last_applied},
 };
 use crate::{
     base::{field_error::FieldError, text::quote},
-    cli::output::print_warning,
+    cli::{
+        output::print_warning,
+        snapshot::{client::ConnectedCluster, input::Document},
+    },
     rules::validate::ResourceKind,
 };
 

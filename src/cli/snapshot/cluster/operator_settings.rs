@@ -13,15 +13,16 @@ use k8s_openapi::api::{
 use kube::api::DynamicObject;
 
 use super::{
-    images::default_images,
-    input::Document,
     readable::{ReadError, UnreadableCause},
     reader::{ConnectedCluster, FactReader},
 };
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     certs::published::WebhookConfiguration,
-    cli::output::print_warning,
+    cli::{
+        output::print_warning,
+        snapshot::{images::default_images, input::Document},
+    },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
         AddedSettings, DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images,

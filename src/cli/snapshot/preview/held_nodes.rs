@@ -8,20 +8,20 @@ use anyhow::Result;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::{
-    cluster_state::ClusterState,
-    judged_node::{NodeContext, stored_verdict},
-    operator_settings,
-    part::Part,
-    planner::NodeStatePlanner,
-    reader::FactReader,
-};
+use super::planner::NodeStatePlanner;
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig,
         SriovOperatorConfig, condition_reason::POLICY_DOES_NOT_FIT,
     },
     base::time,
+    cli::snapshot::{
+        cluster_state::ClusterState,
+        judged_node::{NodeContext, stored_verdict},
+        operator_settings,
+        part::Part,
+        reader::FactReader,
+    },
     rules::{
         model::{
             ParsedPolicy,

@@ -1,9 +1,9 @@
 //! Computes the future states of nodes, with the functions that the controller of the node policies
 //! uses.
 
-use super::cluster_state::ClusterState;
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
+    cli::snapshot::cluster_state::ClusterState,
     rules::{
         model::{allocation::AllocationMode, pool::Pool},
         node_state::{

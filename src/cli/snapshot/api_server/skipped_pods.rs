@@ -2,10 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::{cluster_state::ClusterState, installation::DEFAULT_NAMESPACE};
-use crate::rules::{
-    inject::{self, Injection, KnownNads, PodReview},
-    render::skipped_namespaces,
+use super::cluster_state::ClusterState;
+use crate::{
+    cli::snapshot::installation::DEFAULT_NAMESPACE,
+    rules::{
+        inject::{self, Injection, KnownNads, PodReview},
+        render::skipped_namespaces,
+    },
 };
 
 /// Returns true if the injector is known to skip a namespace.

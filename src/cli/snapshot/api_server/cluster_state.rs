@@ -6,13 +6,13 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::input::Document;
 use crate::{
     api::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         SriovOperatorConfig,
     },
     base::field_error::decode_field,
+    cli::snapshot::input::Document,
     process::default_control_switches,
     rules::{
         drain::VfResources,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::settings::Images;
 
 /// The values of the chart.
-const VALUES: &str = include_str!("../../../deploy/chart/values.yaml");
+const VALUES: &str = include_str!("../../../../deploy/chart/values.yaml");
 /// The keys below `images`, in the order in which the command prints them.
 const NAMES: &[&str] = &[
     OPERATOR,

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube::Client;
 use serde::Deserialize;
 
-use super::{input::Document, readable::Readable, reader::FactReader};
+use super::{readable::Readable, reader::FactReader};
 use crate::{
     caches::read_claims,
-    cli::output::print_warning,
+    cli::{output::print_warning, snapshot::input::Document},
     k8s::{
         claims,
         object::{ObjectKey, RawObject},

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 
 use super::{
-    cluster_state::ClusterState,
-    input::Document,
     operator_settings,
     part::Part,
     reader::{ConnectedCluster, FactReader},
 };
-use crate::settings::GivenSettings;
+use crate::{
+    cli::snapshot::{cluster_state::ClusterState, input::Document},
+    settings::GivenSettings,
+};
 
 /// The API group of the IPAM plugin Whereabouts.
 pub(crate) const WHEREABOUTS_GROUP: &str = "whereabouts.cni.cncf.io";

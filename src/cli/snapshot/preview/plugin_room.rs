@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 
-use super::reader::{ConnectedCluster, FactReader};
 use crate::{
     base::text::ShortList,
+    cli::snapshot::reader::{ConnectedCluster, FactReader},
     rules::{
         render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
         rollout::plugin_map::{PluginEdit, PluginMaps, PluginWrites},

@@ -43,7 +43,7 @@ impl Document {
     }
 
     /// Returns the line of a field in the file, or that of its nearest parent.
-    pub(super) fn line(&self, field: &str) -> Option<usize> {
+    pub(crate) fn line(&self, field: &str) -> Option<usize> {
         self.lines.find(field)
     }
 }

@@ -8,15 +8,17 @@ use serde_json::Value;
 
 use super::{
     client::ClusterArgs,
-    cluster_state::ClusterState,
-    file::FileLimit,
-    input::{self, Document},
     installation::{self, DEFAULT_NAMESPACE},
     operator_settings,
 };
 use crate::{
     api::API_VERSION,
     base::names::check_dns_label,
+    cli::snapshot::{
+        cluster_state::ClusterState,
+        file::FileLimit,
+        input::{self, Document},
+    },
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},
 };

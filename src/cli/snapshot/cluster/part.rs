@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::schema::plural;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
+    cli::snapshot::schema::plural,
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,

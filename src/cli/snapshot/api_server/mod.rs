@@ -1,0 +1,15 @@
+//! Imitates `kubectl apply`, the API server and the webhooks on a copy of the cluster.
+
+pub(crate) mod checked_object;
+pub(crate) mod checker;
+pub(crate) mod cluster_state;
+pub(crate) mod deletions;
+pub(crate) mod kubectl_apply;
+mod metadata;
+pub(crate) mod network_warnings;
+pub(crate) mod nic_list;
+pub(crate) mod pod_check;
+pub(crate) mod resource_check;
+pub(crate) mod schema;
+mod server_side;
+pub(crate) mod skipped_pods;

@@ -1,0 +1,17 @@
+//! Connects to a running cluster, and reads its parts.
+
+pub(crate) mod claims;
+pub(crate) mod client;
+pub(crate) mod daemon_log;
+pub(crate) mod installation;
+pub(crate) mod judged_node;
+pub(crate) mod live;
+pub(crate) mod node;
+pub(crate) mod operator_image;
+pub(crate) mod operator_settings;
+pub(crate) mod part;
+pub(crate) mod pod_networks;
+pub(crate) mod polling;
+pub(crate) mod readable;
+pub(crate) mod reader;
+pub(crate) mod source;

@@ -1,0 +1,10 @@
+//! Reads the objects in files, directories, dumps and support bundles.
+
+mod budget;
+mod bundle;
+pub(crate) mod directory;
+pub(crate) mod file;
+pub(crate) mod images;
+pub(crate) mod input;
+mod lines;
+mod yaml;
