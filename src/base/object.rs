@@ -7,6 +7,17 @@ use serde_json::Value;
 /// The annotation of a pod that a kubelet has created for a static pod.
 pub(crate) const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
+/// The finalizer with which the garbage collector deletes the dependents of an object first.
+pub(crate) const FOREGROUND_DELETION: &str = "foregroundDeletion";
+
+/// Returns true if an object is terminating, and only waits for the garbage collector.
+pub(crate) fn is_deleted_in_foreground(object: &Value) -> bool {
+    let metadata = &object["metadata"];
+    let finalizers = metadata["finalizers"].as_array().map(Vec::as_slice);
+    metadata["deletionTimestamp"].is_string()
+        && matches!(finalizers, Some([only]) if only == FOREGROUND_DELETION)
+}
+
 /// Kind and name of an object. Objects with a namespace are in the namespace of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectName {

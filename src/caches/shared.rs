@@ -113,9 +113,18 @@ impl Caches {
         self.reflectors.cache_with(states, decode)
     }
 
-    /// The `SriovNetworkNodePolicy` objects of the operator's namespace.
+    /// The `SriovNetworkNodePolicy` objects of the operator's namespace, without the terminating
+    /// ones whose only finalizer is `foregroundDeletion`.
     pub fn policies(&self) -> Cache<StoredPolicy> {
-        self.get(Collection::of::<SriovNetworkNodePolicy>(Some(&self.namespace)).required())
+        self.get(self.policy_collection())
+    }
+
+    /// Returns the policies that are in force. Argo CD deletes in the foreground, and creates the
+    /// renamed policy at once, so the old one must not conflict with it.
+    pub(crate) fn policy_collection(&self) -> Collection {
+        Collection::of::<SriovNetworkNodePolicy>(Some(&self.namespace))
+            .required()
+            .without_foreground_deletions()
     }
 
     /// The `SriovNetworkPoolConfig`s of the operator's namespace.

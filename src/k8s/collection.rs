@@ -45,6 +45,7 @@ pub struct Collection {
     labels: Option<String>,
     has_metadata_only: bool,
     pub(super) is_required: bool,
+    pub(super) omits_foreground_deletions: bool,
     page_size: u32,
     /// A list ends after the page that reaches this number of objects.
     enough: usize,
@@ -61,6 +62,7 @@ impl Collection {
             labels: None,
             has_metadata_only: false,
             is_required: false,
+            omits_foreground_deletions: false,
             page_size: PAGE_SIZE,
             enough: usize::MAX,
         }
@@ -125,6 +127,13 @@ impl Collection {
     #[must_use]
     pub fn required(mut self) -> Self {
         self.is_required = true;
+        self
+    }
+
+    /// Makes a cache treat an object as deleted if it only waits for the garbage collector.
+    #[must_use]
+    pub(crate) fn without_foreground_deletions(mut self) -> Self {
+        self.omits_foreground_deletions = true;
         self
     }
 

@@ -7,7 +7,10 @@ use std::fmt;
 use kube::api::WatchEvent;
 use serde::{Deserialize, Deserializer};
 
-use crate::base::json_scan::{elements, member, named_members, string};
+use crate::base::{
+    json_scan::{elements, member, named_members, string},
+    object::{FOREGROUND_DELETION, is_deleted_in_foreground},
+};
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -73,6 +76,12 @@ impl RawObject {
             version: metadata.resource_version,
             text: text.into(),
         })
+    }
+
+    /// Returns true if the object is terminating, and only waits for the garbage collector.
+    pub(crate) fn is_deleted_in_foreground(&self) -> bool {
+        self.text.contains(FOREGROUND_DELETION)
+            && serde_json::from_str(&self.text).is_ok_and(|it| is_deleted_in_foreground(&it))
     }
 }
 

@@ -4,7 +4,7 @@ use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::{
-    k8s::{fake_api::FakeApi, reflectors::Reflectors, shared_call},
+    k8s::{fake_api::FakeApi, object::ObjectKey, reflectors::Reflectors, shared_call},
     testing::{custom_resource_in, reported_nic},
 };
 
@@ -220,6 +220,55 @@ async fn a_deleted_policy_conflicts_with_no_other() {
     world.api.delete(&policies(), "a");
     sleep(Duration::from_millis(10)).await;
     assert!(world.is_allowed(&policy("b", "ens1f0")).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_terminating_policy_is_in_force_unless_it_only_waits_for_the_garbage_collector() {
+    let world = World::start(world()).await;
+    let deleted = json!("2027-01-15T08:00:00Z");
+    let mut old = policy("a", "ens1f0");
+    for (time, finalizers, is_in_force) in [
+        (&Value::Null, json!(["foregroundDeletion"]), true),
+        (
+            &deleted,
+            json!(["foregroundDeletion", "example.com/a"]),
+            true,
+        ),
+        (&deleted, json!(["example.com/a"]), true),
+        (&deleted, json!(["foregroundDeletion"]), false),
+    ] {
+        old["metadata"]["deletionTimestamp"] = time.clone();
+        old["metadata"]["finalizers"] = finalizers;
+        world.api.put(&policies(), old.clone());
+        sleep(Duration::from_millis(10)).await;
+        let renamed = world.review(&policy("b", "ens1f0"), true).await.unwrap();
+        assert_eq!(renamed.is_allowed(), !is_in_force, "{old}");
+    }
+    world.stores.list_policies().await.unwrap();
+    assert_eq!(world.stores.policies.names(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_write_of_the_status_does_not_restore_a_deleted_policy() {
+    let api = world();
+    let mut old = policy("a", "ens1f0");
+    api.put(&policies(), old.clone());
+    let world = World::start(api).await;
+    let cache = &world.stores.policies;
+    let cached = cache.get(NS, "a").unwrap();
+    old["metadata"]["uid"] = json!(cached.uid);
+    old["metadata"]["deletionTimestamp"] = json!("2027-01-15T08:00:00Z");
+    old["metadata"]["finalizers"] = json!(["foregroundDeletion"]);
+    world.api.put(&policies(), old);
+    sleep(Duration::from_millis(10)).await;
+    let written = cached.with(cached.version + 100, cached.body.clone());
+    cache.record(&ObjectKey::new(NS, "a"), written);
+    assert_eq!(cache.names(), []);
+
+    world.api.delete(&policies(), "a");
+    world.api.put(&policies(), policy("a", "ens1f0"));
+    sleep(Duration::from_millis(10)).await;
+    assert!(cache.get(NS, "a").is_some(), "the successor counts");
 }
 
 #[tokio::test(start_paused = true)]

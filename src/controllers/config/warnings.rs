@@ -11,7 +11,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig,
         node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::ShortList,
@@ -76,10 +76,10 @@ impl ClusterWarnings {
     pub(crate) fn new(context: &ControllerContext) -> Self {
         let caches = &context.caches;
         let namespace = Some(caches.namespace());
-        let policies = Collection::of::<SriovNetworkNodePolicy>(namespace);
+        let policies = caches.policy_collection();
         let pools = Collection::of::<SriovNetworkPoolConfig>(namespace);
         let annotations = [
-            caches.get_with(policies.required().for_part("annotations"), |text| {
+            caches.get_with(policies.for_part("annotations"), |text| {
                 AnnotationWarnings::decode(ResourceKind::NodePolicy, text)
             }),
             caches.get_with(pools.required().for_part("annotations"), |text| {
@@ -274,7 +274,7 @@ mod tests {
             let mut cluster = Cluster::default();
             cluster.insert_node("node", [("rack", "a")], "");
             assert!(!is_scaled_to_zero(&cluster));
-            let policy: SriovNetworkNodePolicy = object(json!({
+            let policy: crate::api::SriovNetworkNodePolicy = object(json!({
                 "metadata": {"name": "fast", "annotations": {WAIT_FOR_NODES: waits}},
                 "spec": {
                     "resourceName": "fast", "numVfs": 4,

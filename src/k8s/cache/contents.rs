@@ -12,6 +12,7 @@ use tracing::warn;
 
 use super::{CacheChange, Cached, subscription::Subscriber};
 use crate::k8s::{
+    collection::Collection,
     health::WatchHealth,
     object::{ObjectKey, RawObject},
     versions::CacheVersions,
@@ -21,6 +22,7 @@ use crate::k8s::{
 /// The objects of a cache, and everything that is necessary to change them.
 pub(super) struct CacheContents<T> {
     pub(super) name: String,
+    omits_foreground_deletions: bool,
     pub(super) health: WatchHealth,
     pub(super) decode: Box<Decode<T>>,
     pub(super) objects: RwLock<BTreeMap<ObjectKey, Arc<Cached<T>>>>,
@@ -41,11 +43,12 @@ type Decode<T> = dyn Fn(&str) -> Result<T, String> + Send + Sync;
 
 impl<T: Send + Sync + 'static> CacheContents<T> {
     pub(super) fn new(
-        name: &str,
+        collection: &Collection,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
     ) -> Self {
         Self {
-            name: name.to_owned(),
+            name: collection.name().to_owned(),
+            omits_foreground_deletions: collection.omits_foreground_deletions,
             health: WatchHealth::new(),
             decode: Box::new(decode),
             objects: RwLock::default(),
@@ -93,6 +96,12 @@ impl<T: Send + Sync + 'static> CacheContents<T> {
 
     /// Decodes and stores an object. Removes the object if it cannot be decoded.
     fn take(&self, order: &mut CacheWriteState<T>, seen: RawObject) {
+        if self.omits_foreground_deletions && seen.is_deleted_in_foreground() {
+            // Otherwise, the answer to a late write of its status would restore the object.
+            order.versions.delete(&seen.key, &seen.uid, seen.version);
+            self.set(order, &seen.key, None);
+            return;
+        }
         let RawObject {
             key,
             uid,

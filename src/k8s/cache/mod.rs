@@ -53,7 +53,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
         collection: Collection,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
     ) -> (Self, BoxFuture<'static, Infallible>) {
-        let cache = Self(Arc::new(CacheContents::new(collection.name(), decode)));
+        let cache = Self(Arc::new(CacheContents::new(&collection, decode)));
         let reflector = run(client.clone(), collection, Arc::clone(&cache.0) as _);
         (cache, reflector)
     }

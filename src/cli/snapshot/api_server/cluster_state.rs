@@ -11,7 +11,7 @@ use crate::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         SriovOperatorConfig,
     },
-    base::field_error::decode_field,
+    base::{field_error::decode_field, object::is_deleted_in_foreground},
     cli::snapshot::input::Document,
     process::default_control_switches,
     rules::{
@@ -165,6 +165,7 @@ impl ClusterState {
         }
         match text("/kind").unwrap_or_default() {
             "Node" | "SriovNetworkNodeState" if !self.has_nodes => return,
+            "SriovNetworkNodePolicy" if is_deleted_in_foreground(object) => return,
             "NetworkAttachmentDefinition" => {
                 let annotations = &object["metadata"]["annotations"];
                 let nad = Nad::new(&injector.resource_name_keys, |key| {

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::{part::Part, readable::Readable};
 use crate::{
+    api::SriovNetworkNodePolicy,
     base::text::json_error,
     k8s::{
         call::{CallError, call, limit_time},
@@ -265,7 +266,12 @@ impl<'a> FactReader<'a> {
         limit: Option<Duration>,
         mut add: impl FnMut(&RawObject),
     ) -> Readable<()> {
-        let listed = all.list(&self.cluster.client, |page| page.iter().for_each(&mut add));
+        // The operator treats such a policy as deleted.
+        let has_policies = all.name() == SriovNetworkNodePolicy::plural(&());
+        let exists = |object: &&RawObject| !(has_policies && object.is_deleted_in_foreground());
+        let listed = all.list(&self.cluster.client, |page| {
+            page.iter().filter(exists).for_each(&mut add);
+        });
         let listed = match limit {
             Some(limit) => limit_time(limit, "list", all.name(), listed).await,
             None => listed.await,
@@ -344,6 +350,24 @@ mod tests {
         reader.for_each(&pods, add).await.required().unwrap();
         assert_eq!(names, ["good"]);
         assert_eq!(reader.unreadable(), [listed.failure().unwrap()]);
+    }
+
+    #[tokio::test]
+    async fn a_policy_that_only_waits_for_the_garbage_collector_is_absent() {
+        let api = FakeApi::default();
+        let path = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodepolicies";
+        for (name, finalizer) in [("gone", "foregroundDeletion"), ("kept", "example.com/a")] {
+            let metadata = json!({
+                "name": name, "namespace": "sriov", "finalizers": [finalizer],
+                "deletionTimestamp": "2027-01-15T08:00:00Z",
+            });
+            api.put(path, json!({"metadata": metadata}));
+        }
+        let cluster = ConnectedCluster::fake(&api);
+        let listed = FactReader::new(&cluster).all::<Value>(Part::POLICIES).await;
+        let listed = listed.required().unwrap();
+        assert_eq!(listed.len(), 1, "{listed:?}");
+        assert_eq!(listed[0]["metadata"]["name"], "kept");
     }
 
     #[tokio::test(start_paused = true)]
