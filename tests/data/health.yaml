@@ -27,7 +27,7 @@
 - health: Progressing
   message: 1 node is being configured
   object:
-    kind: SriovNetworkPoolConfig
+    kind: SriovNetworkNodePolicy
     metadata: {name: progressing, generation: 1}
     status:
       matchedNodeCount: 2
@@ -140,8 +140,8 @@
       conditions:
         - {type: Ready, status: "True", reason: OperatorConfigReady, message: All enabled components are deployed., observedGeneration: 2, lastTransitionTime: "2026-12-20T01:00:00Z"}
         - {type: Degraded, status: "True", reason: Warnings, message: "spec.featureGates[typo] is unknown", observedGeneration: 2, lastTransitionTime: "2026-12-20T01:00:00Z"}
-- health: Degraded
-  message: systemd
+- health: Healthy
+  message: "not ready: spec.configurationMode is systemd"
   object:
     kind: SriovOperatorConfig
     metadata: {name: default, generation: 2}
@@ -149,8 +149,8 @@
       conditions:
         - {type: Ready, status: "False", reason: UnsupportedConfiguration, message: "spec.configurationMode is systemd", observedGeneration: 2, lastTransitionTime: "2026-12-20T01:00:00Z"}
         - {type: Degraded, status: "False", reason: AsExpected, message: "", observedGeneration: 2, lastTransitionTime: "2026-12-20T01:00:00Z"}
-- health: Progressing
-  message: DaemonSet
+- health: Healthy
+  message: "not ready: DaemonSet"
   object:
     kind: SriovOperatorConfig
     metadata: {name: default, generation: 2}

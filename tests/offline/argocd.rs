@@ -10,6 +10,9 @@ use sriov_operator::api::crd;
 use crate::support::kinds::text;
 use crate::support::manifests::{read_yaml, root};
 
+/// The kinds that come in a sync wave before the policies.
+const BEFORE_POLICIES: [&str; 2] = ["SriovNetworkPoolConfig", "SriovOperatorConfig"];
+
 fn script(kind: &str) -> Result<String> {
     let path = root().join("deploy/argocd").join(kind).join("health.lua");
     Ok(std::fs::read_to_string(path)?)
@@ -37,15 +40,26 @@ fn each_recorded_state_has_its_health() -> Result<()> {
             );
             let part = text(state, "/message");
             ensure!(message.contains(part), "{message} without {part}: {object}");
+            for kind in BEFORE_POLICIES {
+                let mut earlier = object.clone();
+                earlier["kind"] = kind.into();
+                let (status, _) = health(&earlier)?;
+                ensure!(status == "Healthy", "{status} blocks a repair: {earlier}");
+            }
             kinds.insert(text(object, "/kind").to_owned());
         }
     }
     for crd in crd::all() {
         let kind = text(&crd, "/spec/names/kind");
         ensure!(kinds.contains(kind), "{kind} has no recorded state");
+        let original = if BEFORE_POLICIES.contains(&kind) {
+            BEFORE_POLICIES[0]
+        } else {
+            "SriovNetworkNodePolicy"
+        };
         ensure!(
-            script(kind)? == script("SriovNetworkNodePolicy")?,
-            "the script of {kind} differs from the others"
+            script(kind)? == script(original)?,
+            "the script of {kind} differs from that of {original}"
         );
     }
     Ok(())

@@ -1,14 +1,10 @@
--- The health of an SR-IOV resource by its conditions. All kinds have the same script.
+-- The health of a policy, a node state or a network. These kinds have the same script.
 local conditions = {}
 for _, condition in ipairs(obj.status and obj.status.conditions or {}) do
   conditions[condition.type] = condition
 end
 
 local ready = conditions.Ready
-local offload = obj.spec and obj.spec.ovsHardwareOffloadConfig
-if ready == nil and offload ~= nil and (offload.name or "") ~= "" then
-  return { status = "Healthy", message = "see MachineConfigPool " .. offload.name }
-end
 if ready == nil then
   return { status = "Progressing", message = "the operator has not reported the status yet" }
 end
@@ -24,18 +20,18 @@ if ready.reason == "WaitingForNodes" then
   return { status = "Healthy", message = ready.message }
 end
 
--- The condition of the SriovOperatorConfig only warns.
 local degraded = conditions.Degraded
-if degraded ~= nil and degraded.status == "True" and degraded.reason ~= "Warnings" then
+if degraded ~= nil and degraded.status == "True" then
   return { status = "Degraded", message = degraded.message }
 end
 
 -- The reasons of states that end only after a change by a user.
 local health = {
   CanaryFailed = "Degraded",
+  DevicePluginConfigFull = "Degraded",
   NetworkAttachmentDefinitionInvalid = "Degraded",
-  UnsupportedConfiguration = "Degraded",
   NoMatchingNodes = "Suspended",
+  NoPolicy = "Suspended",
   OutsideMaintenanceWindow = "Suspended",
   Paused = "Suspended",
 }

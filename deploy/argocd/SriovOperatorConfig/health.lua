@@ -1,4 +1,7 @@
--- The health of an SR-IOV resource by its conditions. All kinds have the same script.
+-- The health of a pool or of the SriovOperatorConfig. Both kinds have the same script.
+--
+-- Their conditions also show the faults that a policy causes. Any health but Healthy stops the
+-- later sync waves, and so the commit that repairs the policy. Only the message names a problem.
 local conditions = {}
 for _, condition in ipairs(obj.status and obj.status.conditions or {}) do
   conditions[condition.type] = condition
@@ -6,41 +9,15 @@ end
 
 local ready = conditions.Ready
 local offload = obj.spec and obj.spec.ovsHardwareOffloadConfig
-if ready == nil and offload ~= nil and (offload.name or "") ~= "" then
-  return { status = "Healthy", message = "see MachineConfigPool " .. offload.name }
+local message = "the operator has not reported the status yet"
+if ready ~= nil then
+  message = ready.message or ""
+  if (ready.observedGeneration or 0) < (obj.metadata.generation or 0) then
+    message = "the operator has not read the change yet"
+  elseif ready.status ~= "True" then
+    message = "not ready: " .. message
+  end
+elseif offload ~= nil and (offload.name or "") ~= "" then
+  message = "see MachineConfigPool " .. offload.name
 end
-if ready == nil then
-  return { status = "Progressing", message = "the operator has not reported the status yet" }
-end
-if (ready.observedGeneration or 0) < (obj.metadata.generation or 0) then
-  return { status = "Progressing", message = "the operator has not read the change yet" }
-end
-if ready.status == "True" then
-  return { status = "Healthy", message = ready.message }
-end
-
--- Any other health would stop the later sync waves, whose workloads can make an autoscaler add the nodes.
-if ready.reason == "WaitingForNodes" then
-  return { status = "Healthy", message = ready.message }
-end
-
--- The condition of the SriovOperatorConfig only warns.
-local degraded = conditions.Degraded
-if degraded ~= nil and degraded.status == "True" and degraded.reason ~= "Warnings" then
-  return { status = "Degraded", message = degraded.message }
-end
-
--- The reasons of states that end only after a change by a user.
-local health = {
-  CanaryFailed = "Degraded",
-  NetworkAttachmentDefinitionInvalid = "Degraded",
-  UnsupportedConfiguration = "Degraded",
-  NoMatchingNodes = "Suspended",
-  OutsideMaintenanceWindow = "Suspended",
-  Paused = "Suspended",
-}
-local progressing = conditions.Progressing or ready
-return {
-  status = health[ready.reason] or health[progressing.reason] or "Progressing",
-  message = ready.message,
-}
+return { status = "Healthy", message = message }

@@ -29,6 +29,8 @@ mod phase;
 mod progress_timeout;
 mod selected_nodes;
 mod stored;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub use condition::{ConditionKind, WantedCondition};

@@ -1,0 +1,78 @@
+//! Compares the programs that read the reasons of waits with all of these reasons. The compiler
+//! sees neither Lua nor the queries of alerts.
+
+use mlua::{Lua, LuaSerdeExt as _, Table};
+use serde_json::{Value, json};
+
+use super::{DaemonReport, DrainPhase, NodeHold, NodeProgress, SelectedNodes, StoredConditions};
+use crate::rules::rollout::hold::{HoldReason, WaitReason};
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(format!("{}/deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+/// Returns an object whose only node waits for this reason.
+fn waiting_object(reason: WaitReason) -> Value {
+    let progress = NodeProgress {
+        name: "a",
+        report: &DaemonReport::Applied,
+        drain: DrainPhase::Idle,
+        stalled_since: None,
+    };
+    let hold = NodeHold {
+        reason: reason.as_str(),
+        text: "the cause",
+    };
+    let mut nodes = SelectedNodes::default();
+    nodes.add("a", progress.readiness(), Some(hold));
+    let now = "2027-01-15T08:00:00Z".parse().unwrap();
+    let conditions = StoredConditions::default().next(&nodes.conditions(None), Some(1), now);
+    json!({"metadata": {"generation": 1}, "status": {"conditions": conditions}})
+}
+
+#[test]
+fn each_wait_has_its_health_in_argo_cd() {
+    for reason in WaitReason::all() {
+        let expected = match reason {
+            WaitReason::Held(HoldReason::WaitingForCanary)
+            | WaitReason::LabelMissing
+            | WaitReason::ObjectMissing => "Progressing",
+            WaitReason::Held(HoldReason::Paused | HoldReason::OutsideMaintenanceWindow)
+            | WaitReason::NoPolicy => "Suspended",
+            WaitReason::Held(HoldReason::CanaryFailed) | WaitReason::PluginConfigFull => "Degraded",
+        };
+        for (kind, expected) in [
+            ("SriovNetworkNodePolicy", expected),
+            ("SriovNetworkNodeState", expected),
+            ("SriovNetworkPoolConfig", "Healthy"),
+            ("SriovOperatorConfig", "Healthy"),
+        ] {
+            let lua = Lua::new();
+            let object = lua.to_value(&waiting_object(reason)).unwrap();
+            lua.globals().set("obj", object).unwrap();
+            let script = read(&format!("argocd/{kind}/health.lua"));
+            let health: Table = lua.load(script).eval().unwrap();
+            let status: String = health.get("status").unwrap();
+            assert_eq!(status, expected, "{kind} with {reason:?}");
+            let message: String = health.get("message").unwrap();
+            assert!(message.contains("the cause"), "{kind}: {message}");
+        }
+    }
+}
+
+#[test]
+fn each_wait_that_needs_a_repair_raises_an_alert() {
+    let rules = read("chart/templates/monitoring/prometheusrule.yaml");
+    let (_, rest) = rules.split_once("held_nodes{reason=~\"").unwrap();
+    let (alerting, _) = rest.split_once('"').unwrap();
+    for reason in WaitReason::all() {
+        let needs_alert = match reason {
+            WaitReason::Held(hold) => hold == HoldReason::CanaryFailed,
+            WaitReason::ObjectMissing | WaitReason::NoPolicy => true,
+            // The first has a time limit, and the second makes the node `Degraded`.
+            WaitReason::LabelMissing | WaitReason::PluginConfigFull => false,
+        };
+        let has_alert = alerting.split('|').any(|it| it == reason.as_str());
+        assert_eq!(has_alert, needs_alert, "{reason:?}");
+    }
+}
