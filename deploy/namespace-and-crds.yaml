@@ -5,6 +5,10 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: sriov-network-operator
+  annotations:
+    # The deletion of the namespace would delete all policies and node states.
+    # Argo CD also reads this annotation.
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator

@@ -142,7 +142,7 @@ fullnameOverride: ""
 
 namespace:
   # -- Create the Namespace, with the Pod Security label that the config daemon needs. Use this with `kubectl apply` and
-  # GitOps, because Helm needs the namespace before it installs the chart.
+  # GitOps, because Helm needs the namespace before it installs the chart. An uninstallation keeps it.
   create: false
 
 networkPolicy:

@@ -5,6 +5,10 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ .Release.Namespace }}
+  annotations:
+    # The deletion of the namespace would delete all policies and node states.
+    # Argo CD also reads this annotation.
+    helm.sh/resource-policy: keep
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
     # The pods of the config daemon and the device plugin are privileged, because they configure the node. Those of the operator are not.

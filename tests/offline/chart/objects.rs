@@ -567,3 +567,11 @@ fn dedicated_servers_limit_their_clients_if_the_operator_uses_the_host_network()
     ensure!(objects.environment()?.get("WEBHOOK_CLIENTS") == Some(&clients.to_string()));
     Ok(())
 }
+
+#[test]
+fn the_namespace_outlasts_an_uninstallation() -> Result<()> {
+    let objects = render(&everything())?;
+    let annotations = &objects.get("Namespace", NAMESPACE)?["metadata"]["annotations"];
+    ensure!(annotations["helm.sh/resource-policy"] == "keep");
+    Ok(())
+}
