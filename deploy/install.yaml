@@ -466,7 +466,7 @@ rules:
     verbs: [get, list, watch, patch]
 ---
 # Source: sriov-operator/templates/components/roles.yaml
-# Prometheus finds the metrics exporter by its Service.
+# Prometheus finds the operator and the metrics exporter by their Services.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -479,6 +479,9 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
+    verbs: [get, list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
     verbs: [get, list, watch]
 ---
 # Source: sriov-operator/templates/components/roles.yaml

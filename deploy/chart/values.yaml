@@ -77,7 +77,7 @@ operator:
     prometheusOperator:
       # -- Create a ServiceMonitor for the metrics exporter, with the role that Prometheus needs.
       enabled: false
-      # -- ServiceAccount of Prometheus.
+      # -- ServiceAccount of Prometheus. `monitoring.serviceMonitor.enabled` also lets it find the operator.
       serviceAccount: prometheus-k8s
       # -- Namespace of Prometheus.
       namespace: monitoring

@@ -28,7 +28,8 @@ spec:
       # Removes the labels of the exporter's own pod, so that the metrics keep the labels that the exporter sets.
       relabelings:
         - action: replace
-          sourceLabels: [__meta_kubernetes_endpoint_node_name]
+          # Discovery by Endpoints and by EndpointSlices both set this label.
+          sourceLabels: [__meta_kubernetes_pod_node_name]
           targetLabel: node
         - action: labeldrop
           regex: pod

@@ -1444,7 +1444,7 @@ spec:
     relabelings:
     - action: replace
       sourceLabels:
-      - __meta_kubernetes_endpoint_node_name
+      - __meta_kubernetes_pod_node_name
       targetLabel: node
     - action: labeldrop
       regex: pod

@@ -575,3 +575,23 @@ fn the_namespace_outlasts_an_uninstallation() -> Result<()> {
     ensure!(annotations["helm.sh/resource-policy"] == "keep");
     Ok(())
 }
+
+#[test]
+fn prometheus_may_discover_the_operator_without_the_metrics_exporter() -> Result<()> {
+    let prometheus = json!({ "serviceAccount": "own", "namespace": "metrics" });
+    let objects = render(&json!({
+        "monitoring": { "serviceMonitor": { "enabled": true } },
+        "operator": { "metricsExporter": { "prometheusOperator": prometheus } },
+    }))?;
+    let binding = objects.get("RoleBinding", "sriov-network-operator-metrics")?;
+    let account = json!({ "kind": "ServiceAccount", "name": "own", "namespace": "metrics" });
+    ensure!(binding["subjects"] == json!([account]), "{binding}");
+    let role = objects.get("Role", text(binding, "/roleRef/name"))?;
+    let verbs = ["get", "list", "watch"];
+    let expected = json!([
+        { "apiGroups": [""], "resources": ["services", "endpoints", "pods"], "verbs": verbs },
+        { "apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": verbs },
+    ]);
+    ensure!(role["rules"] == expected, "{role}");
+    Ok(())
+}

@@ -29,7 +29,7 @@ rules:
   {{- include "sriov-operator.privilegedPods" . | nindent 2 }}
   {{- end }}
 ---
-# Prometheus finds the metrics exporter by its Service.
+# Prometheus finds the operator and the metrics exporter by their Services.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -40,6 +40,9 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
+    verbs: [get, list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
     verbs: [get, list, watch]
 ---
 # The roles of the webhook servers exist in both serving modes, because a dedicated server still answers calls when the mode changes.

@@ -43,4 +43,25 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ .Values.monitoring.serviceMonitor.interval }}
+{{- with .Values.operator.metricsExporter.prometheusOperator }}
+{{- if and .serviceAccount .namespace }}
+---
+# kube-prometheus and OpenShift give Prometheus permissions only in single namespaces.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ include "sriov-operator.fullname" $ | trunc 55 | trimSuffix "-" }}-metrics
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "sriov-operator.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: sriov-operator-prometheus
+subjects:
+  - kind: ServiceAccount
+    name: {{ .serviceAccount | quote }}
+    namespace: {{ .namespace | quote }}
+{{- end }}
+{{- end }}
 {{- end }}
