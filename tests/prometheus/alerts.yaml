@@ -14,7 +14,7 @@ tests:
         values: 1x9 0x9 1x9 stale
     promql_expr_test:
       - eval_time: 11m
-        expr: &firing max without (alertstate, severity) (ALERTS{alertstate="firing"})
+        expr: &firing max without (alertstate, namespace, severity) (ALERTS{alertstate="firing"})
       - eval_time: 12m
         expr: *firing
         exp_samples:
@@ -40,7 +40,7 @@ tests:
       - eval_time: 10m
         expr: *firing
         exp_samples:
-          - {value: 1, labels: '{alertname="SriovOperatorNotReady",deployment="sriov-network-operator",namespace="sriov"}'}
+          - {value: 1, labels: '{alertname="SriovOperatorNotReady",deployment="sriov-network-operator"}'}
       - {eval_time: 30m, expr: *firing}
 
   - name: the API server cannot call the webhooks
@@ -205,7 +205,7 @@ tests:
       - eval_time: 30m
         alertname: SriovOperatorNodeStalled
         exp_alerts:
-          - exp_labels: {severity: warning}
+          - exp_labels: {namespace: sriov, severity: warning}
             exp_annotations:
               summary: The config daemon makes no progress on 2 nodes.
               description: >-

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use sriov_operator::cli::images::DeployedImage;
 use sriov_operator::observe::metrics::Metrics;
 
+use crate::support::NAMESPACE;
 use crate::support::generated;
 use crate::support::helm::{Helm, chart, everything, render};
 use crate::support::kinds::text;
@@ -261,6 +262,7 @@ fn every_alert_has_a_description_and_a_test() -> Result<()> {
         ] {
             ensure!(!text(alert, field).is_empty(), "{field} of {alert}");
         }
+        ensure!(alert["labels"]["namespace"] == NAMESPACE, "{alert}");
         let name = text(alert, "/alert");
         ensure!(
             tests.contains(&format!("alertname=\"{name}\"")),

@@ -16,7 +16,8 @@ spec:
   groups:
     - name: sriov-operator
       # The series of the leader are missing during a failover. The rules read their last 2 minutes,
-      # so that an alert does not end and begin again.
+      # so that an alert does not end and begin again. Each rule sets the label namespace, because
+      # the aggregations drop it, and an AlertmanagerConfig routes only the alerts of its namespace.
       rules:
         - alert: SriovOperatorNoLeader
           # Without a replica there is no series, which must alert too.
@@ -24,6 +25,7 @@ spec:
           for: 2m
           labels:
             severity: critical
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The SR-IOV operator has no leader.
             description: >-
@@ -34,6 +36,7 @@ spec:
           for: 10m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: A replica of the SR-IOV operator is not ready.
             description: The path /readyz of the pod says which check fails. kubectl describe shows the Events of the pod.
@@ -47,6 +50,7 @@ spec:
           for: 7m
           labels:
             severity: critical
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The API server cannot call the webhook {{ "{{ $labels.name }}" }}.
             description: >-
@@ -60,6 +64,7 @@ spec:
           for: 7m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The webhook {{ "{{ $labels.webhook }}" }} does not decide all requests.
             description: It is overloaded, it has not read the cluster yet, or it has a bug. The log of the operator says which.
@@ -68,6 +73,7 @@ spec:
           for: 10m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: One request in a hundred to the webhook {{ "{{ $labels.webhook }}" }} takes more than a second.
             description: The creation of pods and policies takes longer. Check the processor time of the operator and of the API server.
@@ -80,6 +86,7 @@ spec:
           for: 15m
           labels:
             severity: critical
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The certificate {{ "{{ $labels.certificate }}" }} of the SR-IOV operator expires within a week.
             description: >-
@@ -90,6 +97,7 @@ spec:
           for: 5m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The certificate {{ "{{ $labels.certificate }}" }} in its Secret is invalid, so a new replica cannot serve the webhook.
             description: The condition Degraded of the SriovOperatorConfig named default says why it is invalid.
@@ -100,6 +108,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The controller {{ "{{ $labels.controller }}" }} of the SR-IOV operator fails again and again.
             description: The conditions of the SriovOperatorConfig named default name the errors. If they do not, read the log of the leader.
@@ -112,6 +121,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: Another field manager keeps changing objects of {{ "{{ $labels.component }}" }}.
             description: The Events with the reason DriftRepaired name the objects.
@@ -119,6 +129,7 @@ spec:
           expr: max(max_over_time(sriov_operator_stalled_nodes{ {{- $here }}}[2m])) > 0
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The config daemon makes no progress on {{ "{{ $value }}" }} nodes.
             description: >-
@@ -133,6 +144,7 @@ spec:
           for: 5m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The SR-IOV operator cannot read {{ "{{ $labels.store }}" }} from the API server.
             description: The webhooks and the conditions use old data. Check the log of the operator, and its permissions.
@@ -145,6 +157,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: Pods hold {{ "{{ $value | humanizePercentage }}" }} of the VFs of {{ "{{ $labels.resource }}" }}.
             description: New pods that need this resource can stay Pending. kubectl sriov vfs lists the free VFs and the pods of each node.
@@ -153,6 +166,7 @@ spec:
           for: 10m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The SriovOperatorConfig named default is not ready, or is missing.
             description: A component such as the device plugin does not run. kubectl sriov status names the cause.
@@ -161,6 +175,7 @@ spec:
           for: 10m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The SriovOperatorConfig named default is degraded.
             description: A part of the operator does not work, or a setting has no effect. kubectl sriov status names the cause.
@@ -170,6 +185,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is not ready.
             description: No rollout and no hold explains this. The condition Ready of the object names the cause.
@@ -178,6 +194,7 @@ spec:
           for: 5m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is degraded.
             description: A node has failed, or the policy does not fit a node. The condition Degraded of the object names the node.
@@ -186,6 +203,7 @@ spec:
           for: 5m
           labels:
             severity: critical
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The VFs of a resource are missing on {{ "{{ $value }}" }} nodes.
             description: New pods that need these VFs cannot start there. kubectl sriov status names the nodes and the resources.
@@ -195,6 +213,7 @@ spec:
           for: 30m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The SR-IOV node {{ "{{ $labels.name }}" }} is NotReady.
             description: Pods cannot use its VFs, and it gets no change. Repair or delete the node.
@@ -204,6 +223,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The node {{ "{{ $labels.name }}" }} cannot drain.
             description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ "{{ $labels.name }}" }} names the cause.
@@ -213,6 +233,7 @@ spec:
           for: 15m
           labels:
             severity: warning
+            namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The changes of {{ "{{ $value }}" }} nodes wait with the reason {{ "{{ $labels.reason }}" }}.
             description: The nodes keep their settings until you act. kubectl sriov status names the failed canary or the missing object.
