@@ -718,7 +718,8 @@ async fn other_modes_left_nothing(scene: &Scene, mode: Mode, expected: Option<&s
             .into_iter()
             .flat_map(|annotations| annotations.keys().map(String::as_str))
             .collect();
-        let wanted: Vec<&str> = mode.annotation().into_iter().collect();
+        let mut wanted = vec!["admissions.enforcer/disabled"];
+        wanted.extend(mode.annotation());
         ensure!(annotations == wanted, "{name} has {annotations:?}");
         let proper = if name.starts_with("network-resources") {
             "Ignore"

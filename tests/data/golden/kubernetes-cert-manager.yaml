@@ -27,6 +27,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   annotations:
+    admissions.enforcer/disabled: "true"
     cert-manager.io/inject-ca-from: sriov/operator-webhook-cert
   labels:
     app.kubernetes.io/managed-by: sriov-operator
@@ -112,6 +113,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   annotations:
+    admissions.enforcer/disabled: "true"
     cert-manager.io/inject-ca-from: sriov/operator-webhook-cert
   labels:
     app.kubernetes.io/managed-by: sriov-operator
@@ -297,6 +299,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   annotations:
+    admissions.enforcer/disabled: "true"
     cert-manager.io/inject-ca-from: sriov/network-resources-injector-cert
   labels:
     app.kubernetes.io/managed-by: sriov-operator

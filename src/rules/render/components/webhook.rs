@@ -46,7 +46,8 @@ impl Webhook<'_> {
         let secret_name = self.secret_name;
         // The component that issues the certificate and the one that sets `caBundle` look for these
         // annotations.
-        let (service_annotations, configuration_annotations) = match settings.certificate_mode() {
+        let (service_annotations, mut configuration_annotations) = match settings.certificate_mode()
+        {
             CertificateMode::ServiceCa => (
                 json!({"service.alpha.openshift.io/serving-cert-secret-name": secret_name}),
                 json!({"service.beta.openshift.io/inject-cabundle": "true"}),
@@ -60,6 +61,12 @@ impl Webhook<'_> {
                 (Value::Null, Value::Null)
             }
         };
+        // Otherwise, AKS keeps adding terms to each `namespaceSelector`, and the operator keeps
+        // removing them.
+        json_patch::merge(
+            &mut configuration_annotations,
+            &json!({"admissions.enforcer/disabled": "true"}),
+        );
         ComponentValues::default()
             .with("port", DEDICATED_PORT)?
             .with("secret_name", secret_name)?

@@ -59,7 +59,10 @@ fn the_bundle_is_rendered_only_for_certificates_of_the_operator() {
         own["webhooks"][0]["clientConfig"]["caBundle"],
         "dGhlIGJ1bmRsZQo="
     );
-    assert_eq!(own["metadata"].get("annotations"), None);
+    assert_eq!(
+        own["metadata"]["annotations"],
+        json!({"admissions.enforcer/disabled": "true"})
+    );
 
     let mut world = World::new()
         .with(
@@ -84,13 +87,13 @@ fn the_bundle_is_rendered_only_for_certificates_of_the_operator() {
     );
     assert_eq!(
         cert_manager["metadata"]["annotations"],
-        json!({"cert-manager.io/inject-ca-from": "sriov/pair"})
+        json!({"cert-manager.io/inject-ca-from": "sriov/pair", "admissions.enforcer/disabled": "true"})
     );
 
     let openshift = World::new().openshift();
     assert_eq!(
         configuration(&openshift)["metadata"]["annotations"],
-        json!({"service.beta.openshift.io/inject-cabundle": "true"})
+        json!({"service.beta.openshift.io/inject-cabundle": "true", "admissions.enforcer/disabled": "true"})
     );
     let service = openshift.object(Component::OperatorWebhook, "Service");
     assert_eq!(
