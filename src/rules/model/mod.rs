@@ -28,6 +28,7 @@ pub mod platform;
 pub(crate) mod pod_claims;
 pub(crate) mod pod_fields;
 mod policies;
+pub(crate) mod policy_rules;
 pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;

@@ -6,14 +6,12 @@
 
 use super::merge::{PolicyProblem, merge};
 use crate::{
-    base::{
-        field_error::FieldError,
-        text::{non_empty, quote},
-    },
+    base::{field_error::FieldError, text::quote},
     rules::{
         model::{
             ParsedPolicy,
-            nic_selector::{MELLANOX, Nic},
+            nic_selector::Nic,
+            policy_rules::{AgreedSetting, lacks_vdpa, overlap_detail, overlaps, vdpa_error},
         },
         node::device_plugin::{DeviceFilter, selector_error},
     },
@@ -25,7 +23,7 @@ pub(super) fn first_misfit(policies: &[&ParsedPolicy], nics: &[Nic]) -> Option<P
     let waiting = policies.iter().rev().filter(|it| it.may_wait_for_nodes());
     waiting.copied().find_map(|policy| {
         let mut others = policies.iter();
-        let error = vdpa_error(policy, nics)
+        let error = nic_error(policy, nics)
             .or_else(|| others.find_map(|other| yielding_conflict(policy, other, nics)))?;
         Some(PolicyProblem {
             policy: policy.name().into(),
@@ -53,16 +51,11 @@ pub(crate) fn yielding_conflict(
         .or_else(|| resource_conflict(policy, other, nics))
 }
 
-fn vdpa_error(policy: &ParsedPolicy, nics: &[Nic]) -> Option<FieldError> {
-    let vdpa_type = non_empty(policy.spec().vdpa_type.as_ref())?;
+fn nic_error(policy: &ParsedPolicy, nics: &[Nic]) -> Option<FieldError> {
     let mut own = nics.iter().filter(|nic| policy.nics().is_match(nic));
-    let nic = own.find(|nic| &*nic.vendor != MELLANOX)?;
-    let detail = format!(
-        "vDPA needs Mellanox NICs (vendor {MELLANOX}): interface {} has vendor {}",
-        nic.label(),
-        nic.vendor
-    );
-    Some(FieldError::invalid("spec.vdpaType", vdpa_type, detail))
+    let nic = own.find(|nic| lacks_vdpa(policy, &nic.vendor))?;
+    let nic = format!("interface {} has vendor {}", nic.label(), nic.vendor);
+    Some(vdpa_error(policy, &nic))
 }
 
 /// Compares two policies that both name a NIC. If one selects it only by vendor, device or network,
@@ -72,20 +65,14 @@ fn nic_conflict(policy: &ParsedPolicy, other: &ParsedPolicy, nic: &Nic) -> Optio
     let others = other.nics().claimed_vfs(nic)?;
     let name = other.name();
     let nic = nic.label();
-    let overlap = others
-        .iter()
-        .find_map(|claim| Some((own.overlapping(claim.range).next()?.entry, claim.range)));
-    if let Some((entry, range)) = overlap {
-        let name = quote(name);
-        let detail = format!("overlaps policy {name}, which uses VFs {range} of interface {nic}");
+    if let Some((entry, range)) = overlaps(&own, &others).next() {
+        let detail = overlap_detail(name, &format!("VFs {range} of interface {nic}"));
         return Some(FieldError::forbidden(entry.path(), detail));
     }
-    let is_external = policy.is_externally_managed();
-    (other.is_externally_managed() != is_external).then(|| {
-        let name = quote(name);
-        let detail = format!("policy {name} has {} for interface {nic}", !is_external);
-        FieldError::invalid("spec.externallyManaged", is_external, detail)
-    })
+    let setting = AgreedSetting::ExternallyManaged;
+    setting
+        .has_conflict(policy, other)
+        .then(|| setting.error(policy, name, &format!("interface {nic}")))
 }
 
 /// Compares two policies of one resource, for which the device plugin has only one setting.
@@ -97,20 +84,14 @@ fn resource_conflict(
     if policy.spec().resource_name != other.spec().resource_name {
         return None;
     }
-    let is_excluded = policy.is_topology_excluded();
-    let filter = filter_conflict(policy, other);
-    let error = filter
-        .map(|(field, cause)| FieldError::forbidden(field, cause))
-        .or_else(|| {
-            (other.is_topology_excluded() != is_excluded).then(|| {
-                let name = quote(other.name());
-                let detail = format!(
-                    "policy {name} has {} for the same resourceName",
-                    !is_excluded
-                );
-                FieldError::invalid("spec.excludeTopology", is_excluded, detail)
-            })
-        })?;
+    let setting = AgreedSetting::ExcludeTopology;
+    let error = match filter_conflict(policy, other) {
+        Some((field, cause)) => FieldError::forbidden(field, cause),
+        None if setting.has_conflict(policy, other) => {
+            setting.error(policy, other.name(), "the same resourceName")
+        }
+        None => return None,
+    };
     have_vfs([policy, other], nics).then_some(error)
 }
 

@@ -17,6 +17,7 @@ use crate::{
         model::{
             ParsedPolicy,
             node_policy::has_bridge,
+            policy_rules::{AgreedSetting, overlap_detail, overlaps},
             vf_range::{NicEntry, VfClaim, VfClaims, VfRange},
         },
         validate::{Validation, WarningKind},
@@ -94,9 +95,7 @@ impl<'a> Conflicts<'a> {
     /// device plugin has one setting for each resource.
     pub(crate) fn compare_resources(&mut self, node: &str, others: &[&'a ParsedPolicy]) {
         for other in others {
-            if other.spec().resource_name == self.policy.spec().resource_name
-                && other.is_topology_excluded() != self.policy.is_topology_excluded()
-            {
+            if AgreedSetting::ExcludeTopology.has_conflict(self.policy, other) {
                 let places = self.exclude_topology.entry(other.name()).or_default();
                 places.add(|| format!("node {node}"));
             }
@@ -151,19 +150,17 @@ impl<'a> Conflicts<'a> {
         other: &'a ParsedPolicy,
         others: &VfClaims,
     ) {
-        if other.is_externally_managed() != self.policy.is_externally_managed() {
+        if AgreedSetting::ExternallyManaged.has_conflict(self.policy, other) {
             let places = self.externally_managed.entry(other.name()).or_default();
             places.add(|| place.to_string());
         }
-        for claim in others {
-            for own in own.overlapping(claim.range) {
-                self.count_overlap();
-                if self.has_too_many_overlaps() {
-                    return;
-                }
-                let places = self.overlaps.entry((own.entry, other.name())).or_default();
-                places.add(|| format!("VFs {} of {place}", claim.range));
+        for (entry, range) in overlaps(own, others) {
+            self.count_overlap();
+            if self.has_too_many_overlaps() {
+                return;
             }
+            let places = self.overlaps.entry((entry, other.name())).or_default();
+            places.add(|| format!("VFs {range} of {place}"));
         }
     }
 
@@ -231,28 +228,21 @@ impl<'a> Conflicts<'a> {
         }
         for ((entry, other), places) in &self.overlaps {
             validation.add_error_with(|| {
-                let other = quote(other);
-                let places = places.join("; ");
-                let detail = format!("overlaps policy {other}, which uses {places}");
+                let detail = overlap_detail(other, &places.join("; "));
                 FieldError::invalid(entry.path(), entry_text(spec, *entry), detail)
             });
         }
-        let own = self.policy.is_externally_managed();
         for (other, places) in &self.externally_managed {
-            let other = quote(other);
-            let places = places.join("; ");
-            let detail = format!("policy {other} has {} for the same NIC: {places}", !own);
-            validation.add_error(FieldError::invalid("spec.externallyManaged", own, detail));
+            let shared = format!("the same NIC: {}", places.join("; "));
+            validation.add_error(AgreedSetting::ExternallyManaged.error(
+                self.policy,
+                other,
+                &shared,
+            ));
         }
-        let own = self.policy.is_topology_excluded();
         for (other, places) in &self.exclude_topology {
-            let other = quote(other);
-            let places = places.join("; ");
-            let detail = format!(
-                "policy {other} has {} for the same resourceName: {places}",
-                !own
-            );
-            validation.add_error(FieldError::invalid("spec.excludeTopology", own, detail));
+            let shared = format!("the same resourceName: {}", places.join("; "));
+            validation.add_error(AgreedSetting::ExcludeTopology.error(self.policy, other, &shared));
         }
         for ((other, wins), places) in &self.overruled {
             let other = quote(other);
@@ -293,9 +283,7 @@ fn has_shared_nic(
 ) -> bool {
     let own = own.map_or_else(|| all_vfs(policy), Cow::Borrowed);
     let others = others.map_or_else(|| all_vfs(other), Cow::Borrowed);
-    let overlap = others
-        .iter()
-        .any(|claim| own.overlapping(claim.range).next().is_some());
+    let overlap = overlaps(&own, &others).next().is_some();
     !overlap && own.iter().next().is_some() && others.iter().next().is_some()
 }
 

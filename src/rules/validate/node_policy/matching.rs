@@ -10,15 +10,13 @@ use std::collections::BTreeMap;
 use super::{conflicts::Conflicts, nic_place::NicPlace, no_match, shared_resource::SharedResource};
 use crate::{
     api::SriovNetworkNodePolicySpec,
-    base::{
-        field_error::FieldError,
-        text::{ShortList, non_empty, quote},
-    },
+    base::text::{ShortList, quote},
     rules::{
         model::{
             ClusterView, Node, ParsedPolicy,
             daemon_settings::DaemonSettings,
-            nic_selector::{MELLANOX, Nic, NicQuery},
+            nic_selector::{Nic, NicQuery},
+            policy_rules::{lacks_vdpa, vdpa_error},
             vf_range::NicEntry,
         },
         node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
@@ -170,7 +168,7 @@ impl NicLimits {
             let nics = self.exceeded.entry(limit).or_default();
             nics.add(|| format!("{place} {}", limits.describe(limit, request)));
         }
-        if non_empty(spec.vdpa_type.as_ref()).is_some() && &*nic.vendor != MELLANOX {
+        if lacks_vdpa(policy, &nic.vendor) {
             self.vdpa_type
                 .add(|| format!("{place} has vendor {}", nic.vendor));
         }
@@ -188,10 +186,7 @@ impl NicLimits {
             validation.add_error(limit.error(policy.into(), &nics.join("; ")));
         }
         if !self.vdpa_type.is_empty() {
-            let nics = self.vdpa_type.join("; ");
-            let detail = format!("vDPA needs Mellanox NICs (vendor 15b3): {nics}");
-            let vdpa_type = &policy.spec().vdpa_type;
-            validation.add_error(FieldError::invalid("spec.vdpaType", vdpa_type, detail));
+            validation.add_error(vdpa_error(policy, &self.vdpa_type.join("; ")));
         }
         if !self.ignored_mtu.is_empty() {
             validation.add_warning_of(

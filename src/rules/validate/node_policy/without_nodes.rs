@@ -17,6 +17,7 @@ use crate::{
         model::{
             Cluster, ClusterView, ParsedPolicy,
             nic_selector::{MELLANOX, MELLANOX_MAX_VFS, Nic},
+            policy_rules::lacks_vdpa,
         },
         node::config_daemon::limits::{PfLimit, PfLimits, PfRequest},
         validate::Validation,
@@ -102,12 +103,14 @@ fn check_any_nic(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut Vali
         let nics = format!("each selected NIC {}", limits.describe(limit, request));
         validation.add_error(limit.error(request, &nics));
     }
-    if let Some(vdpa_type) = non_empty(spec.vdpa_type.as_ref())
-        && vendor.is_some_and(|vendor| vendor != MELLANOX)
-    {
+    if vendor.is_some_and(|vendor| lacks_vdpa(policy, vendor)) {
         let detail =
             format!("vDPA needs Mellanox NICs, so spec.nicSelector.vendor must be {MELLANOX}");
-        validation.add_error(FieldError::invalid("spec.vdpaType", vdpa_type, detail));
+        validation.add_error(FieldError::invalid(
+            "spec.vdpaType",
+            &spec.vdpa_type,
+            detail,
+        ));
     }
 }
 
