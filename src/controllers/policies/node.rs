@@ -21,7 +21,7 @@ use crate::{
                 next::{ComparedNode, NextChange},
                 shrunk::ShrunkResources,
             },
-            hold::{NodeWait, WaitReason},
+            hold::NodeWait,
             plugin_map::PluginEdit,
             stored::NodeStateSummary,
             tracker::{ChangeRelease, RolloutEvent},
@@ -100,17 +100,20 @@ impl PolicyController {
             spec_hash,
             is_drifted: !matches!(cause, Ok(None | Some(WriteCause::Wanted))),
             has_other_plugin_config: keeps_plugin && edit.is_some(),
+            lack_of_room: edit
+                .as_ref()
+                .and_then(|edit| self.plugin.find_lack_of_room(edit)),
             can_be_held: snapshot.can_be_held(),
             mode: mode.as_ref().map(|choice| choice.mode),
             wait,
         };
-        let refusal = match (&edit, wait) {
-            (Some(edit), None) => self.refuse_without_room(target, edit),
-            _ => None,
-        };
+        let refusal = compared.refusal();
+        if let Some(cause) = refusal {
+            self.report_lack_of_room(target, cause);
+        }
         // A drain does not wait for a spec that the node cannot get.
         let awaits_spec = compared.has_new_spec() && refusal.is_none();
-        let next = refusal.map_or_else(|| compared.next_change(), NextChange::Wait);
+        let next = compared.next_change();
         if let (Some(mode), None) = (mode, wait) {
             self.follow_mode(target, mode).await?;
         }
@@ -138,17 +141,11 @@ impl PolicyController {
         Ok(ReconcileOutcome::Done.requeue_within(cause.err()))
     }
 
-    /// Returns the wait of a node for whose device plugin no ConfigMap has room.
-    fn refuse_without_room(&self, target: NodeTarget<'_>, edit: &PluginEdit) -> Option<NodeWait> {
-        let cause = self.plugin.find_lack_of_room(edit)?;
+    fn report_lack_of_room(&self, target: NodeTarget<'_>, cause: &str) {
         let about = target.snapshot.config.object_ref(&());
         let note = format!("node {}: {cause}", target.name);
         self.events
             .publish_once(&about, Reason::DevicePluginConfigFull, &note);
-        Some(NodeWait {
-            reason: WaitReason::PluginConfigFull,
-            text: cause.into(),
-        })
     }
 
     /// Returns the permission for the next change, or `None` if the node keeps its settings.

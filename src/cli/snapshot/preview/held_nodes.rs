@@ -194,6 +194,7 @@ fn member<'a>(
         spec_hash: hash_spec(&plan.spec),
         is_drifted: false,
         has_other_plugin_config: stored.is_some() && plugin_edit.is_some(),
+        lack_of_room: None,
         can_be_held: true,
         mode: planner.mode(name, &plan.spec).map(|choice| choice.mode),
         wait: None,

@@ -1,11 +1,11 @@
 //! Decides the next change of one node.
 //!
 //! The config daemon never withdraws a drain request, so a spec that is wrong for one second can
-//! cost a drain. The controller of policies, `plan` and `diff` all take this path before a spec changes:
+//! cost a drain. The controller of policies and the preview of the commands both take this path:
 //!
 //! ```text
 //! stored origin, labels, policies, pools --> waits --+
-//! stored spec, wanted spec, wanted mode -------------+--> next_change --> hold::decide_rollout
+//! stored spec, wanted spec, wanted mode, room -------+--> next_change --> hold::decide_rollout
 //! ```
 
 pub(crate) mod next;

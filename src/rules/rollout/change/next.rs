@@ -18,8 +18,8 @@ use crate::{
         },
         node_state::{ConfiguredNics, ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
-            hold::{NodeWait, PendingChange, is_drain_needed},
-            moves::{can_begin, is_unused},
+            hold::{NodeWait, PendingChange, WaitReason, is_drain_needed},
+            moves::{can_begin, is_unused, is_used},
             status::DaemonReport,
             stored::NodeStateSummary,
         },
@@ -31,7 +31,8 @@ use crate::{
 pub(crate) enum NextChange {
     /// The settings stay. The operator may repair its objects, and nothing holds a repair.
     Nothing,
-    /// The node keeps its settings, because something that is missing may return.
+    /// The node keeps its settings, because something that is missing may return, or because no
+    /// ConfigMap has room for its device plugin.
     Wait(NodeWait),
     Spec,
     /// Only the configuration of the device plugin changes, which needs no drain.
@@ -53,6 +54,8 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) is_drifted: bool,
     /// True if the device plugin has a configuration that differs from the desired one.
     pub(crate) has_other_plugin_config: bool,
+    /// The reason why no ConfigMap has room for the desired configuration of the device plugin.
+    pub(crate) lack_of_room: Option<&'static str>,
     /// True if a pool or the config has annotations that can hold the node.
     pub(crate) can_be_held: bool,
     /// The desired mode. `None` without a node state.
@@ -82,6 +85,12 @@ impl NextChange {
 impl ComparedNode<'_> {
     /// Returns the next change. The spec comes first, and a move comes last.
     pub(crate) fn next_change(&self) -> NextChange {
+        if let Some(cause) = self.refusal() {
+            return NextChange::Wait(NodeWait {
+                reason: WaitReason::PluginConfigFull,
+                text: cause.into(),
+            });
+        }
         let change = if self.is_drifted {
             NextChange::Nothing
         } else if self.has_new_spec() {
@@ -101,6 +110,11 @@ impl ComparedNode<'_> {
         }
     }
 
+    /// Returns why the node cannot get its desired state. During a wait, that state is not final.
+    pub(crate) fn refusal(&self) -> Option<&'static str> {
+        self.lack_of_room.filter(|_| self.wait.is_none())
+    }
+
     /// Returns true if the desired spec can change the node.
     pub(crate) fn has_new_spec(&self) -> bool {
         if self.is_drifted {
@@ -115,13 +129,21 @@ impl ComparedNode<'_> {
             || self.spec_hash != hash_spec(&SriovNetworkNodeStateSpec::default())
     }
 
-    fn find_move(&self) -> Option<AllocationMode> {
+    /// Returns the mode to which the node moves with a drain, now or after its other changes. A
+    /// node without VFs needs no move.
+    pub(crate) fn wanted_move(&self) -> Option<AllocationMode> {
         let mode = self.mode?;
         let stored = self.stored?;
         let allocation = self.node.allocation();
         let is_pending = allocation.step.is_none() && allocation.mode != mode;
-        let needs_move = is_pending && !is_unused(self.node, stored);
-        (needs_move && can_begin(self.node, stored)).then_some(mode)
+        let gets_vfs = self.spec.interfaces.iter().any(|nics| !nics.is_empty());
+        let will_be_used = gets_vfs || is_used(self.node, stored);
+        (is_pending && will_be_used && !is_unused(self.node, stored)).then_some(mode)
+    }
+
+    fn find_move(&self) -> Option<AllocationMode> {
+        let mode = self.wanted_move()?;
+        can_begin(self.node, self.stored?).then_some(mode)
     }
 
     /// Returns the content of a change, which decides if it needs a trial.

@@ -89,6 +89,7 @@ impl TestNode {
             spec_hash: hash_spec(&spec),
             is_drifted: false,
             has_other_plugin_config: false,
+            lack_of_room: None,
             can_be_held: true,
             mode: None,
             wait: None,
