@@ -25,5 +25,5 @@ pub(crate) use self::{
         operator_settings, part, pod_networks, polling, readable, reader, source,
     },
     files::{directory, file, images, input},
-    preview::{held_nodes, planner, plugin_room},
+    preview::{cluster_preview, held_nodes},
 };

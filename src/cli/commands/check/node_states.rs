@@ -7,15 +7,16 @@ use serde_json::Value;
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
+    base::time,
     cli::snapshot::{
-        checked_object::CheckedObject, cluster_state::ClusterState, planner::NodeStatePlanner,
+        checked_object::CheckedObject,
+        cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
+        cluster_state::ClusterState,
     },
     rules::{
         model::Node,
-        node_state::{
-            hash_spec,
-            plugin::{PluginFormat, format_config},
-        },
+        node_state::plugin::{PluginFormat, format_config},
+        rollout::{change::next::NextChange, plugin_map::PluginMaps},
         validate::ResourceKind,
     },
 };
@@ -33,6 +34,16 @@ pub(crate) struct NodeStatePreview {
     device_plugin: Option<Value>,
     /// The parts of the policies that do not apply to this node.
     pub(super) problems: Vec<String>,
+    /// The reason why the node does not change now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) held: Option<ShownHold>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct ShownHold {
+    reason: &'static str,
+    /// The reason for people.
+    pub(super) text: String,
 }
 
 /// Returns the states of the nodes that the valid objects affect, sorted by name.
@@ -57,17 +68,17 @@ pub(crate) fn node_states(
         let selecting = cluster.policies_of(node);
         selecting.iter().any(|it| policies.contains(it.name()))
     };
-    let mut names: Vec<&str> = cluster.nodes().names().collect();
-    names.sort_unstable();
-    let planner = NodeStatePlanner::new(state);
-    names
+    ClusterPreview::new(state, time::now())
+        .nodes
         .into_iter()
-        .filter_map(|name| {
-            let node_state = preview(state, &planner, name)?;
-            let is_selected = cluster.nodes().get(name).is_some_and(is_selected);
+        .filter_map(|(name, node)| {
+            let is_blocked = matches!(node.outcome, NodeOutcome::Blocked { .. });
+            let node_state = describe(state, &name, node)?;
+            let is_selected = cluster.nodes().get(&name).is_some_and(is_selected);
             // A policy also affects the nodes that it no longer selects.
-            let is_affected = has_others || has_vfs_of(state.node_state_spec(name), &policies);
-            (is_selected || (is_affected && node_state.changes == Some(true))).then_some(node_state)
+            let is_affected = has_others || has_vfs_of(state.node_state_spec(&name), &policies);
+            let has_news = is_blocked || node_state.changes == Some(true);
+            (is_selected || (is_affected && has_news)).then_some(node_state)
         })
         .collect()
 }
@@ -81,25 +92,34 @@ fn has_vfs_of(spec: Option<&SriovNetworkNodeStateSpec>, policies: &BTreeSet<&str
     groups.any(|group| policies.contains(group.policy_name.as_deref().unwrap_or_default()))
 }
 
-fn preview(
-    state: &ClusterState,
-    planner: &NodeStatePlanner<'_>,
-    name: &str,
-) -> Option<NodeStatePreview> {
-    let (plan, rdma_note) = planner.plan(name)?;
+/// Returns the future state of a node, if it runs the config daemon.
+fn describe(state: &ClusterState, name: &str, node: NodePreview) -> Option<NodeStatePreview> {
     let stored = state.node_state_spec(name);
-    let problems = plan
-        .problems
-        .into_iter()
-        .map(|it| format!("policy {}: {}", it.policy, it.error));
-    let device_plugin = plan
-        .resources
-        .map(|it| format_config(&it, PluginFormat::Full));
-    Some(NodeStatePreview {
-        node: name.to_owned(),
-        changes: stored.map(|stored| hash_spec(stored) != hash_spec(&plan.spec)),
-        spec: plan.spec,
-        device_plugin: device_plugin.and_then(|text| serde_json::from_str(&text).ok()),
-        problems: problems.chain(rdma_note).collect(),
-    })
+    let held = node.hold.map(|hold| ShownHold {
+        reason: hold.reason.as_str(),
+        text: hold.text.to_string(),
+    });
+    let parse = |config: &str| serde_json::from_str::<Value>(config).ok();
+    match node.outcome {
+        NodeOutcome::Ignored | NodeOutcome::Unselected { .. } => None,
+        NodeOutcome::Blocked { problems } => Some(NodeStatePreview {
+            node: name.to_owned(),
+            changes: stored.map(|_| false),
+            spec: stored.cloned().unwrap_or_default(),
+            device_plugin: PluginMaps::new(&state.plugins).get(name).and_then(parse),
+            problems,
+            held,
+        }),
+        NodeOutcome::Planned(planned) => Some(NodeStatePreview {
+            node: name.to_owned(),
+            changes: stored.map(|_| planned.next == NextChange::Spec),
+            spec: planned.plan.spec,
+            device_plugin: planned
+                .plan
+                .resources
+                .and_then(|it| parse(&format_config(&it, PluginFormat::Full))),
+            problems: planned.problems,
+            held,
+        }),
+    }
 }

@@ -56,6 +56,8 @@ struct NodeLines<'a> {
     /// The name, the number of VFs and the groups of each NIC.
     nics: Vec<[String; 3]>,
     problems: &'a [String],
+    /// The reason why the node does not change now.
+    hold: Option<&'a str>,
 }
 
 impl Report for CheckReport {
@@ -68,7 +70,7 @@ impl Report for CheckReport {
         nodes.sort_by_key(|node| {
             (
                 node.changes != Some(true),
-                node.problems.is_empty(),
+                node.problems.is_empty() && node.held.is_none(),
                 node.changes.is_some(),
             )
         });
@@ -200,6 +202,7 @@ fn node_lines(node: &NodeStatePreview) -> NodeLines<'_> {
             .map(nic_cells)
             .collect(),
         problems: &node.problems,
+        hold: node.held.as_ref().map(|hold| hold.text.as_str()),
     }
 }
 

@@ -13,8 +13,8 @@ use crate::{
     cli::output::print_warning,
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
-        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs,
-        nic_list::NicListEffects, part::Part, plugin_room, reader::FactReader,
+        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, live,
+        nic_list::NicListEffects, part::Part, reader::FactReader,
     },
     k8s::collection::Collection,
     rules::{
@@ -68,7 +68,7 @@ impl DiffCluster {
             nic_list: NicListEffects::default(),
             live: BTreeMap::new(),
         };
-        cluster.state.plugin_volume = plugin_room::read_volume(connected).await;
+        cluster.state.plugin_volume = live::read_plugin_volume(connected).await;
         // A check of pods needs all `NetworkAttachmentDefinition`s.
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let mut parts = Part::for_kinds(&kinds.into_iter().chain(["Pod"]).collect());

@@ -1,8 +1,8 @@
 //! `sriov-operator plan`: shows which nodes a change drains or reboots, and why.
 //!
 //! ```text
-//! files, cluster -> check: ClusterState -> rollout_plan -> PlanReport -> text
-//! PodDisruptionBudgets, pods -> protected_pods -------------'
+//! files, cluster -> ClusterState -> ClusterPreview -> PlanReport -> text
+//! PodDisruptionBudgets, pods -> protected_pods ---------'
 //! ```
 
 mod daemon_set_pods;
@@ -31,7 +31,6 @@ use crate::{
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
             part::Part,
-            plugin_room,
             reader::FactReader,
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
@@ -123,7 +122,6 @@ impl PlanCommand {
         kinds.insert(ResourceKind::NodePolicy.as_str());
         let state = live::read(&cluster, &self.source.given_settings(), &kinds, documents).await;
         let mut state = state.context("failed to read the cluster")?;
-        state.plugin_volume = plugin_room::read_volume(&cluster).await;
         if !documents.is_empty() {
             // The networks only add warnings, so the user needs no permission to list them.
             let networks = NETWORK_KINDS.map(Part::Everywhere);

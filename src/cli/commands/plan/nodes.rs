@@ -1,4 +1,4 @@
-//! Compares each node with its future state.
+//! Describes the effects of the preview on each node.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -8,7 +8,8 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::fingerprint, time},
     cli::snapshot::{
-        cluster_state::ClusterState, held_nodes, planner::NodeStatePlanner, plugin_room,
+        cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
+        cluster_state::ClusterState,
     },
     rules::{
         drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
@@ -22,14 +23,14 @@ use crate::{
             resources::moved_resources,
         },
         node_state::{
-            NodePlan, hash_spec,
+            NodePlan,
             plugin::{PluginFormat, format_config},
-            refusal::refused_policies,
         },
         rollout::{
-            hold::HoldReason,
+            change::next::NextChange,
+            hold::{HoldReason, WaitReason},
             moves::redirect,
-            plugin_map::{PluginEdit, PluginMaps},
+            plugin_map::PluginMaps,
         },
     },
 };
@@ -46,18 +47,15 @@ pub(super) struct Baseline {
 
 impl Baseline {
     pub(super) fn new(state: &ClusterState) -> Self {
-        let planner = NodeStatePlanner::new(state);
-        let plugin_of = |name: &str| {
-            let config = plugin_config(&planner.plan(name)?.0)?;
-            Some((name.to_owned(), fingerprint(config)))
+        let plugin_of = |(name, node): (String, NodePreview)| match node.outcome {
+            NodeOutcome::Planned(planned) => {
+                Some((name, fingerprint(plugin_config(&planned.plan)?)))
+            }
+            _ => None,
         };
         let plugins = if state.plugins.is_empty() {
-            state
-                .cluster
-                .nodes()
-                .names()
-                .filter_map(plugin_of)
-                .collect()
+            let preview = ClusterPreview::new(state, time::now());
+            preview.nodes.into_iter().filter_map(plugin_of).collect()
         } else {
             HashMap::new()
         };
@@ -71,21 +69,14 @@ impl Baseline {
     /// Adds the state between the deletions and the files. The config daemon acts on it at once,
     /// unless the rollout is paused.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
-        let held = held_nodes::find(state, time::now());
-        let paused: BTreeSet<&str> = held
+        let paused = Some(WaitReason::Held(HoldReason::Paused));
+        let preview = ClusterPreview::new(state, time::now());
+        let mut effects = NodeEffects::new(state, self);
+        let nodes = preview
+            .nodes
             .iter()
-            .filter(|it| it.reason == HoldReason::Paused.as_str())
-            .flat_map(|it| &it.nodes)
-            .map(String::as_str)
-            .collect();
-        let mut comparison = NodeComparison::new(state, self);
-        let names = state
-            .cluster
-            .nodes()
-            .names()
-            .filter(|it| !paused.contains(it));
-        let nodes = names
-            .filter_map(|name| comparison.compare(name))
+            .filter(|(_, node)| node.hold.as_ref().map(|hold| hold.reason) != paused)
+            .filter_map(|(name, node)| effects.describe(name, node))
             .map(|mut node| {
                 node.changes
                     .retain(|it| matches!(it.effect, NodeEffect::Drain | NodeEffect::Restart));
@@ -119,76 +110,69 @@ pub(super) struct PlannedNode {
     pub(super) disturbs_pods: bool,
 }
 
-/// Computes the changes of nodes.
-pub(super) struct NodeComparison<'a> {
+/// Describes the changes of nodes.
+pub(super) struct NodeEffects<'a> {
     state: &'a ClusterState,
     before: &'a Baseline,
-    planner: NodeStatePlanner<'a>,
     /// The policies that a node with other changes does not get.
     pub(super) notes: Vec<String>,
     /// True if a node drains only because the deletions come before the files.
     pub(super) needs_pause: bool,
     plugins: PluginMaps<'a>,
-    plugin_edits: Vec<PluginEdit>,
 }
 
-impl<'a> NodeComparison<'a> {
+impl<'a> NodeEffects<'a> {
     pub(super) fn new(state: &'a ClusterState, before: &'a Baseline) -> Self {
         Self {
             state,
             before,
-            planner: NodeStatePlanner::new(state),
             notes: Vec::new(),
             needs_pause: false,
             plugins: PluginMaps::new(&state.plugins),
-            plugin_edits: Vec::new(),
         }
     }
 
-    /// Returns the warnings about the room for the device plugins of the compared nodes.
-    pub(super) fn room_warnings(&self) -> Vec<String> {
-        plugin_room::warnings(&self.plugins, &self.plugin_edits, self.state.plugin_volume)
+    /// Returns a node with its changes, which can be none. `None` if no config daemon runs there.
+    pub(super) fn describe(&mut self, name: &str, node: &NodePreview) -> Option<PlannedNode> {
+        match &node.outcome {
+            NodeOutcome::Ignored | NodeOutcome::Unselected { has_label: false } => None,
+            NodeOutcome::Unselected { has_label: true } => {
+                let text =
+                    "the config does not select the node: config daemon and device plugin stop";
+                let changes = vec![NodeChange::of_node(NodeEffect::Configure, text)];
+                Some(self.planned(name, changes, Some(PluginEffect::Stop)))
+            }
+            NodeOutcome::Blocked { .. } => {
+                let cause = &node.hold.as_ref()?.text;
+                let text = format!("the node keeps its settings: {cause}");
+                let failure = NodeChange::of_node(NodeEffect::Fail, text);
+                Some(self.planned(name, vec![failure], None))
+            }
+            NodeOutcome::Planned(planned) => Some(self.describe_planned(name, planned)),
+        }
     }
 
-    /// Returns a node with its changes, which can be none. `None` if no config daemon runs there.
-    pub(super) fn compare(&mut self, name: &str) -> Option<PlannedNode> {
-        let Some((plan, _)) = self.planner.plan(name) else {
-            let text = "the config does not select the node: config daemon and device plugin stop";
-            let changes = vec![NodeChange::of_node(NodeEffect::Configure, text)];
-            let stopped = self.planned(name, changes, Some(PluginEffect::Stop));
-            return self.planner.is_unselected(name).then_some(stopped);
-        };
+    fn describe_planned(&mut self, name: &str, planned: &PlannedState) -> PlannedNode {
+        let plan = &planned.plan;
         let empty = SriovNetworkNodeStateSpec::default();
         let stored = self.state.node_state_spec(name).unwrap_or(&empty);
         let was_enabled = stored.interfaces.as_ref().is_some_and(|it| !it.is_empty());
-        let mut changes = self.daemon_changes(name, stored, &plan);
+        let mut changes = self.daemon_changes(name, stored, planned);
         let earlier = self.before.after_deletions.get(name);
         if let Some(earlier) = earlier.filter(|it| certain_effect(it) > certain_effect(&changes)) {
             changes.splice(..0, earlier.iter().cloned());
             self.needs_pause = true;
         }
-        let edit = plan.resources.as_ref().and_then(|resources| {
-            PluginEdit::of_resources(name, resources, self.plugins.get(name), false)
-        });
-        let has_new_plugin = was_enabled && self.has_new_plugin(name, &plan, edit.is_some());
-        self.plugin_edits.extend(edit);
-
-        let cluster = &self.state.cluster;
-        let refused = refused_policies(cluster, name, cluster.nics(name).unwrap_or_default());
-        let texts = refused
-            .iter()
-            .map(|it| format!("policy {}: {}", it.policy, it.error));
-        let stored_state = self.state.node_state(name);
-        let is_used =
-            |policy: &str| stored_state.is_some_and(|it| it.written.policies.contains(policy));
-        let is_held = refused.iter().any(|it| is_used(&it.policy));
-        if is_held || (!refused.is_empty() && changes.is_empty() && !has_new_plugin) {
-            let failures = texts.map(|text| NodeChange::of_node(NodeEffect::Fail, text));
-            return Some(self.planned(name, failures.collect(), None));
+        let has_new_plugin = was_enabled && self.has_new_plugin(name, planned);
+        let refusals = planned.refusals.iter();
+        if !planned.refusals.is_empty() && changes.is_empty() && !has_new_plugin {
+            let failures = refusals.map(|text| NodeChange::of_node(NodeEffect::Fail, text.clone()));
+            return self.planned(name, failures.collect(), None);
         }
         self.notes
-            .extend(texts.map(|text| format!("node {name}: {text}")));
+            .extend(refusals.map(|text| format!("node {name}: {text}")));
 
+        let stored_state = self.state.node_state(name);
         let node = self.state.nodes.get(name);
         let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
         // A move requests its own drain, so count only the request of the config daemon then.
@@ -209,15 +193,15 @@ impl<'a> NodeComparison<'a> {
         if allocation.mode != AllocationMode::DevicePlugin {
             plugin = None;
         }
-        let plugin = self.add_move(name, &plan, &mut changes).or(plugin);
-        let settings = cluster.daemon_settings();
+        let plugin = self.add_move(name, planned, &mut changes).or(plugin);
+        let settings = self.state.cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
         let mut node = self.planned(name, changes, plugin);
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {
             node.moved_resources = moved_resources(stored, &plan.spec);
         }
-        Some(node)
+        node
     }
 
     /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect
@@ -225,23 +209,21 @@ impl<'a> NodeComparison<'a> {
     fn add_move(
         &mut self,
         name: &str,
-        plan: &NodePlan,
+        planned: &PlannedState,
         changes: &mut Vec<NodeChange>,
     ) -> Option<PluginEffect> {
         let node = self.state.nodes.get(name)?;
-        let choice = self.planner.mode(name, &plan.spec)?;
+        let choice = planned.mode.as_ref()?;
         let mode = choice.mode;
         self.notes.extend(
             choice
                 .problem
+                .as_ref()
                 .map(|problem| format!("node {name} uses {mode}: {problem}")),
         );
         let text = match redirect(node.allocation(), mode).move_text() {
             Some(text) => text,
-            None => format!(
-                "the node moves to {}",
-                self.planner.pending_move(name, &plan.spec)?
-            ),
+            None => format!("the node moves to {}", planned.wanted_move?),
         };
         changes.push(NodeChange::of_node(NodeEffect::Drain, text));
         Some(match mode {
@@ -256,7 +238,7 @@ impl<'a> NodeComparison<'a> {
         &self,
         name: &str,
         stored: &SriovNetworkNodeStateSpec,
-        plan: &NodePlan,
+        planned: &PlannedState,
     ) -> Vec<NodeChange> {
         let cluster = &self.state.cluster;
         let reported = self.state.reported(name);
@@ -277,8 +259,8 @@ impl<'a> NodeComparison<'a> {
             &RolloutView {
                 reported,
                 before: stored,
-                after: &plan.spec,
-                is_spec_changed: hash_spec(stored) != hash_spec(&plan.spec),
+                after: &planned.plan.spec,
+                is_spec_changed: planned.next == NextChange::Spec,
                 settings_before: self.before.settings,
                 settings: DaemonSettings {
                     disables_drain: false,
@@ -290,10 +272,12 @@ impl<'a> NodeComparison<'a> {
 
     /// Returns true if the device plugin gets another configuration or another pod. The operator
     /// then restarts it.
-    fn has_new_plugin(&self, name: &str, plan: &NodePlan, has_edit: bool) -> bool {
+    fn has_new_plugin(&self, name: &str, planned: &PlannedState) -> bool {
         let has_new_config = match self.before.plugins.get(name) {
-            Some(before) => plugin_config(plan).is_some_and(|it| fingerprint(&it) != *before),
-            None => has_edit && self.plugins.get(name).is_some(),
+            Some(before) => {
+                plugin_config(&planned.plan).is_some_and(|it| fingerprint(&it) != *before)
+            }
+            None => planned.plugin_edit.is_some() && self.plugins.get(name).is_some(),
         };
         has_new_config
             || self.before.settings.plugin_pod != self.state.cluster.daemon_settings().plugin_pod

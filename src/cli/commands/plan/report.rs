@@ -7,15 +7,14 @@ use serde::Serialize;
 use super::{
     daemon_set_pods::DaemonSetPod,
     moved_vf_pods::MovedVfPod,
-    nodes::{Baseline, NodeComparison, PlannedNode},
+    nodes::{Baseline, NodeEffects, PlannedNode},
     protected_pods::ProtectedPod,
 };
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::snapshot::{
-        cluster_state::ClusterState,
-        held_nodes::{self, HeldGroup},
+        cluster_preview::ClusterPreview, cluster_state::ClusterState, held_nodes::HeldGroup,
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
@@ -78,16 +77,15 @@ pub(super) struct PlannedDrains {
 }
 
 impl PlanReport {
-    /// Compares all nodes with their future states.
+    /// Describes the future of all nodes.
     pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
-        let mut comparison = NodeComparison::new(state, before);
-        let mut names: Vec<&str> = state.cluster.nodes().names().collect();
-        names.sort_unstable();
+        let preview = ClusterPreview::new(state, time::now());
+        let mut effects = NodeEffects::new(state, before);
         let mut notes = Vec::new();
         let mut nodes = Vec::new();
         let mut summary = EffectCounts::default();
-        for name in &names {
-            let Some(node) = comparison.compare(name) else {
+        for (name, node) in &preview.nodes {
+            let Some(node) = effects.describe(name, node) else {
                 continue;
             };
             if node.changes.is_empty() {
@@ -104,8 +102,8 @@ impl PlanReport {
             }
             nodes.push(node);
         }
-        notes.extend(comparison.room_warnings());
-        if comparison.needs_pause {
+        notes.extend(preview.extension_warning.map(str::to_owned));
+        if effects.needs_pause {
             notes.push(TWO_STEPS.to_owned());
         }
         let moved = nodes.iter().flat_map(|node| &node.moved_resources);
@@ -114,16 +112,16 @@ impl PlanReport {
                 "VFs move from the resource {resource} to another one. Delete the pods of {resource} after the change, or a new pod gets a used VF and does not start"
             ));
         }
-        notes.append(&mut comparison.notes);
+        notes.append(&mut effects.notes);
         // The screen shows only the first notes, so those about the change come before these.
         notes.extend_from_slice(&state.ignored);
-        notes.extend(describe_running_drains(state, &names));
+        notes.extend(describe_running_drains(state));
         notes.extend(describe_waiting_policies(state));
         Self {
             summary,
             drains: drains(state, &nodes),
             nodes,
-            held: held_nodes::find(state, time::now()),
+            held: HeldGroup::all(preview.holds()),
             protected_pods: Vec::new(),
             daemon_set_pods: Vec::new(),
             moved_vf_pods: Vec::new(),
@@ -168,7 +166,9 @@ impl PlanReport {
 
 /// Returns a note about the nodes whose drain has begun, because the plan does not show these
 /// drains.
-fn describe_running_drains(state: &ClusterState, nodes: &[&str]) -> Option<String> {
+fn describe_running_drains(state: &ClusterState) -> Option<String> {
+    let mut nodes: Vec<&str> = state.cluster.nodes().names().collect();
+    nodes.sort_unstable();
     let is_busy = |node: &&&str| {
         let node_state = state.node_state(node);
         node_state.is_some_and(|state| is_draining_or_drained(state.drain_progress()))

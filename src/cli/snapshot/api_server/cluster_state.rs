@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ use crate::{
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{
-            CONFIG_DAEMON, CONTROL_SWITCHES,
+            CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN,
             plugin_volume::{PLUGIN_MAPS, PluginVolume},
         },
         rollout::{
@@ -197,6 +197,9 @@ impl ClusterState {
                 let selector = &object["spec"]["template"]["spec"]["nodeSelector"];
                 self.daemon_selector = BTreeMap::deserialize(selector).ok();
             }
+            "DaemonSet" if namespace == self.namespace && name == DEVICE_PLUGIN => {
+                self.plugin_volume = PluginVolume::of(DaemonSet::deserialize(object).ok().as_ref());
+            }
             "SriovNetworkNodeState" if namespace == self.namespace => {
                 let decoded = self.decode_node_state(name, object);
                 self.node_states.insert(name.to_owned(), decoded);
@@ -261,6 +264,10 @@ impl ClusterState {
     /// Returns the stored spec of the node state.
     pub(crate) fn node_state_spec(&self, node: &str) -> Option<&SriovNetworkNodeStateSpec> {
         self.node_states.get(node)?.spec.as_ref()
+    }
+
+    pub(crate) fn node_state_names(&self) -> impl Iterator<Item = &str> {
+        self.node_states.keys().map(String::as_str)
     }
 
     pub(crate) fn node_state(&self, node: &str) -> Option<&NodeStateSummary> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use k8s_openapi::api::apps::v1::DaemonSet;
 
 use super::{
     operator_settings,
@@ -11,6 +12,7 @@ use super::{
 };
 use crate::{
     cli::snapshot::{cluster_state::ClusterState, input::Document},
+    rules::render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
     settings::GivenSettings,
 };
 
@@ -38,5 +40,15 @@ pub(crate) async fn read(
             reader.for_each_of(&[part], |it| state.insert(&it)).await;
         }
     }
+    state.plugin_volume = read_plugin_volume(cluster).await;
     Ok(state)
+}
+
+/// Reads the volume of the device plugin. An unknown volume counts as that of the built-in
+/// template.
+pub(crate) async fn read_plugin_volume(cluster: &ConnectedCluster) -> PluginVolume {
+    let plugin = FactReader::new(cluster)
+        .get_own::<DaemonSet>(DEVICE_PLUGIN)
+        .await;
+    PluginVolume::of(plugin.read().and_then(Option::as_ref))
 }

@@ -1,41 +1,26 @@
-//! The nodes whose changes wait, and why. The conditions show the present holds. A prediction, and
-//! a node without conditions, need the decision of the operator, which the commands compute with
-//! its functions.
+//! The nodes whose changes wait, and why. The conditions show the present holds. For a node without
+//! conditions, the commands take the hold from the preview.
 
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use jiff::Timestamp;
 use serde::Serialize;
 
-use super::planner::NodeStatePlanner;
+use super::cluster_preview::ClusterPreview;
 use crate::{
     api::{
-        SriovNetworkNodePolicy, SriovNetworkNodeStateSpec, SriovNetworkPoolConfig,
-        SriovOperatorConfig, condition_reason::POLICY_DOES_NOT_FIT,
+        SriovNetworkNodePolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
+        condition_reason::POLICY_DOES_NOT_FIT,
     },
     base::time,
     cli::snapshot::{
-        cluster_state::ClusterState,
-        judged_node::{NodeContext, stored_verdict},
-        operator_settings,
-        part::Part,
-        reader::FactReader,
+        cluster_state::ClusterState, operator_settings, part::Part, reader::FactReader,
     },
     rules::{
-        model::{
-            ParsedPolicy,
-            pool::{Pool, selecting_pools},
-        },
-        node_state::hash_spec,
+        model::ParsedPolicy,
         rollout::{
-            change::next::{ComparedNode, NextChange, SpecEffect},
-            hold::{
-                HoldDecision, NodeWait, RolloutInput, RolloutMember, decide_rollout,
-                rollout_settings,
-            },
-            plugin_map::{PluginEdit, PluginMaps},
-            stored::{NodeStateSummary, StoredPool},
+            hold::{NodeWait, rollout_settings},
+            stored::StoredPool,
         },
     },
     settings::GivenSettings,
@@ -54,12 +39,6 @@ pub(crate) struct HeldGroup {
 }
 
 impl HeldGroup {
-    pub(crate) fn has_node(&self, node: &str) -> bool {
-        self.nodes
-            .binary_search_by(|held| (**held).cmp(node))
-            .is_ok()
-    }
-
     /// Groups nodes by their holds.
     pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a NodeWait)>) -> Vec<Self> {
         let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
@@ -116,108 +95,16 @@ pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
         .for_each_of(&parts, |object| state.insert(&object))
         .await
         .required()?;
-    Ok(decide_holds(&state, time::now()))
+    Ok(ClusterPreview::new(&state, time::now())
+        .holds()
+        .map(|(name, hold)| (name.to_owned(), hold.clone()))
+        .collect())
 }
 
 /// Returns true if the condition of a policy says that a node does not get it.
 fn is_refused(policy: &SriovNetworkNodePolicy) -> bool {
     let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
     conditions.any(|condition| condition.reason == POLICY_DOES_NOT_FIT)
-}
-
-/// Predicts which nodes wait, by reason.
-pub(crate) fn find(state: &ClusterState, now: Timestamp) -> Vec<HeldGroup> {
-    let holds = decide_holds(state, now);
-    HeldGroup::all(holds.iter().map(|(name, hold)| (&**name, hold)))
-}
-
-fn decide_holds(state: &ClusterState, now: Timestamp) -> HoldsByNode {
-    let pools = state.pools();
-    let planner = NodeStatePlanner::new(state);
-    let mut names: Vec<&str> = state.cluster.nodes().names().collect();
-    names.sort_unstable();
-    let members: Vec<RolloutMember<'_>> = names
-        .into_iter()
-        .filter_map(|name| member(state, &planner, &pools, name, now))
-        .collect();
-    let input = RolloutInput {
-        pools: &pools,
-        config: &rollout_settings(Some(&state.config())),
-        members: &members,
-        is_complete: true,
-        now,
-    };
-    decide_rollout(&input, &mut state.trials.clone())
-        .nodes
-        .into_iter()
-        .filter_map(|(name, decision)| match decision {
-            HoldDecision::Hold { hold, .. } => Some((name.to_owned(), hold.into())),
-            HoldDecision::Release { .. } => None,
-        })
-        .collect()
-}
-
-/// Returns a node with its next change, as it is after the waits for everything that is missing.
-fn member<'a>(
-    state: &ClusterState,
-    planner: &NodeStatePlanner<'_>,
-    pools: &[Pool],
-    name: &'a str,
-    now: Timestamp,
-) -> Option<RolloutMember<'a>> {
-    let node = state.nodes.get(name)?;
-    let stored = state.node_state(name);
-    let unknown = NodeStateSummary::unknown();
-    let known = stored.unwrap_or(&unknown);
-    let own_pools = selecting_pools(pools, |key| node.labels.get(key));
-    let mut member = stored_verdict(node, known, NodeContext::default(), now).rollout_member(
-        name,
-        node,
-        known,
-        Some(own_pools),
-        &state.cluster,
-    );
-    let Some(selected) = planner.selected(name) else {
-        return stored.map(|_| member);
-    };
-    let stored_spec = state.node_state_spec(name);
-    let plan = selected.plan(stored_spec);
-    let plugin_config = PluginMaps::new(&state.plugins).get(name);
-    let plugin_edit = plan.resources.as_ref().and_then(|resources| {
-        PluginEdit::of_resources(name, resources, Some(plugin_config?), false)
-    });
-    let compared = ComparedNode {
-        node,
-        stored,
-        selected: &selected,
-        spec: &plan.spec,
-        spec_hash: hash_spec(&plan.spec),
-        is_drifted: false,
-        has_other_plugin_config: stored.is_some() && plugin_edit.is_some(),
-        lack_of_room: None,
-        can_be_held: true,
-        mode: planner.mode(name, &plan.spec).map(|choice| choice.mode),
-        wait: None,
-    };
-    let next = compared.next_change();
-    member.node.change = next.pending();
-    member.content = compared.content(&next, &state.cluster);
-    if next != NextChange::Spec {
-        member.origin = compared
-            .new_origin(None, pools, !known.nics.is_empty())
-            .into();
-    } else if let (Some(change), Some(reported)) = (&mut member.node.change, state.reported(name)) {
-        let empty = SriovNetworkNodeStateSpec::default();
-        let effect = SpecEffect {
-            state: known,
-            reported,
-            stored: stored_spec.unwrap_or(&empty),
-            new: &plan.spec,
-            is_restoration: member.content.is_restoration,
-        };
-        change.needs_drain = Some(effect.needs_drain(state.cluster.daemon_settings()));
-    }
-    Some(member)
 }
 
 #[cfg(test)]
@@ -265,7 +152,8 @@ mod tests {
             node_state["status"] = json!({"syncStatus": sync_status, "interfaces": [nic]});
             state.insert(&node_state);
         }
-        find(&state, "2027-01-15T08:01:00Z".parse().unwrap())
+        let now = "2027-01-15T08:01:00Z".parse().unwrap();
+        HeldGroup::all(ClusterPreview::new(&state, now).holds())
     }
 
     #[test]

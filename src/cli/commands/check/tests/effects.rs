@@ -1,7 +1,12 @@
 //! Tests how the objects of the files change the cluster.
 
 use super::*;
-use crate::{api::API_VERSION, testing::node};
+use crate::{
+    api::API_VERSION,
+    base::time,
+    cli::snapshot::cluster_preview::{ClusterPreview, NodeOutcome},
+    testing::node,
+};
 
 fn pool(annotations: &Value) -> Value {
     json!({
@@ -43,7 +48,10 @@ fn the_config_daemon_stays_on_the_nodes_of_its_daemon_set() {
     state.cluster.insert_node("worker", worker, "");
     let linux = json!({"kubernetes.io/os": "linux"});
     state.insert(&node("plain", &linux));
-    let has_daemon = |state: &ClusterState| NodeStatePlanner::new(state).plan("plain").is_some();
+    let has_daemon = |state: &ClusterState| {
+        let preview = ClusterPreview::new(state, time::now());
+        matches!(preview.nodes["plain"].outcome, NodeOutcome::Planned(_))
+    };
     assert!(!has_daemon(&state));
     state.insert(&json!({
         "kind": "DaemonSet", "spec": {"template": {"spec": {"nodeSelector": linux}}},

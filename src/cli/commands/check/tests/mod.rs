@@ -7,10 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::output::{Report, ReportFormat},
-    cli::snapshot::{
-        checked_object::CheckedObject, file::FileLimit, input, operator_settings,
-        planner::NodeStatePlanner,
-    },
+    cli::snapshot::{checked_object::CheckedObject, file::FileLimit, input, operator_settings},
     rules::{
         model::Cluster,
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
