@@ -16,7 +16,7 @@ mod tests;
 
 use std::{path::PathBuf, process::ExitCode};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use self::{nodes::Baseline, report::PlanReport};
 use crate::{
@@ -25,7 +25,7 @@ use crate::{
         snapshot::{
             checker::Checker,
             cluster_state::ClusterState,
-            deletions::DeletionArgs,
+            deletions::{DeletionArgs, prune},
             directory::DirectoryArgs,
             input::Document,
             kubectl_apply::{ApplyArgs, warn_about_namespace},
@@ -41,6 +41,7 @@ use crate::{
 
 /// Exit code if a file is not usable.
 const UNUSABLE: u8 = 2;
+const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does within one sync wave. Flux, Helm and PruneLast fail instead";
 const NETWORK_KINDS: [ResourceKind; 3] = [
     ResourceKind::Network,
     ResourceKind::IbNetwork,
@@ -61,7 +62,8 @@ const NETWORK_KINDS: [ResourceKind; 3] = [
 #[command(after_help = "Examples:
   sriov-operator plan
   sriov-operator plan -f policy.yaml
-  sriov-operator plan --delete fast")]
+  sriov-operator plan --delete fast
+  sriov-operator plan --prune -f policy.yaml")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file, or a directory of them, with policies, pools or the
     /// SriovOperatorConfig. - means standard input. You can repeat the flag.
@@ -72,6 +74,10 @@ pub(crate) struct PlanCommand {
     files: Vec<PathBuf>,
     #[command(flatten)]
     deletions: DeletionArgs,
+    /// Assume that each policy and pool that the files lack is deleted in the same step, as by
+    /// Argo CD with pruning.
+    #[arg(long, conflicts_with = "delete")]
+    prune: bool,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -98,6 +104,10 @@ impl PlanCommand {
 
     fn read_files(&self) -> Result<(Vec<Document>, Option<ClusterState>)> {
         let paths = [&*self.filename, &self.files].concat();
+        ensure!(
+            !self.prune || !paths.is_empty(),
+            "--prune needs the files of all policies and pools: name them with --filename"
+        );
         let documents = self.directories.read_all(&paths)?;
         let mut dump = self.source.read_dump(&documents)?;
         if let Some(dump) = &mut dump {
@@ -152,17 +162,33 @@ impl PlanCommand {
         let mut before = Baseline::new(&state);
         // If the cluster denies the files without the deletions, the user must delete first. The
         // config daemon then acts on the state between both steps, so the plan includes that state.
-        let needs_deletions = !self.deletions.is_empty() && !documents.is_empty() && {
-            let mut checker = Checker::new(state.clone()).applying(&self.apply);
-            checker.check_all(documents).iter().any(|it| !it.allowed)
-        };
+        let needs_deletions = !self.deletions.is_empty() && self.is_denied(&state, documents);
+        let needs_pruning = self.prune && self.is_denied(&state, documents);
         self.deletions.apply(&mut state)?;
         if needs_deletions {
             before.add_step(&state);
         }
+        let pruned = if self.prune {
+            prune(&mut state, documents)
+        } else {
+            Vec::new()
+        };
         let mut checker = Checker::new(state).applying(&self.apply);
         checker.accept_all(documents)?;
         checker.nic_list.print();
-        Ok(PlanReport::new(&checker.state, &before))
+        let mut report = PlanReport::new(&checker.state, &before);
+        report.pruned = pruned;
+        if needs_pruning {
+            report.notes.insert(0, ONE_STEP.to_owned());
+        }
+        Ok(report)
+    }
+
+    /// Returns true if the cluster would deny one of the objects.
+    fn is_denied(&self, state: &ClusterState, documents: &[Document]) -> bool {
+        !documents.is_empty() && {
+            let mut checker = Checker::new(state.clone()).applying(&self.apply);
+            checker.check_all(documents).iter().any(|it| !it.allowed)
+        }
     }
 }

@@ -14,7 +14,8 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::snapshot::{
-        cluster_preview::ClusterPreview, cluster_state::ClusterState, held_nodes::HeldGroup,
+        cluster_preview::ClusterPreview, cluster_state::ClusterState, deletions::PrunedObject,
+        held_nodes::HeldGroup,
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
@@ -30,6 +31,8 @@ const TWO_STEPS: &str = "the files are valid only after the deletion, and the no
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PlanReport {
+    /// The policies and pools that `--prune` counts as deleted.
+    pub(super) pruned: Vec<PrunedObject>,
     pub(super) summary: EffectCounts,
     /// The nodes that change, sorted by name.
     pub(super) nodes: Vec<PlannedNode>,
@@ -118,6 +121,7 @@ impl PlanReport {
         notes.extend(describe_running_drains(state));
         notes.extend(describe_waiting_policies(state));
         Self {
+            pruned: Vec::new(),
             summary,
             drains: drains(state, &nodes),
             nodes,

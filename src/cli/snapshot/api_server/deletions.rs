@@ -1,9 +1,15 @@
-//! The flag `--delete` of `plan` and `diff`.
+//! The objects that count as deleted: those of the flag `--delete`, and those that pruning removes.
+
+use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
+use serde::Serialize;
+use serde_json::Value;
 
 use super::{cluster_state::ClusterState, schema::plural};
-use crate::{api::GROUP, base::text::quote, rules::validate::ResourceKind};
+use crate::{
+    api::GROUP, base::text::quote, cli::snapshot::input::Document, rules::validate::ResourceKind,
+};
 
 /// The kinds whose deletion changes nodes, with their short names.
 const KINDS: [(ResourceKind, &str); 2] = [
@@ -23,6 +29,44 @@ pub(crate) struct DeletionArgs {
 struct Deletion {
     kind: ResourceKind,
     name: String,
+}
+
+/// A stored policy or pool that the files lack.
+#[derive(Debug, Serialize)]
+pub(crate) struct PrunedObject {
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+}
+
+/// Removes the policies and pools of the operator's namespace that the documents lack. Returns
+/// them, sorted by kind and name.
+pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
+    let mut pruned = Vec::new();
+    for (kind, _) in KINDS {
+        let files = documents.iter().map(|document| &document.object);
+        let kept = own_names(files, kind, &state.namespace);
+        let stored = own_names(state.all(kind), kind, &state.namespace);
+        for name in stored.into_iter().filter(|name| !kept.contains(name)) {
+            state.remove(kind, &name);
+            let kind = kind.as_str();
+            pruned.push(PrunedObject { kind, name });
+        }
+    }
+    pruned
+}
+
+/// Returns the names of the objects of a kind in the operator's namespace, which is the default.
+fn own_names<'a>(
+    objects: impl Iterator<Item = &'a Value>,
+    kind: ResourceKind,
+    namespace: &str,
+) -> BTreeSet<String> {
+    objects
+        .filter(|object| object["kind"] == kind.as_str())
+        .map(|object| &object["metadata"])
+        .filter(|it| ["", namespace].contains(&it["namespace"].as_str().unwrap_or_default()))
+        .filter_map(|it| it["name"].as_str().map(str::to_owned))
+        .collect()
 }
 
 impl DeletionArgs {
