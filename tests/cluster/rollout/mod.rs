@@ -6,4 +6,5 @@ mod harness;
 mod hold;
 mod monitoring;
 mod plugin_maps;
+mod previews;
 mod reverts;
