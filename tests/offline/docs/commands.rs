@@ -171,6 +171,8 @@ spec: {resourceName: fast, numVfs: 8, nicSelector: {pfNames: [ens1f0]}, nodeSele
     std::fs::write(home.join("config.yaml"), config)?;
     std::fs::write(home.join("policy.yaml"), policy)?;
     std::fs::write(home.join("fast.yaml"), policy)?;
+    std::fs::create_dir(home.join("sriov"))?;
+    std::fs::write(home.join("sriov/fast.yaml"), policy)?;
     // `--cluster-state` takes a dump in the place of a support bundle.
     let bundle = home.join("sriov-support-20270115-080000.tar.gz");
     symlink(root().join("tests/data/seed.yaml"), bundle)?;
