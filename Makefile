@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts test-argocd e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -50,6 +50,11 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 test-alerts: ## test the alerts of the chart with promtool, which comes from PATH or from the packages of Debian or Ubuntu
 	@tests/prometheus/test-alerts.sh
 
+test-argocd: tools ## test renames, a revert and a pause with the real Argo CD (needs micromamba or conda)
+	@tests/argocd/provide.sh >/dev/null; \
+	$(call set_up,$(all_programs),test --test suite --no-run); \
+	exec tests/on-loopback.sh $(CARGO) test --test suite -- --ignored procedures::gitops::commits
+
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead
 ifneq ($(NIC)$(filter command,$(origin NODE) $(origin NIC)),)
@@ -74,9 +79,9 @@ soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60
 	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \
 	exec tests/on-loopback.sh $(CARGO) run --quiet --example soak
 
-long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains with a real Prometheus
+long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains with a real Prometheus, a real Argo CD
 	@$(call set_up,$(all_programs),test --test suite --no-run); \
-	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring
+	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring procedures::gitops
 
 lint: tools ## format and clippy, warnings denied
 	$(CARGO) fmt --check

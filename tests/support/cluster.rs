@@ -5,7 +5,7 @@
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -139,6 +139,12 @@ impl Cluster {
 
     /// Starts the controllers for garbage collection, namespaces and ServiceAccounts.
     pub(crate) fn with_controller_manager(mut self) -> Result<Self> {
+        self.start_controller_manager()?;
+        Ok(self)
+    }
+
+    /// Does the same for a cluster that is in use.
+    pub(crate) fn start_controller_manager(&mut self) -> Result<()> {
         let arguments = vec![
             format!("--kubeconfig={}", self.admin_kubeconfig().display()),
             "--controllers=garbage-collector-controller,namespace-controller,serviceaccount-controller".to_owned(),
@@ -158,7 +164,15 @@ impl Cluster {
             log: self.directory.path().join("kube-controller-manager.log"),
         })?;
         self.controllers = Some(process);
-        Ok(self)
+        Ok(())
+    }
+
+    /// Sends a signal to the controller manager, such as `STOP`.
+    pub(crate) fn signal_controller_manager(&self, signal: &str) -> Result<()> {
+        let process = self.controllers.as_ref();
+        process
+            .context("no controller manager runs")?
+            .signal(signal)
     }
 
     /// Returns the cluster administrator.

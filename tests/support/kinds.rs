@@ -51,6 +51,9 @@ kinds! {
     API_SERVER = "config.openshift.io/v1" "APIServer" "apiservers" false;
     DAEMON_SET = "apps/v1" "DaemonSet" "daemonsets" true;
     DEPLOYMENT = "apps/v1" "Deployment" "deployments" true;
+    JOB = "batch/v1" "Job" "jobs" true;
+    APPLICATION = "argoproj.io/v1alpha1" "Application" "applications" true;
+    APP_PROJECT = "argoproj.io/v1alpha1" "AppProject" "appprojects" true;
     DISRUPTION_BUDGET = "policy/v1" "PodDisruptionBudget" "poddisruptionbudgets" true;
     ENDPOINT_SLICE = "discovery.k8s.io/v1" "EndpointSlice" "endpointslices" true;
     LEASE = "coordination.k8s.io/v1" "Lease" "leases" true;

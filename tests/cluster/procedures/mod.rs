@@ -1,7 +1,9 @@
-//! The procedures whose failure hurts. Each test runs the commands of the pages with the real Helm
-//! and kubectl.
+//! The procedures whose failure hurts. Each test runs the commands of the pages with the real Helm,
+//! kubectl and Argo CD.
 
+mod argocd;
 mod certificates;
+mod gitops;
 mod outage;
 mod release;
 mod restore;

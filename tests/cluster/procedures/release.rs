@@ -17,7 +17,7 @@ use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
 use crate::support::ready_pods::{DaemonSetPods, finish_rollout};
 use crate::support::shell::Shell;
 use crate::support::user::User;
-use crate::support::wait::{PATIENCE, eventually};
+use crate::support::wait::{PATIENCE, Wait, eventually};
 use crate::support::world;
 
 const TURN: Duration = Duration::from_millis(500);
@@ -28,7 +28,7 @@ pub(super) struct Release {
     replica: Option<Operator>,
     proxy: ServiceProxy,
     _pods: DaemonSetPods,
-    cluster: Cluster,
+    pub(super) cluster: Cluster,
     pub(super) shell: Shell,
     pub(super) daemons: ConfigDaemons,
     /// False if the Services lead to no new replica, as behind a firewall.
@@ -103,11 +103,33 @@ impl Release {
         tokio::try_join!(user, cluster).map(drop)
     }
 
+    /// Repeats `attempt` until it succeeds, while the replicas and the nodes work as in
+    /// [`Self::run`].
+    pub(super) async fn until<T>(
+        &mut self,
+        what: &str,
+        attempt: impl AsyncFn(&User) -> Result<T>,
+    ) -> Result<T> {
+        let mut wait = Wait::new(PATIENCE * 2, what);
+        loop {
+            self.turn().await?;
+            match attempt(self.admin()).await {
+                Ok(value) => return Ok(value),
+                Err(error) => wait.sees(&format!("{error:#}"))?,
+            }
+            tokio::time::sleep(TURN / 2).await;
+        }
+    }
+
     async fn turn(&mut self) -> Result<()> {
-        if let Some(deployment) = self.admin().get(DEPLOYMENT, RELEASE).await?
-            && deployment["status"]["observedGeneration"] != deployment["metadata"]["generation"]
-        {
-            self.roll_out(&deployment).await?;
+        match self.admin().get(DEPLOYMENT, RELEASE).await? {
+            Some(deployment) if deployment["metadata"]["deletionTimestamp"].is_null() => {
+                let generation = &deployment["metadata"]["generation"];
+                if deployment["status"]["observedGeneration"] != *generation {
+                    self.roll_out(&deployment).await?;
+                }
+            }
+            _ => self.replace_replica(None).await?,
         }
         // Only the operator deploys the config daemons.
         if self.started > 0 {
@@ -122,11 +144,16 @@ impl Release {
         if deployment["spec"]["replicas"] != 0 {
             next = Some(self.start_replica(deployment).await?);
         }
+        self.replace_replica(next).await?;
+        finish_rollout(self.admin(), deployment).await
+    }
+
+    async fn replace_replica(&mut self, next: Option<Operator>) -> Result<()> {
         if let Some(mut old) = std::mem::replace(&mut self.replica, next) {
             self.proxy.remove(old.pod().ip);
             old.stop().await?;
         }
-        finish_rollout(self.admin(), deployment).await
+        Ok(())
     }
 
     async fn start_replica(&mut self, deployment: &Value) -> Result<Operator> {

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Prints the directory that contains argocd and redis-server of conda-forge, and downloads them the
+# first time. Progress goes to stderr.
+set -euo pipefail
+
+# shellcheck source=tests/programs.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../programs.sh"
+
+version=3.4
+directory=$cache/conda-forge-argocd-$version
+
+# Redis needs the libraries of other packages, so the whole environment is kept.
+download() (
+  staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
+  trap 'rm -rf "$staging"' EXIT
+  timeout --foreground 300 "$(conda_installer)" create --yes --override-channels --channel conda-forge \
+    --prefix "$staging/environment" "argocd-cli=$version" redis-server || exit
+  # Another caller may have been faster, with the same files.
+  mv -T "$staging/environment" "$directory" || [[ -d $directory ]]
+)
+
+if [[ ! -d $directory ]]; then
+  if ! conda_installer >/dev/null; then
+    say "failed to download Argo CD: install micromamba or conda"
+    exit 2
+  fi
+  step "download Argo CD $version and Redis from conda-forge" download
+fi
+echo "$directory/bin"
