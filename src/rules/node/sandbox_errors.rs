@@ -3,7 +3,8 @@
 
 use super::config_daemon::known_errors::KnownError;
 
-/// The errors of libcni, the IPAM plugin host-local, and sriov-cni v2.10.0.
+/// The errors of libcni, the IPAM plugin host-local, sriov-cni v2.10.0, ib-sriov-cni v1.3.0 and
+/// rdma-cni. The first one whose text a message contains applies.
 const SANDBOX_ERRORS: &[KnownError] = &[
     KnownError {
         text: "failed to find plugin",
@@ -14,6 +15,16 @@ const SANDBOX_ERRORS: &[KnownError] = &[
         text: "no IP addresses available in range set",
         cause: "The IPAM range of the network has no free address on the node",
         remedy: "Enlarge the range in spec.ipam of the network",
+    },
+    KnownError {
+        text: "GUID is not valid",
+        cause: "The InfiniBand VF has no GUID, and the pod brings none",
+        remedy: "Let the config daemon create the VFs again. The explanation of the node has the steps",
+    },
+    KnownError {
+        text: "expecting it to be set to exclusive",
+        cause: "The network moves the RDMA device into the pod, but the node has the RDMA mode shared",
+        remedy: "Set rdmaMode: exclusive in the pool, or remove the plugin rdma or rdmaIsolation from the network",
     },
     KnownError {
         text: "is already allocated",

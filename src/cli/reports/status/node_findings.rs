@@ -29,6 +29,7 @@ pub(crate) struct NodeFindings {
 enum NodeProblem {
     Down,
     NoLink,
+    NoGuids,
     ShortResource,
     NotMoved,
     Retired,
@@ -42,6 +43,7 @@ impl NodeProblem {
                 "nodes without a config daemon keep the DRA driver and its classes deployed"
             }
             Self::NoLink => "pods cannot reach other nodes",
+            Self::NoGuids => "pods cannot start with InfiniBand VFs that have no GUID",
             Self::NotMoved => "nodes do not follow the device allocation of their pool",
             Self::ShortResource => "VFs exist, but pods cannot use all of them",
         }
@@ -66,6 +68,7 @@ impl NodeFindings {
                 NodeFinding::NoLink(nics) => {
                     (NodeProblem::NoLink, format!(" ({nics} has no link)"))
                 }
+                NodeFinding::NoGuids(nics) => (NodeProblem::NoGuids, format!(" ({nics})")),
                 NodeFinding::NotMoved(cause) => {
                     (NodeProblem::NotMoved, format!(" ({})", one_line(cause)))
                 }

@@ -16,7 +16,7 @@
 //! | `nics` | a setting of a NIC without virtual functions | configure |
 //! | `nics` | a setting of a NIC with virtual functions, or no policy selects the NIC any more | drain |
 //! | `nics` | any, if an externally managed NIC has virtual functions with a kernel driver, or more than the spec | drain |
-//! | `nics` | the MTU or RDMA of virtual functions whose MTU or GUID is unknown | maybe drain |
+//! | `nics` | the MTU of virtual functions whose MTU is unknown | maybe drain |
 //! | `nics` | a new spec before the config daemon has finished the last one | maybe drain |
 //! | `nics` | a setting beyond the `limits` of the NIC | fail |
 //! | `firmware` | the number of virtual functions, or the link type, of a Mellanox NIC | restart |
@@ -33,6 +33,7 @@ mod change;
 mod drain_request;
 pub(crate) mod failures;
 mod firmware;
+pub(crate) mod guid;
 pub(crate) mod host;
 pub mod known_errors;
 pub(crate) mod limits;

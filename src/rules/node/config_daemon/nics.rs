@@ -110,9 +110,9 @@ fn failures(pf: &ReportedPf, after: &Interface, settings: DaemonSettings) -> Vec
     exceeded.map(failure).collect()
 }
 
-/// Returns a new setting of a group whose current value the node does not report. The config daemon
-/// cannot read the MTU and the GUID of a virtual function that a pod uses, and compares them after
-/// the pod has ended.
+/// Returns the new MTU of a group whose current one the node does not report. The config daemon
+/// cannot read the MTU of a virtual function that a pod uses, and compares it after the pod has
+/// ended.
 fn possible_difference(
     pf: &ReportedPf,
     before: Option<&Interface>,
@@ -122,26 +122,16 @@ fn possible_difference(
         return None;
     }
     let range = VfRange::of_group(group)?;
-    let was_set = |has_setting: &dyn Fn(&VfGroup) -> bool| {
-        let groups = before
-            .into_iter()
-            .flat_map(Interface::groups)
-            .filter(|it| has_setting(it));
-        let ranges = normalized(groups.filter_map(VfRange::of_group).collect());
-        ranges.iter().any(|it| it.common(range) == Some(range))
-    };
+    let mtu = group.mtu.filter(|mtu| *mtu != 0)?;
+    let with_mtu = before
+        .into_iter()
+        .flat_map(Interface::groups)
+        .filter(|it| it.mtu == Some(mtu));
+    let ranges = normalized(with_mtu.filter_map(VfRange::of_group).collect());
+    let was_set = ranges.iter().any(|it| it.common(range) == Some(range));
     let mut vfs = pf.vfs.iter().filter(|vfs| range.has_overlap(vfs.range));
-    if let Some(mtu) = group.mtu.filter(|mtu| *mtu != 0)
-        && !was_set(&|it| it.mtu == Some(mtu))
-        && vfs.any(|vfs| vfs.mtu == 0)
-    {
-        return Some(format!(
-            "mtu of VFs {range}: {mtu}, if they have another MTU"
-        ));
-    }
-    let is_rdma = |group: &VfGroup| group.is_rdma == Some(true);
-    (is_rdma(group) && !pf.has_all_guids && !was_set(&is_rdma))
-        .then(|| format!("isRdma of VFs {range}, if their GUID is zero"))
+    (!was_set && vfs.any(|vfs| vfs.mtu == 0))
+        .then(|| format!("mtu of VFs {range}: {mtu}, if they have another MTU"))
 }
 
 /// Returns the change of a NIC that no policy selects.
@@ -207,24 +197,14 @@ fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
         .vfs
         .iter()
         .filter_map(|vfs| Some((range.common(vfs.range)?, vf_difference(vfs, group)?)));
-    if let Some((first, difference)) = differing.next() {
-        let same = differing.filter(|(_, other)| *other == difference);
-        let ranges = normalized(same.map(|(range, _)| range).chain([first]).collect());
-        let (field, old, new) = difference;
-        return Some(format!(
-            "{field} of VFs {}: {old} -> {new}",
-            range_list(&ranges)
-        ));
-    }
-    let is_rdma = group.is_rdma == Some(true) && pf.link_type.eq_ignore_ascii_case("eth");
-    let needs_guid = is_netdevice(group) && (is_rdma || pf.link_type.eq_ignore_ascii_case("ib"));
-    let zero: Vec<VfRange> = pf
-        .zero_guids
-        .iter()
-        .filter_map(|it| range.common(*it))
-        .collect();
-    (needs_guid && !zero.is_empty())
-        .then(|| format!("GUID of VFs {}: zero -> set, for RDMA", range_list(&zero)))
+    let (first, difference) = differing.next()?;
+    let same = differing.filter(|(_, other)| *other == difference);
+    let ranges = normalized(same.map(|(range, _)| range).chain([first]).collect());
+    let (field, old, new) = difference;
+    Some(format!(
+        "{field} of VFs {}: {old} -> {new}",
+        range_list(&ranges)
+    ))
 }
 
 /// Returns the first setting of virtual functions that differs from their group: its name, the old

@@ -2,6 +2,7 @@
 //! restarts. A node state has a kilobyte for each virtual function, and a plan needs the states of
 //! all nodes.
 
+use super::guid::has_zero_guid;
 use crate::{
     api::{
         SriovNetworkNodeStateStatus,
@@ -17,8 +18,6 @@ use crate::{
 
 /// The device type of virtual functions with a kernel driver.
 const NETDEVICE: &str = "netdevice";
-/// The GUID of an RDMA device that the config daemon has not set up.
-const ZERO_GUID: &str = "0000:0000:0000:0000";
 
 /// The reported state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,7 +47,8 @@ pub struct ReportedPf {
     pub link_type: Box<str>,
     pub e_switch_mode: Box<str>,
     pub vfs: Vec<ReportedVfs>,
-    /// The virtual functions whose GUID is zero.
+    /// The virtual functions whose GUID is zero. No prediction depends on the GUIDs, but callers of
+    /// the library can read this field and the next one.
     pub zero_guids: Vec<VfRange>,
     /// True if each virtual function reports a GUID. One that a pod uses, or that has no RDMA
     /// device, reports none.
@@ -133,7 +133,7 @@ impl From<&InterfaceStatus> for ReportedPf {
             }
         }
         let all_vfs = || pf.vfs.iter().flatten();
-        let zero_guids = all_vfs().filter(|vf| vf.guid.as_deref() == Some(ZERO_GUID));
+        let zero_guids = all_vfs().filter(|vf| has_zero_guid(vf));
         Self {
             zero_guids: normalized(zero_guids.filter_map(range_of).collect()),
             has_all_guids: all_vfs().all(|vf| non_empty(vf.guid.as_ref()).is_some()),

@@ -50,6 +50,8 @@ pub(crate) enum NodeFinding {
     Down,
     /// The names of the NICs that have no link.
     NoLink(Box<str>),
+    /// The names of the InfiniBand NICs whose VFs lack GUIDs.
+    NoGuids(Box<str>),
     ShortResource(ShortResource),
     /// The reason why the node does not get the device allocation of its pool.
     NotMoved(Box<str>),
@@ -156,6 +158,8 @@ impl NodeVerdict {
                 if is_settled {
                     findings.extend(state.details.without_link.clone().map(NodeFinding::NoLink));
                 }
+                let without_guids = state.details.without_guids.clone();
+                findings.extend(without_guids.map(NodeFinding::NoGuids));
                 if activity == NodePhase::Ready || self.phase == NodePhase::NotOffered {
                     findings.extend(short.into_iter().map(NodeFinding::ShortResource));
                 }
@@ -293,6 +297,8 @@ impl NodeVerdict {
             .into();
         } else if let Some(nics) = &state.details.without_link {
             text = format!("{text}, but {nics} has no link").into();
+        } else if let Some(nics) = &state.details.without_guids {
+            text = format!("{text}, but VFs of {nics} have no GUID").into();
         }
         text
     }

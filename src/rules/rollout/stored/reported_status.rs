@@ -17,7 +17,7 @@ use crate::{
         model::nic_selector::Nic,
         node::config_daemon::{
             PendingReboot, ReportedNode, all_differences, failures::RebootCauses, first_difference,
-            link::nics_without_link,
+            guid::nics_without_guids, link::nics_without_link,
         },
         rollout::status::{ConditionKind, DaemonReport},
     },
@@ -35,6 +35,8 @@ pub(crate) struct NodeDetails {
     pub(crate) differences: Option<Box<str>>,
     /// The names of the NICs that have no link.
     pub(crate) without_link: Option<Box<str>>,
+    /// The names of the InfiniBand NICs whose VFs lack GUIDs.
+    pub(crate) without_guids: Option<Box<str>>,
     pub(crate) reboot_causes: RebootCauses,
     pub(crate) pending_reboot: PendingReboot,
 }
@@ -86,6 +88,10 @@ impl ReportedStatus {
                 .map(|nic| nic.name.as_ref().unwrap_or(&nic.pci_address))
                 .collect();
             details.without_link = (!names.is_empty()).then(|| short(names.join(", ")));
+            let names: ShortList = nics_without_guids(spec, whole)
+                .map(|(nic, _)| nic.name.as_ref().unwrap_or(&nic.pci_address))
+                .collect();
+            details.without_guids = (!names.is_empty()).then(|| short(names.join(", ")));
             details.differences = all_differences(reported, spec).map(short);
             details.pending_reboot = PendingReboot::new(reported, spec);
             details.reboot_causes = RebootCauses::new(reported, spec);

@@ -185,18 +185,11 @@ fn a_deletion_counts_the_nodes_that_it_drains() {
 #[test]
 fn a_possible_drain_has_its_condition() {
     let cluster = cluster(1, |_| json!({}));
-    for (change, expected) in [
-        (
-            json!({"isRdma": true}),
-            "1 node may be drained (isRdma of VFs 0-7, if their GUID is zero)",
-        ),
-        (
-            json!({"mtu": 1400}),
-            "1 node may be drained (mtu of VFs 0-7: 1400, if they have another MTU)",
-        ),
-    ] {
-        assert_eq!(warnings(&cluster, &change), [expected]);
-    }
+    assert_eq!(
+        warnings(&cluster, &json!({"mtu": 1400})),
+        ["1 node may be drained (mtu of VFs 0-7: 1400, if they have another MTU)"]
+    );
+    assert_eq!(warnings(&cluster, &json!({"isRdma": true})), [""; 0]);
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod config;
 mod daemon;
 mod drain;
 mod facts;
+mod guids;
 mod hardware;
 mod held;
 mod link;
@@ -35,6 +36,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     applied::explain,
     allocatable::explain,
     link::explain,
+    guids::explain,
     |facts| facts.pod_problems.clone(),
     policies::explain,
 ];

@@ -296,3 +296,18 @@ fn drains_that_are_held_up_are_a_problem() {
         world.config = Readable::Read(Some(object(config(&conditions))));
     });
 }
+
+#[test]
+fn infiniband_vfs_without_guids_are_a_problem() {
+    one_problem(&["no GUID: n (ibs1)", "explain node/n"], |world| {
+        let guid = "00:00:00:00:00:00:00:00";
+        let vf = json!({"vfID": 0, "pciAddress": "b", "driver": "mlx5_core", "guid": guid});
+        let nic =
+            json!({"name": "ibs1", "pciAddress": "a", "numVfs": 1, "linkType": "IB", "Vfs": [vf]});
+        let wanted = json!({"pciAddress": "a", "numVfs": 1, "vfGroups": [{"vfRange": "0-0"}]});
+        world.node_states = Readable::Read(vec![object(json!({
+            "metadata": {"name": "n"}, "spec": {"interfaces": [wanted]},
+            "status": {"syncStatus": "Succeeded", "interfaces": [nic]},
+        }))]);
+    });
+}

@@ -119,30 +119,23 @@ fn the_first_switchdev_may_restart_a_node_of_kubernetes() {
 }
 
 #[test]
-fn rdma_needs_a_drain_if_a_guid_is_zero() {
-    let no_nic = "Configure node: settings that change no NIC";
-    for (guid, expected) in [
-        (
-            "0000:0000:0000:0000",
-            &["Drain ens1f0: GUID of VFs 0-3: zero -> set, for RDMA"][..],
-        ),
-        ("0c42:a103:0016:054c", &[no_nic]),
-        (
-            "",
-            &[
-                "maybe Drain ens1f0: isRdma of VFs 0-3, if their GUID is zero",
-                no_nic,
-            ],
-        ),
-    ] {
-        let status = || with_vfs(&json!({"guid": guid}));
-        check(
-            status(),
-            settings(json!({})),
-            settings(group(json!({"isRdma": true}))),
-            expected,
-        );
-        check(status(), settings(json!({})), settings(json!({})), &[]);
+fn no_guid_causes_a_drain() {
+    for guid in ["00:00:00:00:00:00:00:00", "5e:21:0c:7a:90:b3:44:02", ""] {
+        for link_type in ["ETH", "IB"] {
+            let status = || {
+                with(
+                    with_vfs(&json!({"guid": guid})),
+                    json!({"linkType": link_type}),
+                )
+            };
+            check(
+                status(),
+                settings(json!({})),
+                settings(group(json!({"isRdma": true}))),
+                &["Configure node: settings that change no NIC"],
+            );
+            check(status(), settings(json!({})), settings(json!({})), &[]);
+        }
     }
 }
 
