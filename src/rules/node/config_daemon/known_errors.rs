@@ -14,6 +14,9 @@ pub struct KnownError {
     pub remedy: &'static str,
 }
 
+/// The remedy if the config daemon cannot change the firmware of a Mellanox NIC.
+const SET_FIRMWARE: &str = "Set the number of virtual functions in the firmware yourself. Then add mellanox to spec.disablePlugins of the SriovOperatorConfig";
+
 /// All known errors. The first one whose text an error contains applies.
 pub const KNOWN_ERRORS: &[KnownError] = &[
     KnownError {
@@ -29,7 +32,27 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
     KnownError {
         text: "mellanox device detected when in lockdown mode",
         cause: "Secure Boot does not allow the config daemon to change the firmware of the NIC",
-        remedy: "Set the number of virtual functions in the firmware yourself. Then add mellanox to spec.disablePlugins of the SriovOperatorConfig",
+        remedy: SET_FIRMWARE,
+    },
+    KnownError {
+        text: "is in DPU mode",
+        cause: "The config daemon cannot change the firmware of a BlueField in DPU mode",
+        remedy: SET_FIRMWARE,
+    },
+    KnownError {
+        text: "getMlnxNicFwData(): failed",
+        cause: "The program mstconfig cannot read the firmware settings of the NIC",
+        remedy: SET_FIRMWARE,
+    },
+    KnownError {
+        text: "configFW(): failed",
+        cause: "The program mstconfig cannot change the firmware settings of the NIC",
+        remedy: SET_FIRMWARE,
+    },
+    KnownError {
+        text: "does not support link type change",
+        cause: "The NIC supports only one link type",
+        remedy: "Remove linkType from the policy, or exclude the NIC in nicSelector",
     },
     KnownError {
         text: "required a change in the TotalVfs but the policy is externally managed",

@@ -21,7 +21,7 @@ const SUCCESSES: [&str; 4] = [
 ];
 /// The beginnings of errors after which the config daemon continues. Most of them are about devices
 /// that no policy selects.
-const HARMLESS: [&str; 16] = [
+const HARMLESS: [&str; 18] = [
     "DiscoverSriovDevices()",
     "DiscoverSriovVirtualDevices()",
     "GetDevlinkDeviceParam()",
@@ -31,6 +31,7 @@ const HARMLESS: [&str; 16] = [
     "GetNetDevNodeGUID()",
     "GetNetdevMTU()",
     "GetNicSriovMode()",
+    "MellanoxBlueFieldMode()",
     "TryToGetVirtualInterfaceName()",
     "VFIsReady()",
     "WriteCheckpointFile()",
@@ -38,6 +39,7 @@ const HARMLESS: [&str; 16] = [
     "can't get CPU vendor",
     "generic plugin editKernelArg(): grubby",
     "getVfInfo()",
+    "mellanox-plugin resetFW(): mstfwreset failed",
 ];
 
 /// The errors of the last attempt that has ended, or else those of the attempt that runs.
@@ -119,17 +121,23 @@ impl<'a> LogLine<'a> {
         serde_json::from_str(self.details).unwrap_or_default()
     }
 
+    /// Returns the message with its cause. For a program that has failed, `error` has only the exit
+    /// status.
     fn text(&self) -> String {
-        match self.details()["error"].as_str() {
-            Some(error) => one_line(&format!("{}: {error}", self.message)),
-            None => one_line(self.message),
-        }
+        let details = self.details();
+        let causes = ["error", "stderr"]
+            .into_iter()
+            .filter_map(|key| details[key].as_str())
+            .filter(|cause| !cause.trim().is_empty());
+        let parts: Vec<&str> = [self.message].into_iter().chain(causes).collect();
+        one_line(&parts.join(": "))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::node::config_daemon::known_errors;
 
     const BEGIN: &str = "t\tINFO\tReconcile\tdaemon.go:1\tnew generation\t{\"generation\": 10}\n";
     const NOISE: &str = "t\tERROR\ts.go:1\tDiscoverSriovDevices(): unable to get device name for device, skipping\t{\"device\": \"a\"}\n\
@@ -181,5 +189,27 @@ mod tests {
             (last.has_failed, last.errors),
             (false, vec!["VF link is not ready".to_owned()])
         );
+    }
+
+    #[test]
+    fn a_failure_of_the_firmware_tool_has_its_output_and_a_remedy() {
+        let message = "mellanox-plugin getMlnxNicFwData(): failed";
+        for (stderr, end) in [("", ""), ("-E- no such device\n", ": -E- no such device")] {
+            let details = serde_json::json!({"stderr": stderr, "error": "exit status 3"});
+            let line = format!("t\tERROR\tm.go:1\t{message}\t{details}\n");
+            let error = attempt(&[BEGIN, &line], 10).errors.remove(0);
+            assert_eq!(error, format!("{message}: exit status 3{end}"));
+            let known = known_errors::find(&error).unwrap();
+            assert!(known.remedy.contains("disablePlugins"));
+        }
+    }
+
+    #[test]
+    fn the_mode_of_a_bluefield_is_the_cause_and_that_of_another_nic_is_no_error() {
+        let other = "t\tERROR\tm.go:1\tMellanoxBlueFieldMode(): unknown device status\t{}\n";
+        let dpu = "t\tERROR\td.go:1\tplugin Apply failed\t{\"error\": \"NIC 0000:17:00.0 is in DPU mode.\"}\n";
+        let errors = attempt(&[BEGIN, other, dpu], 10).errors;
+        let known = known_errors::find(&errors[0]).unwrap();
+        assert!(known.cause.contains("BlueField") && known.remedy.contains("disablePlugins"));
     }
 }
