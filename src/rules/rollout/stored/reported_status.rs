@@ -16,7 +16,7 @@ use crate::{
     rules::{
         model::nic_selector::Nic,
         node::config_daemon::{
-            PendingReboot, ReportedNode, all_differences, failures::RebootCauses, first_difference,
+            PendingReboot, RebootCauses, ReportedNode, all_differences, first_difference,
             guid::nics_without_guids, link::nics_without_link,
         },
         rollout::status::{ConditionKind, DaemonReport},
