@@ -232,6 +232,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                 cluster.update(|cluster| {
                     cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
                     cluster.set_succeeded(name, has_succeeded);
+                    cluster.set_host(name, &state.details.host);
                 });
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;

@@ -8,7 +8,9 @@ use serde_json::Value;
 use super::{
     Cluster, ReportedState,
     daemon_settings::DaemonSettings,
+    host_report::HostReport,
     ignored_object::IgnoredObject,
+    nic_selector::Nic,
     operating_system::OperatingSystem,
     pool::Pool,
     supported_nics::{CONFIG_MAP, NicIds},
@@ -40,6 +42,14 @@ fn is_daemon_gone(state: &Value) -> bool {
     annotations[KEEP_STATE_UNTIL].is_string() && annotations[DAEMON_AWAY_UNTIL].is_null()
 }
 
+fn host_report(state: &Value, nics: &[Nic]) -> HostReport {
+    let mode = |part: &str| state[part]["system"]["rdmaMode"].as_str();
+    let has_managed_mode = mode("spec").is_some_and(|mode| !mode.is_empty());
+    HostReport::new(mode("status"), has_managed_mode, nics, || {
+        Vec::deserialize(&state["status"]["interfaces"]).unwrap_or_default()
+    })
+}
+
 impl Cluster {
     /// Adds a node, or an object of the operator's `namespace`: a node state, a policy, a pool, the
     /// config or the ConfigMap with the supported NICs. Ignores other objects. Returns the objects
@@ -68,6 +78,8 @@ impl Cluster {
             "SriovNetworkNodeState" if is_managed => decode("SriovNetworkNodeState", name, object)
                 .map(|state: ReportedNodeState| {
                     self.insert_state(name, state.status);
+                    let host = host_report(object, self.nics(name).unwrap_or_default());
+                    self.set_host(name, &host);
                     if is_daemon_gone(object) {
                         self.in_progress.remove(name);
                     }

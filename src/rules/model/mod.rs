@@ -10,6 +10,7 @@ pub mod daemon_nodes;
 pub mod daemon_settings;
 pub mod drain_timeout;
 pub(crate) mod from_objects;
+pub(crate) mod host_report;
 mod ignored_object;
 pub(crate) mod installation;
 pub mod label_selector;
@@ -49,8 +50,9 @@ pub(crate) use self::nodes::SelectionIndex;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
 use self::{
-    daemon_settings::DaemonSettings, installation::Installation, nic_selector::Nic,
-    operating_system::OperatingSystem, policies::Policies, pool::Pool, supported_nics::NicIds,
+    daemon_settings::DaemonSettings, host_report::HostReport, installation::Installation,
+    nic_selector::Nic, operating_system::OperatingSystem, policies::Policies, pool::Pool,
+    supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -96,6 +98,8 @@ pub struct Cluster {
     nodes: Arc<Nodes>,
     /// The NICs of each node with a node state.
     states: BTreeMap<Box<str>, Arc<[Nic]>>,
+    /// Clones share these reports too, because they rarely change.
+    hosts: Arc<BTreeMap<Box<str>, HostReport>>,
     in_progress: BTreeSet<Box<str>>,
     /// The nodes whose config daemon has finished, and has found no NIC.
     without_nics: BTreeSet<Box<str>>,
@@ -174,7 +178,26 @@ impl Cluster {
         }
     }
 
+    /// Records the RDMA mode and the links that a node reports.
+    pub(crate) fn set_host(&mut self, name: &str, host: &HostReport) {
+        let wanted = Some(host).filter(|host| **host != HostReport::default());
+        if self.hosts.get(name) == wanted {
+            return;
+        }
+        let hosts = Arc::make_mut(&mut self.hosts);
+        match wanted {
+            Some(host) => hosts.insert(name.into(), host.clone()),
+            None => hosts.remove(name),
+        };
+    }
+
+    /// Returns `None` if the node reports neither an RDMA mode nor a link that matters.
+    pub(crate) fn host(&self, node: &str) -> Option<&HostReport> {
+        self.hosts.get(node)
+    }
+
     pub fn remove_state(&mut self, name: &str) {
+        self.set_host(name, &HostReport::default());
         self.states.remove(name);
         self.without_nics.remove(name);
         self.in_progress.remove(name);

@@ -16,7 +16,7 @@ use crate::{
     base::time::span,
     k8s::collection::Collection,
     rules::{
-        model::NodeSummary,
+        model::{NodeSummary, host_report::speed_mbps},
         node::config_daemon::{failures::SETTLING, link::nics_without_link},
     },
     settings::dns_subdomain,
@@ -141,11 +141,8 @@ pub(crate) fn links(
     };
     let without_link: Vec<&InterfaceStatus> = nics_without_link(&all, status).collect();
     nics.map(|nic| {
-        let speed = nic
-            .link_speed
-            .as_deref()
-            .and_then(|speed| speed.strip_suffix(" Mb/s")?.parse().ok());
-        match speed.filter(|speed| *speed > 0) {
+        let speed = nic.link_speed.as_deref().and_then(speed_mbps);
+        match speed {
             _ if nic.link_admin_state.as_deref() == Some("down") => (nic, LinkState::Down, None),
             Some(speed) => (nic, LinkState::Up, Some(speed)),
             None if without_link.contains(&nic) => (nic, LinkState::NoCarrier, None),

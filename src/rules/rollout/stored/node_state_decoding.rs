@@ -46,7 +46,7 @@ impl NodeStateSummary {
         let spec: SriovNetworkNodeStateSpec = decode_part(spec_text)?;
         let owner = metadata.owner(spec.has_settings());
         let mut status: ReportedStatus = decode_part(status_text)?;
-        let (report, details) = status.compare(&spec, status_text);
+        let (report, mut details) = status.compare(&spec, status_text);
         let is_unfinished = match report {
             // With `KEEP_UNTIL`, the node has no config daemon, so no report is expected.
             DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
@@ -56,6 +56,7 @@ impl NodeStateSummary {
             _ => false,
         };
         let ignored_nics = retain_usable(&mut status.interfaces);
+        details.host = status.host(&spec, status_text);
         let origin = metadata
             .annotations
             .get(SPEC_ORIGIN)

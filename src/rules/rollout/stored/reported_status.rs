@@ -7,14 +7,14 @@
 use serde::Deserialize;
 
 use crate::{
-    api::{Condition, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus},
+    api::{Condition, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, node_state::System},
     base::{
         fingerprint::fingerprint,
         json_scan,
         text::{ShortList, one_line, shorten},
     },
     rules::{
-        model::nic_selector::Nic,
+        model::{host_report::HostReport, nic_selector::Nic},
         node::config_daemon::{
             PendingReboot, RebootCauses, ReportedNode, all_differences, first_difference,
             guid::nics_without_guids, link::nics_without_link,
@@ -39,6 +39,7 @@ pub(crate) struct NodeDetails {
     pub(crate) without_guids: Option<Box<str>>,
     pub(crate) reboot_causes: RebootCauses,
     pub(crate) pending_reboot: PendingReboot,
+    pub(crate) host: HostReport,
 }
 
 /// The parts of the status that are used.
@@ -49,6 +50,7 @@ pub(super) struct ReportedStatus {
     pub(super) conditions: Vec<Condition>,
     sync_status: Box<str>,
     last_sync_error: String,
+    system: Option<System>,
 }
 
 impl ReportedStatus {
@@ -100,6 +102,19 @@ impl ReportedStatus {
         let is_compared = reported.as_ref().is_some_and(|it| !it.pfs.is_empty());
         let difference = reported.and_then(|reported| first_difference(&reported, spec));
         (self.report(is_compared, difference), details)
+    }
+
+    /// Returns the RDMA mode and the links. `status` is the text of this status.
+    pub(super) fn host(
+        &self,
+        spec: &SriovNetworkNodeStateSpec,
+        status: Option<&str>,
+    ) -> HostReport {
+        let mode = self.system.as_ref().and_then(|it| it.rdma_mode.as_deref());
+        HostReport::new(mode, spec.rdma_mode().is_some(), &self.interfaces, || {
+            let nics = status.and_then(|status| json_scan::member(status, "interfaces"));
+            serde_json::from_str(nics.unwrap_or_default()).unwrap_or_default()
+        })
     }
 
     fn report(&self, is_compared: bool, difference: Option<String>) -> DaemonReport {
