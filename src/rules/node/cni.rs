@@ -61,6 +61,28 @@ pub(crate) fn infiniband_lacks_vfio(image: &str) -> bool {
         .is_ok_and(|version| version <= vec![1, 3, 0])
 }
 
+/// The setting of a network that moves the RDMA device into the pod. A node with
+/// `rdmaMode: exclusive` needs it, and it fails in the other mode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RdmaMove {
+    /// The plugin `rdma` in `metaPlugins`. rdma-cni lists only Ethernet.
+    MetaPlugin,
+    /// `rdmaIsolation` of ib-sriov-cni, for which a `SriovIBNetwork` has no field. A move creates
+    /// the IP interface again on the host, so it must precede the move of that interface
+    /// (`doVFConfig`), which a later plugin cannot do.
+    Isolation,
+}
+
+impl RdmaMove {
+    pub(crate) fn of_link(is_infiniband: bool) -> Self {
+        if is_infiniband {
+            Self::Isolation
+        } else {
+            Self::MetaPlugin
+        }
+    }
+}
+
 /// Returns true if `ipam` or `metaPlugins` of a network configures the plugin with this name.
 pub(crate) fn has_plugin(field: &str, name: &str) -> bool {
     field.contains(name)

@@ -1,6 +1,6 @@
-//! The RDMA mode of a node, which comes from the pool that selects the node.
+//! The RDMA mode of a node, which comes from the pool that selects the node, or else from the host.
 
-use crate::rules::model::pool::Pool;
+use crate::rules::model::{Cluster, Node, pool::Pool};
 
 /// The desired RDMA mode of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +40,22 @@ pub fn find_mode<'a, 'l>(
         (None, Some(pool)) => {
             RdmaMode::Unchanged(format!("pool {} has an invalid selector", pool.name()))
         }
+    }
+}
+
+/// Returns whether a node has the mode `exclusive` once it has its desired state, if this is known.
+pub(crate) fn is_exclusive(cluster: &Cluster, node: &Node) -> Option<bool> {
+    let host = cluster.host(node.name());
+    let nics = cluster.nics(node.name()).unwrap_or_default();
+    // The config daemon of a virtual machine ignores the mode of the pool.
+    if nics.iter().any(|nic| nic.net_filter.is_some()) {
+        return host?.is_exclusive;
+    }
+    match find_mode(cluster.pools(), |key| node.label(key)) {
+        RdmaMode::Desired(Some(mode)) => Some(mode == "exclusive"),
+        // The node loses the mode of its former pool, and the default of its host is unknown.
+        RdmaMode::Desired(None) if host?.has_managed_mode => None,
+        RdmaMode::Desired(None) | RdmaMode::Unchanged(_) => host?.is_exclusive,
     }
 }
 

@@ -11,8 +11,8 @@ use crate::{
     rules::{
         model::{ClusterView, Node, ParsedPolicy, nic_selector::Nic, node_policy::is_ethernet},
         network::NetworkKind,
-        node::cni,
-        node_state::rdma::{RdmaMode, find_mode},
+        node::cni::{self, RdmaMove},
+        node_state::rdma::is_exclusive,
     },
 };
 
@@ -33,6 +33,12 @@ pub(crate) const NEEDS_NEWER_PLUGIN: &str = "spec.resourceName: the resource has
     a newer build";
 const NEEDS_RDMA_PLUGIN: &str = "spec.metaPlugins: pods get no RDMA device on the nodes with \
     rdmaMode: exclusive; add {\"type\": \"rdma\"}";
+const NEEDS_ISOLATION: &str = "spec.resourceName: pods get no RDMA device on the nodes with \
+    rdmaMode: exclusive; use a NetworkAttachmentDefinition with rdmaIsolation: true, see: \
+    sriov-operator generate";
+const HAS_ETHERNET_PLUGIN: &str = "spec.metaPlugins: the plugin rdma supports only Ethernet, and \
+    can cost a pod its InfiniBand interface; with rdmaMode: exclusive, use a \
+    NetworkAttachmentDefinition with rdmaIsolation: true, see: sriov-operator generate";
 const NEEDS_EXCLUSIVE_MODE: &str = "spec.metaPlugins: the plugin rdma fails on the nodes with \
     rdmaMode: shared; remove it, or set rdmaMode: exclusive in the pool";
 pub(crate) const REPEATS_ADDRESSES: &str = "spec.ipam: the resource is on several nodes, and \
@@ -94,16 +100,23 @@ impl ResourceDevices {
         let mut warnings = Vec::from_iter(self.plugin_warning(kind));
         let text = |field: &str| spec[field].as_str().unwrap_or_default();
         let has_rdma_plugin = cni::has_plugin(text("metaPlugins"), "rdma");
-        if self.has(DeviceProperty::ExclusiveRdma) && !has_rdma_plugin {
-            warnings.push(NEEDS_RDMA_PLUGIN);
-        }
-        if self.has(DeviceProperty::SharedRdma) && has_rdma_plugin {
-            warnings.push(NEEDS_EXCLUSIVE_MODE);
-        }
+        warnings.extend(self.rdma_warning(kind, has_rdma_plugin));
         if self.is_on_several_nodes && cni::has_plugin(text("ipam"), "host-local") {
             warnings.push(REPEATS_ADDRESSES);
         }
         warnings
+    }
+
+    fn rdma_warning(&self, kind: NetworkKind, has_plugin: bool) -> Option<&'static str> {
+        let is_exclusive = self.has(DeviceProperty::ExclusiveRdma);
+        match (RdmaMove::of_link(kind == NetworkKind::Ib), has_plugin) {
+            (RdmaMove::MetaPlugin, false) => is_exclusive.then_some(NEEDS_RDMA_PLUGIN),
+            (RdmaMove::MetaPlugin, true) => self
+                .has(DeviceProperty::SharedRdma)
+                .then_some(NEEDS_EXCLUSIVE_MODE),
+            (RdmaMove::Isolation, false) => is_exclusive.then_some(NEEDS_ISOLATION),
+            (RdmaMove::Isolation, true) => Some(HAS_ETHERNET_PLUGIN),
+        }
     }
 
     fn plugin_warning(&self, kind: NetworkKind) -> Option<&'static str> {
@@ -164,15 +177,14 @@ impl ResourceDevices {
         }
     }
 
-    /// Adds the mode of the node's pool. Without one, the host can have either mode.
     fn add_rdma_mode(&mut self, policy: &ParsedPolicy, node: &Node, view: ClusterView<'_>) {
         if policy.spec().is_rdma != Some(true) {
             return;
         }
-        let property = match find_mode(view.cluster.pools(), |key| node.label(key)) {
-            RdmaMode::Desired(Some("exclusive")) => DeviceProperty::ExclusiveRdma,
-            RdmaMode::Desired(Some("shared")) => DeviceProperty::SharedRdma,
-            _ => return,
+        let property = match is_exclusive(view.cluster, node) {
+            Some(true) => DeviceProperty::ExclusiveRdma,
+            Some(false) => DeviceProperty::SharedRdma,
+            None => return,
         };
         self.properties.insert(property);
     }

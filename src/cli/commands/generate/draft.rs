@@ -12,6 +12,7 @@ use super::{
     vfs::{VfSettings, warn_about_other_uses},
 };
 use crate::{
+    api::annotations::OWNER_ANNOTATION,
     cli::snapshot::{
         checker::Checker,
         cluster_state::ClusterState,
@@ -107,6 +108,12 @@ fn check_replacement(
             "the {kind} {name} exists with other content. To add a network, choose a new --name. To replace it, use --name {}",
             request.name()
         );
+    }
+    if stored.is_some_and(|it| it["metadata"]["annotations"][OWNER_ANNOTATION].is_string()) {
+        warnings.push(format!(
+            "the {kind} {name} belongs to a network of the operator, which would restore it. Delete that network first"
+        ));
+        return Ok(());
     }
     warnings.push(format!(
         "the {kind} {name} exists, and these objects change it. To keep it, choose another --name"

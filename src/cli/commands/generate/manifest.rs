@@ -13,7 +13,7 @@ use super::{
     targets::Targets,
     vfs::{NicChoice, VfDevice, VfSettings},
 };
-use crate::{api::API_VERSION, base::text::escape_control};
+use crate::{api::API_VERSION, base::text::escape_control, rules::node::cni::RdmaMove};
 
 /// The words that YAML 1.1, or a parser of numbers, does not read as text.
 const KEYWORDS: [&str; 12] = [
@@ -53,10 +53,6 @@ pub(super) fn write(
         }),
     };
     let config = ipam.map(Ipam::config);
-    let ipam_field = config
-        .as_ref()
-        .map(|config| format!(r#", "ipam": {config}"#))
-        .unwrap_or_default();
     let variables = json!({
         "apiVersion": API_VERSION,
         "namespace": known.state.namespace,
@@ -70,7 +66,7 @@ pub(super) fn write(
         "mtu": request.mtu,
         "vlan": request.vlan,
         "isInfiniband": vfs.is_infiniband,
-        "needsRdmaPlugin": vfs.needs_rdma_plugin,
+        "needsRdmaPlugin": vfs.rdma_move == Some(RdmaMove::MetaPlugin),
         "isSwitchdev": vfs.is_switchdev,
         "isExternal": vfs.is_external,
         "device": match vfs.device {
@@ -82,7 +78,7 @@ pub(super) fn write(
         "ipam": config,
         "hasWhereabouts": ipam.is_some_and(|ipam| ipam.plugin == IpamPlugin::Whereabouts),
         "repeatsAddresses": ipam.is_some_and(|ipam| ipam.repeats),
-        "hostDevice": format!(r#"{{"cniVersion": "1.0.0", "name": {}, "type": "host-device"{ipam_field}}}"#, json!(name)),
+        "nadConfig": nad_config(&name, vfs, config.as_deref()),
     });
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder()
@@ -104,6 +100,23 @@ pub(super) fn write(
         include_str!("manifest.txt"),
         Variable::from(Serde(&variables)),
     )
+}
+
+/// Returns the CNI configuration of a network that no custom resource of the operator can describe.
+fn nad_config(name: &str, vfs: &VfSettings, ipam: Option<&str>) -> Option<String> {
+    let plugin = match (&vfs.nics, vfs.rdma_move) {
+        (NicChoice::Virtual(_), _) => r#""type": "host-device""#,
+        (_, Some(RdmaMove::Isolation)) => {
+            r#""type": "ib-sriov", "link_state": "enable", "rdmaIsolation": true"#
+        }
+        _ => return None,
+    };
+    let name = json!(name);
+    let ipam = ipam.map(|ipam| format!(r#", "ipam": {ipam}"#));
+    let ipam = ipam.unwrap_or_default();
+    Some(format!(
+        r#"{{"cniVersion": "1.0.0", "name": {name}, {plugin}{ipam}}}"#
+    ))
 }
 
 /// Returns a text as a YAML scalar on one line, with quotes unless every parser reads it as this

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::{cluster_state::ClusterState, input},
+    cli::snapshot::{cluster_state::ClusterState, input, readable::Readable},
     testing::{custom_resource_in, node_state, read_recording},
 };
 
@@ -565,7 +565,7 @@ fn exclusive_rdma_devices_get_the_rdma_plugin() {
     for (flags, link_type, pools, has_plugin) in [
         (" --rdma", "ETH", &all[..], true),
         (" --dpdk", "ETH", &all, true),
-        ("", "IB", &all, true),
+        ("", "IB", &all, false),
         ("", "ETH", &all, false),
         (" --rdma", "ETH", &[], false),
     ] {
@@ -583,4 +583,32 @@ fn exclusive_rdma_devices_get_the_rdma_plugin() {
         &pool(json!({"kubernetes.io/hostname": "host-a"})),
     );
     fails(&format!("{FAST} --rdma"), mixed, "different RDMA modes");
+}
+
+#[test]
+fn exclusive_infiniband_devices_get_rdma_isolation() {
+    // The host sets the mode, and no pool does.
+    let known = |mode: &str| {
+        let status = json!({"interfaces": [connectx("IB")], "system": {"rdmaMode": mode}});
+        cluster(
+            &[],
+            &[node("a"), node_state("sriov", "a", &json!({}), &status)],
+        )
+    };
+    let shared = draft(FAST, known("shared"));
+    assert_eq!(shared.objects[1]["kind"], "SriovIBNetwork");
+    let nad = draft(FAST, known("exclusive")).objects.remove(1);
+    assert_eq!(nad["kind"], "NetworkAttachmentDefinition");
+    let config: Value = serde_json::from_str(nad["spec"]["config"].as_str().unwrap()).unwrap();
+    let expected = json!({
+        "cniVersion": "1.0.0", "name": "enp1s0", "type": "ib-sriov", "link_state": "enable",
+        "rdmaIsolation": true, "ipam": {"type": "host-local", "subnet": "192.0.2.0/24"},
+    });
+    assert_eq!(config, expected);
+
+    let mut owned = known("exclusive");
+    let annotations = json!({"sriovnetwork.openshift.io/owner-ref": "x"});
+    owned.nad = Readable::Read(Some(json!({"metadata": {"annotations": annotations}})));
+    let replacing = draft(&format!("{FAST} --name enp1s0"), owned);
+    warns(&replacing, "Delete that network first");
 }

@@ -13,25 +13,24 @@ use super::{
 use crate::{
     api::{node_policy::E_SWITCH_SWITCHDEV, node_state::Interface},
     base::text::ShortList,
-    rules::model::{
-        nic_selector::{MELLANOX, Nic},
-        pool::Pool,
-        vf_range::{VfRange, normalized},
+    rules::{
+        model::{
+            nic_selector::{MELLANOX, Nic},
+            vf_range::{VfRange, normalized},
+        },
+        node::cni::RdmaMove,
+        node_state::rdma,
     },
 };
 
 /// The settings of a policy, without its nodes.
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "the settings are independent"
-)]
 pub(super) struct VfSettings {
     pub(super) nics: NicChoice,
     pub(super) num_vfs: i64,
     pub(super) device: VfDevice,
     pub(super) is_infiniband: bool,
-    /// With `rdmaMode: exclusive`, only the RDMA CNI plugin moves an RDMA device into a pod.
-    pub(super) needs_rdma_plugin: bool,
+    /// `None` if the pods need no RDMA device, or see it without a move.
+    pub(super) rdma_move: Option<RdmaMove>,
     /// The policies that share a NIC must agree about these two settings.
     pub(super) is_switchdev: bool,
     pub(super) is_external: bool,
@@ -93,8 +92,9 @@ impl VfSettings {
         let needed = range.map_or(request.vfs.into(), |range| i64::from(range.end()) + 1);
         let device = device(request, targets, is_infiniband, warnings)?;
         let has_rdma = matches!(device, VfDevice::Rdma | VfDevice::ConnectxDpdk);
+        let needs_move = has_rdma && has_exclusive_rdma(targets, known)?;
         Ok(Self {
-            needs_rdma_plugin: has_rdma && has_exclusive_rdma(targets, known)?,
+            rdma_move: needs_move.then(|| RdmaMove::of_link(is_infiniband)),
             nics,
             num_vfs: taken().filter_map(|it| it.num_vfs).fold(needed, i64::max),
             device,
@@ -109,20 +109,10 @@ impl VfSettings {
     }
 }
 
-/// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool. The plugin
-/// fails in the other mode.
+/// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool.
 fn has_exclusive_rdma(targets: &Targets<'_>, known: &KnownCluster) -> Result<bool> {
     let is_exclusive = |target: &TargetNic<'_>| {
-        let mut pools = known.state.cluster.pools();
-        let pool = pools.find(|pool| pool.is_match(|key| target.node.label(key)));
-        let reported = || {
-            known
-                .state
-                .reported(target.node.name())?
-                .rdma_mode
-                .as_deref()
-        };
-        pool.and_then(Pool::rdma_mode).or_else(reported) == Some("exclusive")
+        rdma::is_exclusive(&known.state.cluster, target.node) == Some(true)
     };
     Ok(targets.common_of_targets("have different RDMA modes", is_exclusive)? == Some(true))
 }
