@@ -1,10 +1,13 @@
-//! The way of a change to the nodes: [`plan`] sums up its effect, [`hold`] permits it, and
-//! [`status`] reports its progress. `judge` decides how a node is doing, from the objects in
+//! The way of a change to the nodes: [`plan`] sums up its effect, `firmware_risks` warns about
+//! the worst ones, [`hold`] permits it, and [`status`] reports its progress.
+//!
+//! `judge` decides how a node is doing, from the objects in
 //! [`stored`]. `selection` sums up the verdicts for a policy or a pool. `tracker` remembers what
 //! waits. `plugin_map` and `state_object` are the writes that carry a change to a node. `change`
 //! names the next change of a node. `moves` takes a node to the DRA driver and back.
 
 pub(crate) mod change;
+pub(crate) mod firmware_risks;
 pub mod hold;
 pub(crate) mod judge;
 pub(crate) mod moves;

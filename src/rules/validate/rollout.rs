@@ -10,7 +10,7 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::SriovNetworkNodePolicySpec,
+    api::{SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec},
     rules::{
         model::{
             Cluster, ClusterView, Node, ParsedPolicy,
@@ -21,7 +21,7 @@ use crate::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
         },
         node_state::{self, refusal::remove_refused, waiting_nics},
-        rollout::plan::AffectedNodes,
+        rollout::{firmware_risks::FirmwareRisks, plan::AffectedNodes},
     },
 };
 
@@ -157,7 +157,13 @@ impl<'a> Rollout<'a> {
             affected.set_partial();
         }
         let in_progress: HashSet<&str> = self.cluster.in_progress().collect();
+        let mut risks = FirmwareRisks::default();
         for change in compared {
+            let specs = change.specs(self.settings_before, self.settings);
+            // A change that leaves the nodes alone adds no risk.
+            if specs.0 != specs.1 || self.settings.replaces_daemon(self.settings_before) {
+                risks.add(self.cluster, &change.group.nodes, &specs.1, self.settings);
+            }
             let nodes = change.group.nodes.iter();
             let (busy, idle): (Vec<&Node>, _) =
                 nodes.partition(|it| in_progress.contains(it.name()));
@@ -165,7 +171,8 @@ impl<'a> Rollout<'a> {
                 if nodes.is_empty() {
                     continue;
                 }
-                let changes = change.changes(self.settings_before, self.settings, is_in_progress);
+                let changes =
+                    change.changes(&specs, self.settings_before, self.settings, is_in_progress);
                 affected.add(nodes.len(), &changes);
                 if matches!(
                     certain_effect(&changes),
@@ -179,6 +186,7 @@ impl<'a> Rollout<'a> {
             let pools: Vec<&Pool> = self.cluster.pools().collect();
             affected.set_limit(common_drain_limit(&pools, self.cluster.nodes(), &drained));
         }
+        validation.warn_about_risks(&risks);
         validation.warn_about_nodes(&affected);
     }
 }
@@ -200,12 +208,12 @@ impl GroupChange<'_> {
         nics.len() * (nics.len() + entries)
     }
 
-    fn changes(
+    /// Returns the spec of the nodes before and after the change.
+    fn specs(
         &self,
         settings_before: DaemonSettings,
         settings: DaemonSettings,
-        is_in_progress: bool,
-    ) -> Vec<NodeChange> {
+    ) -> (SriovNetworkNodeStateSpec, SriovNetworkNodeStateSpec) {
         let nics = self.group.nics.unwrap_or_default();
         let others = &self.group.others;
         let mut others = others.clone();
@@ -214,15 +222,24 @@ impl GroupChange<'_> {
             let policies: Vec<&ParsedPolicy> = others.iter().copied().chain(own).collect();
             node_state::nic_settings(nics, &policies, settings)
         };
-        let before = spec(self.old, settings_before);
-        let after = spec(self.new, settings);
+        (spec(self.old, settings_before), spec(self.new, settings))
+    }
+
+    fn changes(
+        &self,
+        (before, after): &(SriovNetworkNodeStateSpec, SriovNetworkNodeStateSpec),
+        settings_before: DaemonSettings,
+        settings: DaemonSettings,
+        is_in_progress: bool,
+    ) -> Vec<NodeChange> {
+        let nics = self.group.nics.unwrap_or_default();
         let mut reported =
             ReportedNode::assumed(nics, before.interfaces.as_deref().unwrap_or_default());
         reported.is_synced = !is_in_progress || before == after;
         let mut changes = predict_changes(&RolloutView {
             reported: &reported,
-            before: &before,
-            after: &after,
+            before,
+            after,
             is_spec_changed: before != after,
             settings_before,
             settings,

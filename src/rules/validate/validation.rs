@@ -8,7 +8,10 @@ use crate::{
         field_error::{FieldError, FieldErrorKind, join_errors},
         text::limit_warnings,
     },
-    rules::{model::ParsedPolicy, rollout::plan::AffectedNodes},
+    rules::{
+        model::ParsedPolicy,
+        rollout::{firmware_risks::FirmwareRisks, plan::AffectedNodes},
+    },
 };
 
 /// The most errors in a response.
@@ -102,6 +105,13 @@ impl Validation {
     pub(crate) fn warn_about_nodes(&mut self, affected: &AffectedNodes) {
         self.warnings
             .extend(affected.warning().map(|it| (WarningKind::Rollout, it)));
+    }
+
+    /// Adds the warnings about firmware before all others.
+    pub(crate) fn warn_about_risks(&mut self, risks: &FirmwareRisks<'_>) {
+        let warnings = risks.warnings().into_iter();
+        self.warnings
+            .splice(..0, warnings.map(|it| (WarningKind::Rollout, it)));
     }
 
     /// Records the validated policy, for [`Self::admitted`].

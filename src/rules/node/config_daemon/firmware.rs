@@ -8,10 +8,17 @@ use super::{
         NodeChange,
         NodeEffect::{Fail, Restart},
     },
-    reported::ReportedPf,
+    reported::{ReportedNode, ReportedPf},
     view::{RolloutView, settings_of},
 };
-use crate::{api::node_state::Interface, base::text::non_empty};
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_state::Interface},
+    base::text::non_empty,
+    rules::model::{daemon_settings::DaemonSettings, nic_selector::Nic},
+};
+
+/// The device ids of the BlueField-2 and the BlueField-3.
+const BLUEFIELDS: [&str; 2] = ["a2d6", "a2dc"];
 
 /// Returns the changes of the firmware. All ports of a card have the same number of virtual
 /// functions.
@@ -27,41 +34,96 @@ pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
             ports.push((pf, settings));
         }
     }
-    cards
-        .values()
-        .flat_map(|ports| card_changes(ports))
-        .collect()
+    // A summary names the first change, and a new link type is the worse one.
+    let links = cards.values().flat_map(|ports| link_changes(ports));
+    let counts = cards.values().filter_map(|ports| count_change(ports));
+    links.chain(counts).collect()
 }
 
-/// Returns the changes of a card by its ports that a policy selects.
-fn card_changes(ports: &[(&ReportedPf, &Interface)]) -> Vec<NodeChange> {
-    let mut changes = Vec::new();
-    let Some((first, _)) = ports.first() else {
-        return changes;
-    };
-    let mut settings = ports.iter().map(|(_, settings)| settings);
-    let is_external = settings.any(|settings| settings.externally_managed == Some(true));
+/// The ports of a card that a policy selects.
+type SelectedPorts<'a> = [(&'a ReportedPf, &'a Interface)];
+
+/// Returns the new link type of a port, if it has another one.
+fn new_link_type<'a>(reported: &str, settings: &'a Interface) -> Option<&'a str> {
+    non_empty(settings.link_type.as_ref()).filter(|new| !new.eq_ignore_ascii_case(reported))
+}
+
+fn link_changes(ports: &SelectedPorts<'_>) -> Vec<NodeChange> {
+    let changes = ports.iter().filter_map(|(pf, settings)| {
+        let new = new_link_type(&pf.link_type, settings)?;
+        let text = format!("linkType: {} -> {new}", pf.link_type);
+        Some(card_change(ports, pf, text))
+    });
+    changes.collect()
+}
+
+fn count_change(ports: &SelectedPorts<'_>) -> Option<NodeChange> {
+    let (first, _) = ports.first()?;
     let num_vfs = ports.iter().filter_map(|(_, settings)| settings.num_vfs);
     let old = first.total_vfs;
     let new = num_vfs.max().unwrap_or_default();
-    let (effect, reason) = if is_external {
-        (Fail, ", but the NIC is externally managed")
-    } else {
-        (Restart, "")
-    };
     // For an externally managed NIC, the firmware may support more virtual functions.
-    if old < new || (old > new && !is_external) {
-        let text = format!("ConnectX firmware: {old} -> {new} VFs{reason}");
-        changes.push(NodeChange::of_nic(first, effect, text));
+    (old < new || (old > new && !is_external(ports))).then(|| {
+        let text = format!("ConnectX firmware: {old} -> {new} VFs");
+        card_change(ports, first, text)
+    })
+}
+
+fn card_change(ports: &SelectedPorts<'_>, pf: &ReportedPf, text: String) -> NodeChange {
+    if is_external(ports) {
+        NodeChange::of_nic(pf, Fail, text + ", but the NIC is externally managed")
+    } else {
+        NodeChange::of_nic(pf, Restart, text)
     }
-    for (pf, settings) in ports {
-        let link_type = non_empty(settings.link_type.as_ref());
-        if let Some(new) = link_type.filter(|new| !new.eq_ignore_ascii_case(&pf.link_type)) {
-            let text = format!("linkType: {} -> {new}{reason}", pf.link_type);
-            changes.push(NodeChange::of_nic(pf, effect, text));
-        }
+}
+
+fn is_external(ports: &SelectedPorts<'_>) -> bool {
+    let mut settings = ports.iter().map(|(_, settings)| settings);
+    settings.any(|settings| settings.externally_managed == Some(true))
+}
+
+/// A port for which the config daemon writes the firmware of its card.
+pub(crate) struct FirmwareWrite<'a> {
+    pub(crate) nic: &'a Nic,
+    /// `None` if the port keeps its link type.
+    pub(crate) new_link_type: Option<&'a str>,
+}
+
+/// Returns the ports of a node whose firmware a spec changes.
+pub(crate) fn firmware_writes<'a>(
+    nics: &'a [Nic],
+    spec: &'a SriovNetworkNodeStateSpec,
+    settings: DaemonSettings,
+) -> Vec<FirmwareWrite<'a>> {
+    let changes = changes(&RolloutView {
+        reported: &ReportedNode::assumed(nics, &[]),
+        before: spec,
+        after: spec,
+        is_spec_changed: true,
+        settings_before: settings,
+        settings,
+    });
+    let writes = spec.interfaces.iter().flatten().filter_map(|wanted| {
+        let nic = nics
+            .iter()
+            .find(|it| *it.pci_address == *wanted.pci_address)?;
+        let mut own = changes
+            .iter()
+            .filter(|it| it.nic.as_deref() == Some(nic.label()));
+        own.any(|it| it.effect == Restart).then(|| FirmwareWrite {
+            nic,
+            new_link_type: new_link_type(&nic.link_type, wanted),
+        })
+    });
+    writes.collect()
+}
+
+impl FirmwareWrite<'_> {
+    /// Returns true if the write fails after the drain while the card is in DPU mode
+    /// (`MlxConfigFW`). No report shows the mode.
+    pub(crate) fn fails_in_dpu_mode(&self) -> bool {
+        BLUEFIELDS.contains(&&*self.nic.device_id)
     }
-    changes
 }
 
 /// Returns the PCI address of a card without the number of the port.

@@ -50,6 +50,7 @@ pub(crate) use applied::all_differences;
 pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
+pub(crate) use firmware::firmware_writes;
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub(crate) use timing::settle_time;

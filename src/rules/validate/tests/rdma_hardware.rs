@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::support::{NAMESPACE, TestObject, cluster_of, rules, world};
+use super::support::{NAMESPACE, TestObject, cluster_of, rules};
 use crate::{
     rules::{
-        model::Cluster,
+        model::{Cluster, daemon_settings::DaemonSettings, supported_nics::NicIds},
         rollout::stored::NodeStateSummary,
         validate::ResourceKind::{IbNetwork, Network, NodePolicy, PoolConfig},
     },
@@ -29,7 +29,8 @@ fn servers(count: usize, spec: &Value, status: &Value) -> Cluster {
         objects.push(node_state(NAMESPACE, &name, spec, status));
     }
     let mut cluster = cluster_of(&objects);
-    cluster.set_nic_ids(world().nic_ids().clone());
+    let ids = ["101b", "a2d6", "a2dc"].map(|pf| (pf.to_owned(), format!("15b3 {pf} 101e")));
+    cluster.set_nic_ids(NicIds::parse(&ids.into()).0);
     // The webhook decodes the text of a node state, and the commands have its value.
     let decoded = NodeStateSummary::of(&objects[1]).unwrap().details.host;
     assert_eq!(decoded, cluster.host("gpu-0").cloned().unwrap_or_default());
@@ -87,5 +88,59 @@ fn a_network_must_fit_the_rdma_mode_and_the_link_type() {
             "{modes:?} {found:?}"
         );
         assert!(found.concat().contains(expected), "{modes:?} {found:?}");
+    }
+}
+
+#[test]
+fn a_new_link_type_of_ports_with_a_link_is_the_first_warning() {
+    let status = json!({"syncStatus": "Succeeded", "interfaces": [
+        port("ibp1s0", 1, "IB", "200000 Mb/s"),
+        port("uplink0", 2, "ETH", "100000 Mb/s"),
+        port("uplink1", 3, "ETH", "100000 Mb/s"),
+        port("no-cable", 4, "ETH", "-1 Mb/s"),
+        port("down", 5, "ETH", ""),
+    ]});
+    let cluster = servers(30, &json!({}), &status);
+    let found = warnings(&policy(&json!({"linkType": "ib"})), &cluster);
+    assert!(
+        found[0].starts_with("spec.linkType: is no filter"),
+        "{found:?}"
+    );
+    let ports = "These become IB: uplink0, uplink1 on 30 nodes, such as gpu-0";
+    assert!(found[0].ends_with(ports), "{found:?}");
+    assert!(
+        found.concat().contains("(linkType: ETH -> ib)"),
+        "{found:?}"
+    );
+
+    let selector = json!({"pfNames": ["ibp1s0", "no-cable", "down"]});
+    for harmless in [
+        json!({}),
+        json!({"linkType": "IB", "nicSelector": selector}),
+    ] {
+        let found = warnings(&policy(&harmless), &cluster);
+        assert!(!found.concat().contains("no filter"), "{found:?}");
+    }
+}
+
+#[test]
+fn a_firmware_change_of_a_bluefield_has_the_limit_of_the_dpu_mode() {
+    for (device, num_vfs, disables_mellanox_plugin, is_warned) in [
+        ("a2dc", 4, false, true),
+        ("a2d6", 32, false, true),
+        ("a2dc", 16, false, false),
+        ("a2dc", 4, true, false),
+        ("101b", 4, false, false),
+    ] {
+        let nic = merged(port("p0", 1, "ETH", ""), &json!({"deviceID": device}));
+        let status = json!({"syncStatus": "Succeeded", "interfaces": [nic]});
+        let mut cluster = servers(1, &json!({}), &status);
+        cluster.set_daemon_settings(DaemonSettings {
+            disables_mellanox_plugin,
+            ..DaemonSettings::default()
+        });
+        let found = warnings(&policy(&json!({"numVfs": num_vfs})), &cluster);
+        let has_limit = |it: &String| it.contains("DPU mode") && it.ends_with("p0 on gpu-0");
+        assert_eq!(found.iter().any(has_limit), is_warned, "{device} {found:?}");
     }
 }
