@@ -21,6 +21,7 @@ use crate::{
         drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
         model::ClusterView,
         node::config_daemon::NodeEffect,
+        rollout::firmware_risks::FirmwareRisks,
         validate::node_policy::find_wait,
     },
 };
@@ -34,6 +35,8 @@ pub(crate) struct PlanReport {
     /// The policies and pools that `--prune` counts as deleted.
     pub(super) pruned: Vec<PrunedObject>,
     pub(super) summary: EffectCounts,
+    /// The effects that can be worse than a reboot.
+    warnings: Vec<String>,
     /// The nodes that change, sorted by name.
     pub(super) nodes: Vec<PlannedNode>,
     /// The order in which the nodes drain.
@@ -120,9 +123,12 @@ impl PlanReport {
         notes.extend_from_slice(&state.ignored);
         notes.extend(describe_running_drains(state));
         notes.extend(describe_waiting_policies(state));
+        let rebooted = nodes.iter().filter(|it| it.effect == NodeEffect::Restart);
+        let risks = FirmwareRisks::of_nodes(&state.cluster, rebooted.map(|it| &*it.name));
         Self {
             pruned: Vec::new(),
             summary,
+            warnings: risks.warnings(),
             drains: drains(state, &nodes),
             nodes,
             held: HeldGroup::all(preview.holds()),
