@@ -6,6 +6,7 @@
 
 pub mod annotations;
 pub mod condition;
+pub(crate) mod condition_message;
 pub(crate) mod condition_reason;
 pub mod crd;
 pub(crate) mod event_reason;

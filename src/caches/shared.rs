@@ -9,7 +9,7 @@ use super::{nad_collection::nad_collection, shared_parts::SharedParts};
 use crate::{
     api::{
         API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
-        SriovNetworkPoolConfig, SriovOperatorConfig,
+        SriovNetworkPoolConfig, SriovOperatorConfig, condition_message,
     },
     k8s::{
         apply::{Kind, LiveObject},
@@ -254,7 +254,7 @@ impl Caches {
         }
         blocked
             .into_iter()
-            .map(|(duties, errors)| format!("the operator cannot {duties}: {}", errors.join("; ")))
+            .map(|(duties, errors)| condition_message::blocked_duties(&duties, &errors.join("; ")))
             .collect()
     }
 }

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::published::WebhookConfiguration;
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, SriovOperatorConfig, condition_message,
         webhook_test::{ANSWER, ENTRY_PREFIX, LABEL},
     },
     k8s::call::call,
@@ -50,7 +50,7 @@ impl WebhookTest {
     pub(crate) fn failed(configuration: WebhookConfiguration, error: &str) -> Self {
         Self {
             result: TestResult::Failed,
-            message: format!("the API server cannot call {configuration}: {error}"),
+            message: condition_message::unreachable_webhook(configuration, error),
         }
     }
 

@@ -6,7 +6,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    base::text::{ShortList, shorten},
+    api::condition_message,
+    base::text::shorten,
     k8s::{call::CallError, health::LASTING_AFTER},
 };
 
@@ -65,15 +66,12 @@ impl ReconcileFailures {
 
     /// Returns one warning for each controller that has lasting errors.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        for (duty, keys) in &*self.0.lock() {
-            let mut errors = ShortList::new(1).with_noun("failure");
-            errors.extend(keys.values().filter_map(|key| key.lasting_error.as_ref()));
-            if !errors.is_empty() {
-                warnings.push(format!("the operator cannot {duty}: {}", errors.join(", ")));
-            }
-        }
-        warnings
+        let duties = self.0.lock();
+        let warnings = duties.iter().filter_map(|(duty, keys)| {
+            let errors = keys.values().filter_map(|key| key.lasting_error.as_ref());
+            condition_message::failed_requests(duty, errors)
+        });
+        warnings.collect()
     }
 }
 
@@ -117,6 +115,9 @@ mod tests {
                 failures.warnings(),
                 ["the operator cannot drain nodes: failed to patch Node a: not today"]
             );
+            let warning = failures.warnings().remove(0);
+            let read = condition_message::LastingError::all(&warning).next();
+            assert_eq!(read.unwrap().node, Some("a"));
             failures.forget_key("drain nodes", &"a");
             assert!(!fail());
             assert_eq!(failures.warnings(), [""; 0]);

@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use serde::Deserialize;
 
 use crate::{
-    api::{STARTED_EARLY, WAIT_FOR_CONFIG},
+    api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message},
     base::{
         json_scan::decode_limited,
         text::{one_line, shorten},
@@ -257,10 +257,8 @@ impl FailingPods {
         } else {
             format!("{reason}: {}", one_line(message))
         };
-        let failing = self.failing;
-        let total = self.total;
         let cause = shorten(&cause, MAX_CAUSE_BYTES);
-        let text = format!("{failing} of {total} pods are not ready: {cause}");
+        let text = condition_message::unready_pods(self.failing, self.total, &cause);
         if *fails_at_gate {
             format!("{text}. {GATE_ADVICE}")
         } else {

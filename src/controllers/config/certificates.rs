@@ -11,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
 use super::report::KeyReport;
 use crate::{
-    api::SriovOperatorConfigSpec,
+    api::{SriovOperatorConfigSpec, condition_message::invalid_secret},
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
@@ -117,7 +117,7 @@ impl CertificateReconciler {
             .into_iter()
             .filter_map(|status| Some((status.endpoint.secret, status.unusable?)));
         unusable
-            .map(|(secret, error)| format!("Secret {secret}: {error}"))
+            .map(|(secret, error)| invalid_secret(&secret, error))
             .collect()
     }
 
@@ -237,9 +237,9 @@ impl CertificateReconciler {
                 }
                 None => "no other certificate exists".to_owned(),
             };
-            report.add_warning(format!(
-                "Secret {}: {unusable}; {meanwhile}",
-                status.endpoint.secret
+            report.add_warning(invalid_secret(
+                &status.endpoint.secret,
+                format_args!("{unusable}; {meanwhile}"),
             ));
         }
     }
@@ -310,7 +310,7 @@ impl CertificateReconciler {
         if let Err(error) = certificate.verify(service, Some(bundle), now) {
             let missing = format!("a certificate in Secret {secret} that {variable} verifies");
             report.wait_for("certificates", missing);
-            report.add_warning(format!("Secret {secret}: {error}"));
+            report.add_warning(invalid_secret(secret, error));
         }
     }
 

@@ -20,6 +20,7 @@ use tracing::debug;
 
 use super::ConfigKey;
 use crate::{
+    api::condition_message,
     base::{
         json_scan::decode_limited,
         text::{one_line, shorten},
@@ -60,18 +61,16 @@ const MAX_EVENTS: usize = 20;
 /// The number of Events in memory at the same time. The text of one Event can have 8 MB.
 const EVENTS_PER_PAGE: u32 = 2;
 
-/// Describes the pods that Kubernetes has not created for a DaemonSet of the operator.
-fn describe_missing_pods(live: &LiveObject) -> Option<String> {
+/// Returns the number of pods that Kubernetes has not created for a DaemonSet of the operator, and
+/// the number of all its pods.
+fn count_missing_pods(live: &LiveObject) -> Option<(i32, i32)> {
     let status = live.as_daemon_set()?.status.as_ref()?;
     let desired = status.desired_number_scheduled;
     let created = status.current_number_scheduled.max(status.number_ready);
     if !live.is_managed || created >= desired {
         return None;
     }
-    Some(match created {
-        0 => "has no pods".to_owned(),
-        _ => format!("has no pods on {} of {desired} nodes", desired - created),
-    })
+    Some((desired - created, desired))
 }
 
 /// The problems of the components' pods.
@@ -110,7 +109,7 @@ impl ComponentPods {
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
             move |change| {
-                if change.has_changed(describe_missing_pods) {
+                if change.has_changed(count_missing_pods) {
                     queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
             }
@@ -219,7 +218,7 @@ impl ComponentPods {
             let Some(live) = self.daemon_sets.get(&self.namespace, name) else {
                 continue;
             };
-            let Some(missing) = describe_missing_pods(&live) else {
+            let Some((missing, desired)) = count_missing_pods(&live) else {
                 self.record_complete(component, now);
                 continue;
             };
@@ -230,7 +229,7 @@ impl ComponentPods {
             if is_overdue
                 && let Some(warning) = self.last_warning(DENIED_PODS, name, completed).await
             {
-                let text = format!("DaemonSet {name} {missing}: {warning}");
+                let text = condition_message::missing_pods(name, missing, desired, &warning);
                 findings.failing.push((component, text));
             } else {
                 is_explained = false;

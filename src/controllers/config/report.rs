@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
-use crate::controllers::ReconcileOutcome;
+use crate::{api::condition_message, controllers::ReconcileOutcome};
 
 /// The longest time that a key waits if it asks for another reconcile.
 const LONGEST_REQUEUE: Duration = Duration::from_secs(300);
@@ -43,7 +43,7 @@ impl KeyReport {
 
     /// Adds an error that lasts until somebody changes something. A watch shows the change.
     pub(crate) fn add_lasting_error(&mut self, subject: impl Display, error: impl Display) {
-        push(&mut self.errors, format!("{subject}: {error}"));
+        push(&mut self.errors, condition_message::entry(subject, error));
     }
 
     /// Adds something that is missing and that a watch will show.

@@ -14,6 +14,7 @@ use tracing::debug;
 
 use super::caches::DrainCaches;
 use crate::{
+    api::condition_message,
     base::{
         json_scan::decode_limited,
         text::{ShortList, node_count},
@@ -61,7 +62,7 @@ impl StalledNodes {
     pub(crate) fn message(&self) -> String {
         let mut nodes = ShortList::new(self.listed.len()).with_noun("node");
         for node in &self.listed {
-            nodes.add(|| format!("{}: {}", node.name, node.description));
+            nodes.add(|| condition_message::entry(&node.name, &node.description));
         }
         nodes.add_unlisted(self.count.saturating_sub(self.listed.len()));
         nodes.join("; ")

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Nodes;
-use crate::api::labels::WORKER_LABEL;
+use crate::api::{condition_message, labels::WORKER_LABEL};
 
 /// Returns the node selector of the upstream operator: Linux nodes with the worker label.
 pub fn linux_workers() -> BTreeMap<String, String> {
@@ -50,10 +50,7 @@ pub(crate) fn describe_empty_selection(
         .iter()
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
-    Some(format!(
-        "spec.configDaemonNodeSelector: the config daemon runs on no node, because no node has the labels {}",
-        labels.join(",")
-    ))
+    Some(condition_message::no_daemon_nodes(&labels.join(",")))
 }
 
 #[cfg(test)]

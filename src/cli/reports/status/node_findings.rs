@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
+    api::condition_message::has_entry,
     base::text::{ShortList, node_count, one_line},
     cli::snapshot::{daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable},
     rules::{
@@ -134,7 +135,7 @@ impl NodeFindings {
                     logs.get(node),
                 ));
             } else if let Some(failure) = failure
-                && !describes_node(quoted, node)
+                && !has_entry(quoted, node)
             {
                 by_failure.entry(failure).or_default().push(node);
             }
@@ -173,14 +174,6 @@ impl NodeFindings {
         problems.extend(groups);
         problems
     }
-}
-
-/// Returns true if the message of a condition has an entry `NODE: cause` for this node.
-pub(super) fn describes_node(message: &str, node: &str) -> bool {
-    message
-        .split("; ")
-        .filter_map(|entry| entry.split_once(": "))
-        .any(|(name, _)| name == node)
 }
 
 /// Returns true if the config daemon of a node names an error, in its report or in its log.

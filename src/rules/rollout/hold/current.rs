@@ -6,10 +6,13 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::reason::{Hold, HoldReason};
-use crate::rules::model::{
-    maintenance_window::WindowState,
-    pool::{Pool, selecting_pools},
-    rollout_settings::{PAUSED, RolloutSettings},
+use crate::{
+    api::condition_message::Pause,
+    rules::model::{
+        maintenance_window::WindowState,
+        pool::{Pool, selecting_pools},
+        rollout_settings::RolloutSettings,
+    },
 };
 
 /// The current holds of the pools and the config.
@@ -116,7 +119,11 @@ impl CurrentHold {
             };
         }
         if settings.is_paused {
-            let text = format!("the annotation {PAUSED} of {owner} pauses the rollout");
+            let text = settings
+                .pool
+                .as_deref()
+                .map_or(Pause::Config, Pause::Pool)
+                .message();
             return Self {
                 hold: Some(Hold::paused(text)),
                 ..current

@@ -7,7 +7,7 @@ use super::{
     NodeHold, NodeReadiness, WantedCondition,
 };
 use crate::{
-    api::condition_reason as reason,
+    api::{condition_message::entry, condition_reason as reason},
     base::text::{ShortList, node_count},
 };
 
@@ -69,13 +69,12 @@ impl SelectedNodes {
     ) {
         self.add(name, readiness, hold);
         if readiness.is_degraded {
-            self.first_failure
-                .get_or_insert_with(|| format!("{name}: {text}"));
+            self.first_failure.get_or_insert_with(|| entry(name, text));
         } else if let Some(hold) = readiness.shown_hold(hold) {
             self.lacking
                 .add(|| format!("{name}: the change waits ({})", hold.reason));
         } else if !readiness.is_ready() {
-            self.lacking.add(|| format!("{name}: {text}"));
+            self.lacking.add(|| entry(name, text));
         }
     }
 

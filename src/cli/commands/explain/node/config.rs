@@ -5,6 +5,7 @@ use crate::{
     api::{
         Condition,
         condition::{DRA_DUTY, DRAIN_DUTY, POLICY_DUTY, READY},
+        condition_message::LastingError,
         condition_reason::{UNSUPPORTED_CONFIGURATION, WAITING_FOR_CA_BUNDLE},
     },
     cli::commands::explain::explanation::{Evidence, Explanation},
@@ -15,8 +16,6 @@ use crate::{
 };
 
 const OBJECT: &str = "SriovOperatorConfig default";
-/// The beginning of a lasting error in a condition. The duties of the controllers follow.
-const LASTING_ERROR: &str = "the operator cannot ";
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let config = match facts.config.read() {
@@ -54,11 +53,7 @@ fn is_problem(condition: &Condition) -> bool {
 
 fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
     let stops_node = condition.reason == UNSUPPORTED_CONFIGURATION
-        || condition
-            .message
-            .split(LASTING_ERROR)
-            .skip(1)
-            .any(|error| affects_node(facts, error));
+        || LastingError::all(&condition.message).any(|error| affects_node(facts, &error));
     let text = if stops_node {
         "A problem of the operator can keep changes from the node."
     } else {
@@ -73,29 +68,15 @@ fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
     )
 }
 
-/// Returns true if a lasting error, such as `drain nodes: failed to write Node a: denied`, is about
-/// the node or about a controller that the node needs.
-fn affects_node(facts: &NodeFacts, error: &str) -> bool {
-    let Some((duties, cause)) = error.split_once(": ") else {
-        return false;
-    };
-    match failed_node(cause) {
+/// Returns true if a lasting error is about the node, or about a controller that the node needs.
+fn affects_node(facts: &NodeFacts, error: &LastingError<'_>) -> bool {
+    match error.node {
         Some(node) if node == facts.name => true,
-        // The condition quotes only the first failure, and counts the others.
-        Some(_) if !cause.contains(" more failure") => false,
+        Some(_) if !error.has_more => false,
         _ => needed_duties(facts)
             .iter()
-            .any(|duty| duties.contains(duty)),
+            .any(|duty| error.duties.contains(duty)),
     }
-}
-
-/// Returns the node whose object a failed request names.
-fn failed_node(cause: &str) -> Option<&str> {
-    let (request, _) = cause.split_once(": ")?;
-    let (_, name) = request
-        .split_once(" Node ")
-        .or_else(|| request.split_once(" SriovNetworkNodeState "))?;
-    name.rsplit('/').next()
 }
 
 /// Returns the duties of the controllers on which the node depends now.
@@ -118,6 +99,7 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::condition_message::blocked_duties,
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
             snapshot::readable::Readable,
@@ -143,8 +125,8 @@ mod tests {
             ("write Node worker-0: denied, and 2 more failures", true),
             ("write ConfigMap device-plugin-config: denied", true),
         ] {
-            let message =
-                format!("unknown gate; the operator cannot {POLICY_DUTY}: failed to {error}");
+            let lasting = blocked_duties(POLICY_DUTY, &format!("failed to {error}"));
+            let message = format!("unknown gate; {lasting}");
             let answers = explain(&degraded(&message, 1));
             assert_eq!(answers[0].is_problem, is_problem, "{error}");
             assert!(json!(answers).to_string().contains(error));

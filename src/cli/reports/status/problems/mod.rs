@@ -5,13 +5,17 @@ mod workloads;
 
 use super::{
     certificates::CertificateStatus,
-    node_findings::{describes_node, has_daemon_errors},
+    node_findings::has_daemon_errors,
     report::{ConfigStatus, MirrorPod, PolicyStatus, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
 use crate::{
     api::{
         condition::{DRAINING, NODES_STALLED},
+        condition_message::{
+            has_entry, has_invalid_secret, has_no_daemon_nodes, has_unreachable_webhook,
+            invalid_secret,
+        },
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY,
             WAITING_FOR_CA_BUNDLE,
@@ -32,6 +36,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         kubectl: format!("kubectl -n {}", report.namespace),
         found: Vec::new(),
         quoted_stalls: String::new(),
+        lacks_daemon_nodes: false,
     };
     if !is_installed(report) {
         problems.add(
@@ -78,6 +83,8 @@ struct Problems<'a> {
     found: Vec<StatusProblem>,
     /// The message of the condition `NodesStalled`, if a problem quotes it.
     quoted_stalls: String,
+    /// True if a problem says that the DaemonSet of the config daemon selects no node.
+    lacks_daemon_nodes: bool,
 }
 
 impl Problems<'_> {
@@ -90,18 +97,18 @@ impl Problems<'_> {
         }
     }
 
-    /// Adds a problem that the operator reports too. If a quoted condition has one of the
-    /// `phrases`, that problem gets the remedy instead, so that the fault is shown once.
+    /// Adds a problem that the operator reports too. If `is_in` finds it in a quoted condition,
+    /// that problem gets the remedy instead, so that the fault is shown once.
     fn add_unless_quoted(
         &mut self,
-        phrases: &[&str],
+        is_in: impl Fn(&str) -> bool,
         what: impl Into<String>,
         remedy: impl Into<String>,
     ) {
-        let quoted = self.found.iter_mut().find(|problem| {
-            problem.what.starts_with("the condition ")
-                && phrases.iter().any(|phrase| problem.what.contains(phrase))
-        });
+        let quoted = self
+            .found
+            .iter_mut()
+            .find(|problem| problem.what.starts_with("the condition ") && is_in(&problem.what));
         let Some(quoted) = quoted else {
             return self.add(what, remedy);
         };
@@ -121,7 +128,7 @@ impl Problems<'_> {
         let mut described = nodes
             .states
             .iter()
-            .filter(|node| describes_node(message, &node.name))
+            .filter(|node| has_entry(message, &node.name))
             .peekable();
         described.peek().is_some()
             && described
@@ -131,18 +138,15 @@ impl Problems<'_> {
     /// Returns true if a policy is not ready because of nodes that have their own problem.
     fn repeats_node(&self, policy: &PolicyStatus) -> bool {
         if policy.reason == NO_MATCHING_NODES {
-            return self
-                .found
-                .iter()
-                .any(|problem| problem.what.contains("runs on no node"));
+            let mut found = self.found.iter();
+            return self.lacks_daemon_nodes || found.any(|it| has_no_daemon_nodes(&it.what));
         }
         let Some(nodes) = self.report.nodes.read() else {
             return false;
         };
         matches!(&*policy.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
             && nodes.states.iter().any(|node| {
-                nodes.findings.is_unusable(&node.name)
-                    && describes_node(&policy.message, &node.name)
+                nodes.findings.is_unusable(&node.name) && has_entry(&policy.message, &node.name)
             })
     }
 
@@ -326,7 +330,7 @@ impl Problems<'_> {
             && status.test.result == TestResult::Failed
         {
             self.add_unless_quoted(
-                &["the API server cannot call"],
+                has_unreachable_webhook,
                 &status.test.message,
                 "check the path from the API server to the webhook: firewalls, networkPolicy.webhookClients, and .svc in NO_PROXY of the API server. After an x509 error, compare the clocks",
             );
@@ -367,8 +371,8 @@ impl Problems<'_> {
                 ),
                 _ => "check the issuer of the certificate".to_owned(),
             };
-            let subject = format!("Secret {secret}: ");
-            return self.add_unless_quoted(&[&subject], format!("{subject}{error}"), remedy);
+            let is_in = |message: &str| has_invalid_secret(message, secret);
+            return self.add_unless_quoted(is_in, invalid_secret(secret, error), remedy);
         }
         let (Some(renewal), Some(expires)) = (details.renewal, details.expires) else {
             return;

@@ -2,7 +2,11 @@
 
 use super::Problems;
 use crate::{
-    api::{condition_reason::WAITING_FOR_NODES, node_policy::DEFAULT_POLICY_NAME},
+    api::{
+        condition_message::{has_missing_pods, has_no_daemon_nodes, has_unready_pods},
+        condition_reason::WAITING_FOR_NODES,
+        node_policy::DEFAULT_POLICY_NAME,
+    },
     cli::{
         reports::status::{
             components::{FailingPod, WorkloadStatus},
@@ -26,8 +30,9 @@ impl Problems<'_> {
                 && let Some(labels) = &workload.selects_no_node
                 && !self.awaits_nodes()
             {
+                self.lacks_daemon_nodes = true;
                 self.add_unless_quoted(
-                    &["the config daemon runs on no node"],
+                    has_no_daemon_nodes,
                     format!("{name} runs on no node, because no node has the labels {labels}"),
                     "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
                 );
@@ -61,9 +66,11 @@ impl Problems<'_> {
                     }
                 }
                 let remedy = format!("{} describe {object}", self.kubectl);
-                let failing = format!("{}: {} of ", component.name, desired - ready);
-                let missing = format!("{name} has no pods");
-                self.add_unless_quoted(&[&failing, &missing], what, remedy);
+                let is_in = |message: &str| {
+                    has_unready_pods(message, component.name, desired - ready)
+                        || has_missing_pods(message, name)
+                };
+                self.add_unless_quoted(is_in, what, remedy);
             }
         }
     }
