@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
+    api::condition_message::Pause,
     cli::output::{ColoredText, Report, Shortened},
-    rules::rollout::hold::HoldReason,
 };
 
 /// The most objects that the default output shows.
@@ -17,7 +17,7 @@ const MAX_OBJECTS: usize = 10;
 struct RolloutScreen<'a> {
     result: ColoredText,
     rows: Shortened<(&'a ObjectProgress, ColoredText)>,
-    hint: Option<&'static str>,
+    hint: Option<String>,
 }
 
 impl Report for RolloutReport {
@@ -52,15 +52,19 @@ fn state_text(state: RolloutPhase) -> ColoredText {
     }
 }
 
-fn hint(report: &RolloutReport) -> Option<&'static str> {
-    let has_reason = |reason: &str| report.objects.iter().any(|it| it.reason == reason);
-    if report.state == RolloutPhase::Failed {
-        Some("For the causes and their remedies, run: kubectl sriov status")
-    } else if has_reason(HoldReason::Paused.as_str()) {
-        Some("To end a pause, run: kubectl sriov rollout resume")
-    } else if has_reason("NotReconciled") {
-        Some("To check that the operator runs: kubectl sriov status")
-    } else {
-        None
-    }
+fn hint(report: &RolloutReport) -> Option<String> {
+    let mut objects = report.objects.iter();
+    let pause = objects.clone().find_map(|it| Pause::find(&it.message));
+    let resume = "To end the pause, run: kubectl sriov rollout resume";
+    Some(match pause {
+        _ if report.state == RolloutPhase::Failed => {
+            "For the causes and their remedies, run: kubectl sriov status".to_owned()
+        }
+        Some(Pause::Config) => resume.to_owned(),
+        Some(Pause::Pool(pool)) => format!("{resume} --pool {pool}"),
+        None if objects.any(|it| it.reason == "NotReconciled") => {
+            "To check that the operator runs: kubectl sriov status".to_owned()
+        }
+        None => return None,
+    })
 }

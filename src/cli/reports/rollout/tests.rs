@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::{RolloutPhase::*, *};
 use crate::{
-    cli::snapshot::node::NodesByName,
+    api::condition_message::Pause,
+    cli::{output::Report, snapshot::node::NodesByName},
     rules::rollout::status::{DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes},
     testing::object,
 };
@@ -210,4 +211,25 @@ fn each_step_has_one_short_line() {
         failed.step_lines(&none),
         ["fast: 0/1 ready, failing (SomeNodesFailed)"]
     );
+}
+
+#[test]
+fn only_a_pause_by_the_annotation_gets_the_advice_to_resume() {
+    let invalid = "the rollout waits until you correct an annotation of pool a: x".to_owned();
+    for (text, end) in [
+        (Pause::Config.message(), "rollout resume\n"),
+        (Pause::Pool("a").message(), "rollout resume --pool a\n"),
+        (invalid, "of pool a: x\n"),
+    ] {
+        let mut nodes = SelectedNodes::default();
+        let hold = NodeHold {
+            reason: HoldReason::Paused.as_str(),
+            text: &text,
+        };
+        nodes.add("a", readiness(&DaemonReport::Applied), Some(hold));
+        let mut report = RolloutReport::default();
+        report.add_policy(&policy(&nodes, None));
+        let screen = report.text(false).unwrap();
+        assert!(screen.ends_with(end), "{screen}");
+    }
 }
