@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use kube::ResourceExt;
 use serde::Deserialize;
 
@@ -17,7 +17,7 @@ use crate::{
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
-        pod::{container_statuses, is_creating, waiting_cause},
+        pod::{container_statuses, is_crashing, is_creating, is_error, waiting_cause},
     },
     rules::render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
 };
@@ -25,9 +25,6 @@ use crate::{
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to
 /// False. A rolling update and a new node need some time.
 const GRACE: Duration = Duration::from_secs(60);
-/// A container that crashes again within this time is in a crash loop. The kubelet uses the same
-/// time.
-const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The longest reason and message of a pod, in bytes.
 pub(super) const MAX_CAUSE_BYTES: usize = 300;
 /// The init container of the device plugin, which runs the image of the config daemon.
@@ -185,24 +182,6 @@ impl PodHealth {
     }
 }
 
-/// Returns whether the container has restarted several times, and its last run was short and ended
-/// with an error.
-fn is_crashing(container: &ContainerStatus) -> bool {
-    let last = container
-        .last_state
-        .as_ref()
-        .and_then(|state| state.terminated.as_ref());
-    container.restart_count > 1
-        && last.is_some_and(|last| {
-            let started = last.started_at.as_ref();
-            let finished = last.finished_at.as_ref();
-            let ran = started
-                .zip(finished)
-                .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
-            is_error(last) && ran.is_none_or(|ran| ran < CRASH_LOOP)
-        })
-}
-
 /// Returns whether the last run of a container ended with an error, or its command could not start.
 fn has_failed(container: &ContainerStatus) -> bool {
     let mut states = container.state.iter().chain(&container.last_state);
@@ -213,16 +192,6 @@ fn has_failed(container: &ContainerStatus) -> bool {
             waiting.and_then(|waiting| waiting.reason.as_deref()),
             Some("CrashLoopBackOff" | "CreateContainerError" | "RunContainerError")
         )
-}
-
-fn is_error(end: &ContainerStateTerminated) -> bool {
-    // A reboot of the node ends each container with an error, for which the container runtime knows
-    // no reason.
-    let is_reboot = matches!(
-        end.reason.as_deref(),
-        Some("Unknown" | "ContainerStatusUnknown")
-    );
-    end.exit_code != 0 && !is_reboot
 }
 
 /// The pods of one component that are not ready.

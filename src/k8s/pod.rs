@@ -1,14 +1,18 @@
 //! Finds out which pods belong to a workload or a node, and why a pod does not run.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodStatus};
 
 use crate::base::text::{one_line, shorten};
 
 /// The longest reason of a pod, in bytes.
 const MAX_REASON_BYTES: usize = 200;
+
+/// A container that crashes again within this time is in a crash loop. The kubelet uses the same
+/// time.
+const CRASH_LOOP: Duration = Duration::from_secs(600);
 
 /// The reason of a container that waits for its first start.
 pub(crate) const CREATING: &str = "ContainerCreating";
@@ -112,6 +116,35 @@ pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
         .map(|part| one_line(part))
         .collect();
     Some(shorten(&parts.join(": "), MAX_REASON_BYTES).into_owned())
+}
+
+/// Returns whether the container has restarted several times, and its last run was short and ended
+/// with an error.
+pub(crate) fn is_crashing(container: &ContainerStatus) -> bool {
+    let last = container
+        .last_state
+        .as_ref()
+        .and_then(|state| state.terminated.as_ref());
+    container.restart_count > 1
+        && last.is_some_and(|last| {
+            let started = last.started_at.as_ref();
+            let finished = last.finished_at.as_ref();
+            let ran = started
+                .zip(finished)
+                .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
+            is_error(last) && ran.is_none_or(|ran| ran < CRASH_LOOP)
+        })
+}
+
+/// Returns true if a container has ended with an error of its own.
+pub(crate) fn is_error(end: &ContainerStateTerminated) -> bool {
+    // A reboot of the node ends each container with an error, for which the container runtime knows
+    // no reason.
+    let is_reboot = matches!(
+        end.reason.as_deref(),
+        Some("Unknown" | "ContainerStatusUnknown")
+    );
+    end.exit_code != 0 && !is_reboot
 }
 
 /// Returns a time at which a pod had its present sandbox, and thus its interfaces.

@@ -3,7 +3,10 @@
 use kube::ResourceExt;
 use serde_json::Value;
 
-use super::facts::{NodeFacts, name_of};
+use super::{
+    facts::{NodeFacts, name_of},
+    plugin,
+};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, WAIT_FOR_CONFIG},
     base::field_error::annotation_path,
@@ -33,6 +36,9 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let Some(judged) = facts.judged() else {
         return Vec::new();
     };
+    if !plugin::explain(facts).is_empty() {
+        return Vec::new();
+    }
     let is_new = facts
         .pod(DEVICE_PLUGIN)
         .is_some_and(|pod| is_pod_new(pod, facts.now));

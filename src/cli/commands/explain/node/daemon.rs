@@ -2,7 +2,10 @@
 
 use kube::ResourceExt;
 
-use super::facts::{NodeFacts, name_of};
+use super::{
+    crashes::explain_crashes,
+    facts::{NodeFacts, name_of},
+};
 use crate::{
     caches::node_selector,
     cli::{
@@ -77,6 +80,9 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
             facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),
         ));
     };
+    if let Some(crashes) = explain_crashes(facts, pod, "config daemon") {
+        return Some(crashes);
+    }
     let name = name_of(pod);
     let reason = why_not_running(pod)?;
     let is_new = is_pod_new(pod, facts.now);

@@ -16,7 +16,7 @@ use crate::{
         snapshot::{
             daemon_log::DaemonLog,
             judged_node::{NodeContext, NodeWithVerdict},
-            node::resource_prefix,
+            node::{is_pod_new, resource_prefix},
             readable::Readable,
         },
     },
@@ -102,6 +102,11 @@ impl NodeFacts {
     /// Returns the pod of a DaemonSet for this node.
     pub(super) fn pod(&self, app: &str) -> Option<&Pod> {
         find_pod(self.pods.read()?, app, &self.name)
+    }
+
+    /// Returns true if a pod is being replaced, or is too young to have done its work.
+    pub(super) fn is_new(&self, pod: &Pod) -> bool {
+        is_pod_new(pod, self.now)
     }
 
     /// Returns the settings of the node that differ from the spec of its node state.

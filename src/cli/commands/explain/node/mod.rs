@@ -4,6 +4,7 @@ mod allocatable;
 mod allocation;
 mod applied;
 mod config;
+mod crashes;
 mod daemon;
 mod drain;
 mod facts;
@@ -12,6 +13,7 @@ mod hardware;
 mod held;
 mod link;
 mod operator;
+mod plugin;
 mod policies;
 mod progress;
 mod read;
@@ -22,15 +24,17 @@ mod tests;
 pub(crate) use self::facts::NodeFacts;
 use super::explanation::Explanation;
 
-/// The questions, in the order of the answers. To add a question, add a file and its function here.
+/// The questions, in the order of the answers, so that a cause comes before its consequences. To
+/// add a question, add a file and its function here.
 const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     operator::explain,
     config::explain,
     ready::explain,
     held::explain,
     daemon::explain,
-    progress::explain,
     hardware::explain,
+    plugin::explain,
+    progress::explain,
     allocation::explain,
     drain::explain,
     applied::explain,

@@ -130,6 +130,14 @@ pub(super) fn change_node(facts: &mut NodeFacts, change: impl FnOnce(&mut Value)
     facts.judge();
 }
 
+pub(super) fn change_pod(facts: &mut NodeFacts, name: &str, change: impl FnOnce(&mut Value)) {
+    let mut pods: Vec<Value> = object(json!(facts.pods.read()));
+    let pod = pods.iter_mut().find(|pod| pod["metadata"]["name"] == name);
+    change(pod.unwrap());
+    facts.pods = Readable::Read(object(json!(pods)));
+    facts.judge();
+}
+
 /// Asserts that the first answer is a problem, and that the answer contains all these texts.
 #[track_caller]
 pub(super) fn problem(explanations: &[Explanation], said: &[&str]) {
