@@ -1,10 +1,13 @@
 //! Checks that the config daemon runs on the node.
 
+use std::collections::BTreeMap;
+
 use kube::ResourceExt;
 
 use super::{
     crashes::explain_crashes,
     facts::{NodeFacts, name_of},
+    labels::explain_unselected,
 };
 use crate::{
     caches::node_selector,
@@ -31,41 +34,27 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
     };
     let labels = facts.node()?.labels();
     let selector = node_selector(daemon_set).into_iter().flatten();
-    let missing: Vec<String> = selector
+    let unmatched: BTreeMap<&str, &str> = selector
         .filter(|(key, value)| labels.get(*key) != Some(*value))
-        .map(|(key, value)| format!("{key}={value}"))
+        .map(|(key, value)| (&**key, &**value))
         .collect();
-    if !missing.is_empty() {
-        let selector = "spec.template.spec.nodeSelector";
+    if !unmatched.is_empty() {
+        let wanted = unmatched
+            .iter()
+            .map(|(key, value)| format!("{key}={value}"));
+        let wanted = wanted.collect::<Vec<_>>().join(",");
+        let selector = Evidence::new(&object, "spec.template.spec.nodeSelector", wanted);
         let is_control_plane = labels
             .keys()
             .any(|key| Nodes::CONTROL_PLANE_LABELS.contains(&key.as_str()));
         if is_control_plane && facts.state().is_none() {
             return Some(Explanation::information(
                 "The config daemon does not run on this node of the control plane, which is normal.",
-                vec![Evidence::new(&object, selector, missing.join(","))],
+                vec![selector],
                 "sriov-operator nics".to_owned(),
             ));
         }
-        // The label of a driver container is missing after each boot, and the rollout waits for its
-        // return.
-        let is_away = facts
-            .judged()
-            .is_some_and(|node| node.state.is_daemon_away() && node.verdict.is_in_rollout());
-        return Some(Explanation::new(
-            !is_away,
-            "The config daemon does not run on the node, because the node lacks a label. Label the node, or change \
-             spec.configDaemonNodeSelector of the SriovOperatorConfig.",
-            vec![
-                Evidence::new(&object, selector, missing.join(",")),
-                Evidence::new(&facts.node_name(), "metadata.labels", "without this label"),
-            ],
-            format!(
-                "kubectl label --overwrite node {} {}",
-                facts.name,
-                missing.join(" ")
-            ),
-        ));
+        return Some(explain_unselected(facts, &unmatched, selector));
     }
     facts.pods.read()?;
     let Some(pod) = facts.pod(CONFIG_DAEMON) else {

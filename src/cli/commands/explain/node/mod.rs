@@ -11,6 +11,7 @@ mod facts;
 mod guids;
 mod hardware;
 mod held;
+mod labels;
 mod link;
 mod operator;
 mod plugin;

@@ -55,6 +55,7 @@ impl NodeFacts {
             state,
             config: snapshot.one(Part::Config).await,
             policies: snapshot.all(Part::POLICIES).await,
+            pools: snapshot.all(Part::POOLS).await,
             daemon_set: snapshot.one(Part::ConfigDaemon).await,
             plugin_config: snapshot.all(Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {

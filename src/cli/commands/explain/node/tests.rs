@@ -43,6 +43,7 @@ pub(super) fn facts() -> NodeFacts {
         held: None,
         config: Readable::Read(Some(object(json!({"metadata": {}, "spec": {}})))),
         is_operator_stopped: false,
+        pools: Readable::Read(Vec::new()),
         pod_problems: Vec::new(),
         now,
         name: "worker-1".to_owned(),
