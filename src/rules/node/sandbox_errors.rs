@@ -7,6 +7,11 @@ use super::config_daemon::known_errors::KnownError;
 /// rdma-cni. The first one whose text a message contains applies.
 const SANDBOX_ERRORS: &[KnownError] = &[
     KnownError {
+        text: "failed to find plugin \"multus",
+        cause: "The container runtime searches another directory than the one into which Multus is installed",
+        remedy: "Let bin_dir of containerd, or plugin_dirs of CRI-O, name the directory of Multus. It is usually /opt/cni/bin, but the containerd of Debian uses /usr/lib/cni",
+    },
+    KnownError {
         text: "failed to find plugin",
         cause: "The directory of the CNI plugins on the node lacks a plugin that the network names",
         remedy: "Install the plugin, for example that of spec.ipam. For the plugins of the operator, set SRIOV_CNI_BIN_PATH to the directory that Multus uses",

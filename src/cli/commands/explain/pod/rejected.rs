@@ -10,19 +10,30 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if facts.phase() != "Failed" {
         return Vec::new();
     }
-    let text = if reason == Some("UnexpectedAdmissionError") {
-        "The node rejected the pod, because a device was not available."
+    let text = match reason {
+        Some("UnexpectedAdmissionError") => {
+            "The node rejected the pod, because a device was not available."
+        }
+        Some("TopologyAffinityError") => {
+            "The node rejected the pod, because no NUMA node has its VFs together with its CPUs and \
+             memory. The scheduler does not know this, so a new pod can fail too. Request less, or \
+             offer VFs on each NUMA node. If the pod can use the VFs of any NUMA node, set \
+             excludeTopology: true in the policy."
+        }
+        _ => "The pod has failed.",
+    };
+    let mut owners = facts.pod.metadata.owner_references.iter().flatten();
+    let remedy = if owners.any(|owner| owner.controller == Some(true)) {
+        "Delete it. Its controller creates a new one."
     } else {
-        "The pod has failed."
+        "It has no controller, so delete it and create it again."
     };
     let message = status.and_then(|status| status.message.as_deref());
     let fields = [("status.reason", reason), ("status.message", message)]
         .into_iter()
         .filter_map(|(field, value)| Some(Evidence::message(&facts.object(), field, value?)));
     vec![Explanation::problem(
-        &format!(
-            "{text} It does not start again. Delete it, so that its controller creates a new one."
-        ),
+        &format!("{text} This pod does not start again. {remedy}"),
         fields.chain(stopped_containers(facts)).collect(),
         facts.kubectl(&format!("delete pod {}", facts.name)),
     )]
@@ -42,10 +53,28 @@ mod tests {
         change_pod(&mut facts, |pod| {
             pod["status"] = json!({"phase": "Failed", "reason": "UnexpectedAdmissionError", "message": "no devices"});
         });
-        problem(&explain(&facts), &["no devices", "delete pod app"]);
+        problem(
+            &explain(&facts),
+            &["no devices", "create it again", "delete pod app"],
+        );
         change_pod(&mut facts, |pod| {
             pod["status"]["reason"] = json!("OutOfopenshift.io/fast");
         });
         problem(&explain(&facts), &["has failed", "OutOfopenshift.io/fast"]);
+    }
+
+    #[test]
+    fn a_pod_that_fits_no_numa_node_needs_more_than_a_successor() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| {
+            pod["status"] = json!({"phase": "Failed", "reason": "TopologyAffinityError"});
+            pod["metadata"]["ownerReferences"] = json!([
+                {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "a", "uid": "1", "controller": true},
+            ]);
+        });
+        problem(
+            &explain(&facts),
+            &["NUMA", "excludeTopology", "Its controller"],
+        );
     }
 }
