@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tokio::time::Instant;
 
 use crate::base::text::{one_line, shorten};
 
@@ -45,6 +46,26 @@ impl FailureCause {
             what: shorten(&one_line(what.as_ref()), MAX_TEXT_BYTES).into_owned(),
             remedy: remedy.into(),
         }
+    }
+}
+
+/// The first of several failures in a row with the same cause. Their messages differ, for example
+/// in the ID of the sandbox, so the progress shows only this one.
+pub(super) struct LastingFailure {
+    cause: FailureCause,
+    pub(super) since: Instant,
+    pub(super) what: String,
+}
+
+impl LastingFailure {
+    /// Replaces `known` if the failure has another cause.
+    pub(super) fn follow<'a>(known: &'a mut Option<Self>, failure: &TestFailure) -> &'a Self {
+        known.take_if(|known| known.cause != failure.cause);
+        known.get_or_insert_with(|| Self {
+            cause: failure.cause,
+            since: Instant::now(),
+            what: failure.what.clone(),
+        })
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::{
-    failure::{FailureCause, TestFailure, TestVerdict},
+    failure::{FailureCause, LastingFailure, TestFailure, TestVerdict},
     manifest::{CONTAINER, PodPlacement, PodRole, PodTemplate},
     network::TestedNetwork,
     observed::ObservedPod,
@@ -60,7 +60,7 @@ impl TestRun<'_> {
             .cloned()
             .map_or(PodPlacement::Anywhere, PodPlacement::On);
         self.start_pod(&placement).await?;
-        let mut failing: Option<(FailureCause, Instant)> = None;
+        let mut failing: Option<LastingFailure> = None;
         loop {
             tokio::select! {
                 Some(signal) = self.signals.recv() => return Ok(TestOutcome::Interrupted(signal)),
@@ -71,13 +71,11 @@ impl TestRun<'_> {
             let step = match verdict::judge(self.network, &self.observed) {
                 TestVerdict::Failed(failure) => return Ok(TestOutcome::Failed(failure)),
                 TestVerdict::Failing(failure, limit) => {
-                    let same = failing.filter(|(cause, _)| *cause == failure.cause);
-                    let since = same.map_or_else(Instant::now, |(_, since)| since);
-                    if is_late || since.elapsed() >= limit {
+                    let lasting = LastingFailure::follow(&mut failing, &failure);
+                    if is_late || lasting.since.elapsed() >= limit {
                         return Ok(TestOutcome::Failed(failure));
                     }
-                    failing = Some((failure.cause, since));
-                    format!("waiting, because this can be temporary: {}", failure.what)
+                    format!("waiting, because this can be temporary: {}", lasting.what)
                 }
                 TestVerdict::Passed if self.can_miss_lost_link(started) => {
                     "waiting for the next report about the link of the NIC".to_owned()

@@ -137,7 +137,7 @@ impl VerifyReport {
                 "the interface that the packets left through, because Linux before 5.7 does not let a pod choose it".to_owned(),
             );
         }
-        if network.ipam.as_deref() == Some("host-local") {
+        if network.ipam.as_deref() == Some("host-local") && responder.node() != sender.node() {
             self.warnings.push(
                 "host-local assigns the same range on each node, so pods on two nodes can get the same address".to_owned(),
             );

@@ -9,10 +9,7 @@ use super::{
     network::TestedNetwork,
     observed::{NodeSupply, ObservedPod},
 };
-use crate::{
-    k8s::event_time::{last_seen, occurrences},
-    rules::node::sandbox_errors,
-};
+use crate::{k8s::event_time::last_seen, rules::node::sandbox_errors};
 
 /// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs
 /// for a moment.
@@ -21,8 +18,6 @@ const SCHEDULED_WITHIN: Duration = Duration::from_secs(15);
 const KNOWN_ERROR_WITHIN: Duration = Duration::from_secs(15);
 /// The same time for other errors. On a busy node, the first attempts can run into time limits.
 const UNKNOWN_ERROR_WITHIN: Duration = Duration::from_secs(120);
-/// The number of failed attempts after which an error counts as permanent.
-const MAX_ATTEMPTS: u32 = 5;
 /// The time for which the kubelet may retry to pull the image.
 const PULLED_WITHIN: Duration = Duration::from_secs(30);
 /// The error of sriov-cni if the IPAM plugin returns no address.
@@ -115,10 +110,6 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
     }
     let is_failure = |event: &&Event| event.reason.as_deref() == Some("FailedCreatePodSandBox");
     let failures = pod.events.iter().filter(is_failure);
-    let attempts = failures
-        .clone()
-        .map(|event| occurrences(event).1)
-        .fold(0, u32::saturating_add);
     let message = failures.max_by_key(|event| last_seen(event))?;
     let message = message.message.as_deref()?;
     let node = pod.node();
@@ -136,7 +127,7 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
         let failure = FailureCause::CniError.with(what, remedy);
         (failure, UNKNOWN_ERROR_WITHIN)
     };
-    Some(if attempts >= MAX_ATTEMPTS || limit.is_zero() {
+    Some(if limit.is_zero() {
         TestVerdict::Failed(failure)
     } else {
         TestVerdict::Failing(failure, limit)

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    failure::{FailureCause, FailureCause::*, TestVerdict},
+    failure::{FailureCause, FailureCause::*, LastingFailure, TestVerdict},
     manifest::CONTAINER,
     network::{NetworkName, TestedNetwork},
     observed::{NodeSupply, ObservedPod},
@@ -101,11 +101,11 @@ fn a_test_on_one_node_says_what_it_did_not_cover() {
         let text = report.text(false).unwrap();
         assert_eq!(report.not_covered.is_empty(), is_complete, "{text}");
         assert_eq!(text.contains("inside the NIC"), !is_complete, "{text}");
+        assert_eq!(text.contains("Warning: host-local"), is_complete, "{text}");
         for said in [
             "Network default/fast passed",
             "p    a     ens1  0000:01:10.0  192.0.2.1  9000",
             "192.0.2.1  yes      9000 bytes    9000 bytes",
-            "Warning: host-local",
         ] {
             assert!(text.contains(said), "{said:?} is not in\n{text}");
         }
@@ -239,7 +239,7 @@ fn a_pod_without_a_node_is_explained_by_the_nodes() {
 }
 
 #[test]
-fn a_cni_error_is_final_after_several_attempts() {
+fn a_cni_error_is_final_only_after_some_time() {
     let event = |message: &str, count: u32| {
         object(
             json!({"metadata": {}, "involvedObject": {}, "reason": "FailedCreatePodSandBox", "message": message, "count": count}),
@@ -248,17 +248,33 @@ fn a_cni_error_is_final_after_several_attempts() {
     let mut pods = [pending("a", json!({}))];
     for (message, cause, said) in [
         ("failed to find plugin \"x\"", CniError, "lacks a plugin"),
+        ("failed to find plugin \"multus\"", CniError, "/usr/lib/cni"),
+        ("VF ibs1v0 GUID is not valid", CniError, "has no GUID"),
         ("IPAM plugin returned missing IP config", NoAddress, "--ips"),
         ("deadline exceeded", CniError, "deadline exceeded"),
     ] {
         pods[0].events = vec![event(message, 1)];
         assert_fails(&pods, cause, said);
     }
-    assert!(matches!(judge(&network(), &pods), TestVerdict::Failing(..)));
-    pods[0].events.push(event("deadline exceeded", 4));
-    assert!(matches!(judge(&network(), &pods), TestVerdict::Failed(_)));
+    // The kubelet makes this many attempts while Multus restarts.
+    pods[0].events.push(event("deadline exceeded", 10));
+    let verdict = judge(&network(), &pods);
+    assert!(matches!(verdict, TestVerdict::Failing(_, limit) if limit.as_secs() == 120));
     pods[0].pod.metadata = responder().pod.metadata;
     assert!(matches!(judge(&network(), &pods), TestVerdict::Waiting(_)));
+}
+
+#[test]
+fn the_progress_shows_each_cause_once() {
+    let mut known = None;
+    for (cause, what, shown) in [
+        (CniError, "sandbox 1", "sandbox 1"),
+        (CniError, "sandbox 2", "sandbox 1"),
+        (ImagePullFailed, "no image", "no image"),
+    ] {
+        let lasting = LastingFailure::follow(&mut known, &cause.with(what, ""));
+        assert_eq!(lasting.what, shown);
+    }
 }
 
 #[test]
