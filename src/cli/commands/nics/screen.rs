@@ -21,6 +21,8 @@ struct NicScreen<'a> {
     other_nodes: Vec<String>,
     /// The steps for a NIC that is missing.
     help: Option<&'static str>,
+    /// True if no config daemon has reported yet, so that a missing NIC means nothing.
+    is_early: bool,
 }
 
 #[derive(Serialize)]
@@ -57,7 +59,9 @@ impl Report for NicReport {
                 )
             });
         }
+        let is_early = self.groups.is_empty() && self.nodes_without_nics.is_empty();
         NicScreen {
+            is_early,
             groups: Shortened::new(groups, MAX_GROUPS, is_wide)
                 .map(|group| group_table(group, is_wide)),
             other_nodes: other_nodes(self, is_wide),

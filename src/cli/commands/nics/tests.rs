@@ -224,3 +224,17 @@ async fn a_shortened_list_begins_with_the_node_that_has_lost_its_link() {
     assert!(text.starts_with("1 node: f\n"), "{text}");
     assert!(text.contains("and 1 more group, which"), "{text}");
 }
+
+#[tokio::test]
+async fn before_the_first_report_the_advice_is_to_wait() {
+    for (state, is_early) in [
+        (Value::Null, true),
+        (json!({"spec": {}}), true),
+        (json!({"status": {"syncStatus": "Succeeded"}}), false),
+    ] {
+        let report = list(&cluster(&[("a", state)]), &[]).await.unwrap();
+        let text = report.text(false).unwrap();
+        assert_eq!(text.contains("Wait, and run"), is_early, "{text}");
+        assert_eq!(text.contains("supportedExtraNICs"), !is_early, "{text}");
+    }
+}
