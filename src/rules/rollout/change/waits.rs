@@ -51,7 +51,9 @@ pub(crate) struct Absence {
 impl Absence {
     fn new(reason: WaitReason, text: String, limit: Option<Duration>) -> Self {
         let text = match limit.map(format_duration) {
-            Some(limit) => format!("{text}, and the node changes unless it returns within {limit}"),
+            Some(limit) => format!(
+                "{text}, and the node changes unless it returns within {limit}, which can evict its pods"
+            ),
             None => text,
         };
         let wait = NodeWait {

@@ -282,7 +282,11 @@ impl NodeVerdict {
     }
 
     fn finished_text(&self, node: &NodeSummary, state: &NodeStateSummary) -> Cow<'static, str> {
-        let mut text = self.text.clone();
+        // After a boot, the report is older than the NICs, so it proves no settings.
+        let mut text = match &*self.missing {
+            [] => self.text.clone(),
+            missing => format!("the node does not offer {} yet", missing.join(", ")).into(),
+        };
         let mode = node.allocation().mode;
         if let Some(problem) = node.allocation_problem() {
             text = format!("{text}, and the node keeps {mode}: {problem}").into();
@@ -290,12 +294,9 @@ impl NodeVerdict {
             text = format!("{text}, and the node uses {mode}").into();
         }
         if !self.missing.is_empty() {
-            text = format!(
-                "{text}, but the node does not offer {} yet",
-                self.missing.join(", ")
-            )
-            .into();
-        } else if let Some(nics) = &state.details.without_link {
+            return text;
+        }
+        if let Some(nics) = &state.details.without_link {
             text = format!("{text}, but {nics} has no link").into();
         } else if let Some(nics) = &state.details.without_guids {
             text = format!("{text}, but VFs of {nics} have no GUID").into();

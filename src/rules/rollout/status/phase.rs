@@ -143,7 +143,7 @@ impl NodePhase {
             Self::Offering => (
                 "Offering",
                 Timeout(Self::NotOffered),
-                "the NICs have the settings of the policies",
+                "the node does not offer its resources yet",
             ),
             Self::Ready => ("Ready", Open, "the NICs have the settings of the policies"),
             // A ready Node. `Ready` names the cause at once.

@@ -24,7 +24,7 @@ pub struct SelectedNodes {
     listed: ShortList,
     /// The cause of the first degraded node.
     first_failure: Option<String>,
-    /// The first of the other nodes that are not ready, each with what it lacks.
+    /// The first of the other nodes that are neither ready nor held, each with what it lacks.
     lacking: ShortList,
     held: BTreeMap<&'static str, HeldCount>,
 }
@@ -70,10 +70,7 @@ impl SelectedNodes {
         self.add(name, readiness, hold);
         if readiness.is_degraded {
             self.first_failure.get_or_insert_with(|| entry(name, text));
-        } else if let Some(hold) = readiness.shown_hold(hold) {
-            self.lacking
-                .add(|| format!("{name}: the change waits ({})", hold.reason));
-        } else if !readiness.is_ready() {
+        } else if !readiness.is_ready() && readiness.shown_hold(hold).is_none() {
             self.lacking.add(|| entry(name, text));
         }
     }
@@ -137,8 +134,9 @@ impl SelectedNodes {
         if self.matched == 0 {
             return "no node that runs the config daemon has the selected labels".to_owned();
         }
+        let verb = if self.matched == 1 { "is" } else { "are" };
         let mut texts = vec![format!(
-            "{} of {} are ready",
+            "{} of {} {verb} ready",
             self.ready,
             node_count(self.matched)
         )];
@@ -295,6 +293,19 @@ mod tests {
         assert_eq!(
             nodes.progress_text(),
             "1 node is being configured; 2 nodes wait for their drains; 1 node waits: pool a is paused"
+        );
+    }
+
+    #[test]
+    fn a_message_fits_the_number_of_nodes_and_names_a_hold_once() {
+        assert_eq!(nodes("r").text(), "1 of 1 node is ready");
+        let mut held = SelectedNodes::default();
+        for name in ["a", "b"] {
+            held.add_with_text(name, NodeReadiness::UNCHECKED, Some(PAUSED), "no spec");
+        }
+        assert_eq!(
+            held.text(),
+            "0 of 2 nodes are ready; 2 nodes wait: pool a is paused"
         );
     }
 }

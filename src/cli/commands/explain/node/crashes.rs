@@ -74,6 +74,8 @@ mod tests {
             state["status"]["conditions"] = json!([condition("Phase", "True", "Offering", "")]);
         });
         assert_eq!(facts.judged().unwrap().verdict.phase, NodePhase::Offering);
+        let text = &facts.judged().unwrap().verdict.text;
+        assert_eq!(text, "the node does not offer fast yet");
         assert!(explain(&facts).iter().all(|it| !it.is_problem));
         for state in [
             json!({"waiting": {"reason": "CrashLoopBackOff"}}),
