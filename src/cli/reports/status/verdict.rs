@@ -12,6 +12,7 @@ use crate::{
         reports::rollout::{RolloutPhase, RolloutReport, by_name},
         snapshot::readable::Readable,
     },
+    rules::rollout::hold::WaitReason,
 };
 
 pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {
@@ -36,7 +37,13 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
     let first = rollout
         .deciding()
         .next()
-        .map(|it| short(&it.line()))
+        .map(|it| match it.state {
+            // The rows about the waiting nodes have the whole text.
+            RolloutPhase::Waiting if WaitReason::parse(&it.reason).is_some() => {
+                format!("the change of {} waits ({})", it.object, it.reason)
+            }
+            _ => short(&it.line()),
+        })
         .unwrap_or_default();
     let mut workloads = report
         .components

@@ -1,12 +1,12 @@
-//! Finds the problems of an installation, and says what the user can do. The most important
-//! problems come first. A part that the user may not read is no problem.
+//! Finds the problems of an installation, and says what the user can do. A cause comes before
+//! its consequences. A part that the user may not read is no problem.
 
 mod workloads;
 
 use super::{
     certificates::CertificateStatus,
     node_findings::has_daemon_errors,
-    report::{ConfigStatus, MirrorPod, PolicyStatus, StatusProblem, StatusReport},
+    report::{MirrorPod, PolicyStatus, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
 use crate::{
@@ -50,7 +50,9 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
     }
     problems.check_mirror_pods();
     problems.check_config();
+    problems.check_stopped_operator();
     problems.check_leader();
+    problems.check_conditions();
     for webhook in &report.webhooks {
         problems.check_webhook(webhook);
     }
@@ -191,8 +193,8 @@ impl Problems<'_> {
                 ),
                 "create it, or name the namespace of the operator with --namespace",
             ),
-            Readable::Read(Some(config)) => match config.deleting_since {
-                Some(since) => {
+            Readable::Read(Some(config)) => {
+                if let Some(since) = config.deleting_since {
                     let finalizers = config.finalizers.join(", ");
                     let leader = self.report.leader.read().and_then(Option::as_ref);
                     let remedy = if leader.is_some_and(|leader| leader.in_force) {
@@ -205,12 +207,15 @@ impl Problems<'_> {
                         remedy,
                     );
                 }
-                None => self.check_conditions(config),
-            },
+            }
         }
     }
 
-    fn check_conditions(&mut self, config: &ConfigStatus) {
+    fn check_conditions(&mut self) {
+        let config = self.report.config.read().and_then(Option::as_ref);
+        let Some(config) = config.filter(|config| config.deleting_since.is_none()) else {
+            return;
+        };
         let kubectl = self.kubectl.clone();
         let condition = |type_: &str| config.conditions.iter().find(|it| it.type_ == type_);
         let Some(ready) = condition("Ready") else {
@@ -326,7 +331,14 @@ impl Problems<'_> {
     }
 
     fn check_webhook_test(&mut self) {
+        // Without a pod, each call fails, and the advice about the network would mislead.
+        let lacks_pod = self.report.webhooks.iter().any(|webhook| {
+            let backend = webhook.served_by.read();
+            matches!(webhook.registered, Readable::Read(Some(_)))
+                && backend.is_some_and(|backend| backend.ready == 0)
+        });
         if let Some(status) = &self.report.webhook_test
+            && !lacks_pod
             && status.test.result == TestResult::Failed
         {
             self.add_unless_quoted(

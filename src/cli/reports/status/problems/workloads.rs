@@ -9,7 +9,7 @@ use crate::{
     },
     cli::{
         reports::status::{
-            components::{FailingPod, WorkloadStatus},
+            components::{ComponentStatus, FailingPod, WorkloadStatus},
             replicas::MisplacedPod,
         },
         snapshot::readable::Readable,
@@ -18,60 +18,74 @@ use crate::{
 };
 
 impl Problems<'_> {
+    /// Checks the operator before the parts that depend on it, if no replica is ready.
+    pub(super) fn check_stopped_operator(&mut self) {
+        for component in &self.report.components {
+            let workload = component.workload.read().and_then(Option::as_ref);
+            if component.name == "operator" && workload.is_some_and(|it| it.ready == 0) {
+                self.check_component(component);
+            }
+        }
+    }
+
     pub(super) fn check_components(&mut self) {
         for component in &self.report.components {
-            let Readable::Read(Some(workload)) = &component.workload else {
-                continue;
-            };
-            let name = &workload.name;
-            let ready = workload.ready;
-            let desired = workload.desired;
-            if component.name == "config-daemon"
-                && let Some(labels) = &workload.selects_no_node
-                && !self.awaits_nodes()
-            {
-                self.lacks_daemon_nodes = true;
-                self.add_unless_quoted(
-                    has_no_daemon_nodes,
-                    format!("{name} runs on no node, because no node has the labels {labels}"),
-                    "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
-                );
-            }
-            if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
-                self.add(
+            self.check_component(component);
+        }
+    }
+
+    fn check_component(&mut self, component: &ComponentStatus) {
+        let Readable::Read(Some(workload)) = &component.workload else {
+            return;
+        };
+        let name = &workload.name;
+        let ready = workload.ready;
+        let desired = workload.desired;
+        if component.name == "config-daemon"
+            && let Some(labels) = &workload.selects_no_node
+            && !self.awaits_nodes()
+        {
+            self.lacks_daemon_nodes = true;
+            self.add_unless_quoted(
+                has_no_daemon_nodes,
+                format!("{name} runs on no node, because no node has the labels {labels}"),
+                "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
+            );
+        }
+        if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
+            self.add(
                     format!("pod {name} gives node {node} the token of the operator, but the node selector of the operator does not select this node"),
                     format!(
                         "unless a rollout replaces the pod now, delete it: {} delete pod {name} --force",
                         self.kubectl
                     ),
                 );
-            }
-            // The old pods stay ready if a new pod cannot start.
-            let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
-            let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
-            if component.enabled != Some(false)
-                && !workload.is_updating
-                && (lacks_pods || is_update_waiting)
-            {
-                let mut what = if ready < desired {
-                    format!("{name}: {ready} of {desired} pods are ready")
-                } else {
-                    format!("{name}: the update waits for pods that are not ready")
-                };
-                let mut object = name.to_lowercase();
-                if let Some(pod) = &workload.failing_pod {
-                    object = format!("pod {}", pod.name);
-                    if let Some(reason) = &pod.reason {
-                        what = format!("{what}. One reports {reason}");
-                    }
+        }
+        // The old pods stay ready if a new pod cannot start.
+        let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
+        let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
+        if component.enabled != Some(false)
+            && !workload.is_updating
+            && (lacks_pods || is_update_waiting)
+        {
+            let mut what = if ready < desired {
+                format!("{name}: {ready} of {desired} pods are ready")
+            } else {
+                format!("{name}: the update waits for pods that are not ready")
+            };
+            let mut object = name.to_lowercase();
+            if let Some(pod) = &workload.failing_pod {
+                object = format!("pod {}", pod.name);
+                if let Some(reason) = &pod.reason {
+                    what = format!("{what}. One reports {reason}");
                 }
-                let remedy = format!("{} describe {object}", self.kubectl);
-                let is_in = |message: &str| {
-                    has_unready_pods(message, component.name, desired - ready)
-                        || has_missing_pods(message, name)
-                };
-                self.add_unless_quoted(is_in, what, remedy);
             }
+            let remedy = format!("{} describe {object}", self.kubectl);
+            let is_in = |message: &str| {
+                has_unready_pods(message, component.name, desired - ready)
+                    || has_missing_pods(message, name)
+            };
+            self.add_unless_quoted(is_in, what, remedy);
         }
     }
 

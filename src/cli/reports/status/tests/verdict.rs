@@ -90,3 +90,24 @@ fn a_daemon_set_has_five_minutes_to_replace_a_pod() {
     world.daemon_sets = Readable::Read(vec![object(updated), daemon_set("sriov-device-plugin")]);
     assert_verdict(&world, "Unhealthy", "1 of 3 pods");
 }
+
+#[test]
+fn the_first_line_of_a_pause_is_short_and_counts_no_ready_nodes() {
+    let mut progressing = condition("Progressing", "False", "");
+    progressing["reason"] = json!("Paused");
+    let ready = condition(
+        "Ready",
+        "False",
+        "0 of 3 nodes are ready; 3 nodes wait: a long text",
+    );
+    let mut held: Value = policy("fast", &json!(1));
+    held["metadata"]["generation"] = json!(3);
+    held["status"] = json!({"conditions": [ready, progressing], "matchedNodeCount": 3});
+    let mut world = world();
+    world.policies = Readable::Read(vec![object(held)]);
+    assert_verdict(
+        &world,
+        "Progressing",
+        ": the change of policy/fast waits (Paused)",
+    );
+}
