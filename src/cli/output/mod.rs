@@ -9,6 +9,7 @@ mod shortened;
 mod streams;
 mod table;
 mod text;
+mod wrap;
 
 use std::{
     env,

@@ -35,6 +35,12 @@ pub(super) fn name() -> &'static str {
     NAMES[usize::from(is_plugin)]
 }
 
+/// Returns true if two words are the beginning of a command in a hint.
+pub(super) fn begins_command(first: &str, second: &str) -> bool {
+    let second = second.trim_end_matches(|c: char| c.is_ascii_punctuation());
+    matches!(first, "kubectl" | "helm") || (first == NAMES[0] && COMMANDS.contains(&second))
+}
+
 /// Lets each command in a text begin with `program`.
 pub(super) fn with_name(text: &str, program: &str) -> String {
     let other = NAMES[usize::from(program == NAMES[0])];

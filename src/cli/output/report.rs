@@ -14,7 +14,7 @@ pub(crate) struct TextStyle {
     pub(crate) colors: bool,
     /// True for all rows and columns. Templates have it as `wide`.
     pub(crate) is_wide: bool,
-    /// The width into which tables must fit.
+    /// The width into which the text must fit.
     pub(crate) columns: Option<usize>,
     /// The name with which hints begin. `None` keeps them as they are.
     pub(crate) program: Option<&'static str>,

@@ -3,7 +3,7 @@
 //!
 //! No word is ever split, because users copy the names in a table.
 
-use unicode_width::UnicodeWidthStr;
+use super::wrap::{fill, unbreakable_parts, uncolored, width, wrap_paragraph};
 
 /// The widest column. A longer cell does not widen its column, because cells contain texts of
 /// users.
@@ -24,14 +24,17 @@ struct Column {
 
 /// Aligns the columns of all tables. If a table is wider than the terminal, its widest cells
 /// continue on the next lines. If that is not enough, the first cells of each row get their own
-/// lines.
+/// lines. The lines between the tables wrap too.
 pub(super) fn align_tables(text: &str, terminal: Option<usize>) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let mut aligned = String::new();
     for table in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
         match table {
-            // A terminal wraps other lines itself, and a command in them must stay in one piece.
-            [line] if !line.contains('\t') => push_line(&mut aligned, "", line),
+            [line] if !line.contains('\t') => {
+                for line in wrap_paragraph(line, terminal.unwrap_or(usize::MAX)) {
+                    push_line(&mut aligned, "", &line);
+                }
+            }
             _ => push_table(&mut aligned, table, terminal),
         }
     }
@@ -104,7 +107,8 @@ fn measure(table: &[&str]) -> Vec<Column> {
                 columns.push(Column::default());
             }
             let whole = width(cell).min(MAX_COLUMN);
-            let longest_word = cell.split(' ').map(width).max().unwrap_or_default();
+            let words = unbreakable_parts(cell);
+            let longest_word = words.iter().map(|it| width(it)).max().unwrap_or_default();
             let needed = (indent_of(cell).len() + longest_word).max(MIN_COLUMN);
             let column = &mut columns[index];
             column.width = column.width.max(whole);
@@ -152,27 +156,8 @@ fn wrap(cell: &str, room: usize) -> Vec<String> {
         return vec![cell.to_owned()];
     }
     let text: String = uncolored(cell).collect();
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_ascii_whitespace() {
-        match lines.last_mut() {
-            Some(line) if line.width() + word.width() < room => line.extend([" ", word]),
-            _ => lines.push(format!("{}{word}", indent_of(&text))),
-        }
-    }
-    lines
-}
-
-/// Returns the number of columns that a cell takes in a terminal.
-fn width(cell: &str) -> usize {
-    uncolored(cell).map(UnicodeWidthStr::width).sum()
-}
-
-/// Returns the texts between the colors. A color begins with an escape character and ends with `m`.
-fn uncolored(cell: &str) -> impl Iterator<Item = &str> {
-    let mut parts = cell.split('\x1b');
-    let first = parts.next();
-    let colored = parts.filter_map(|part| part.split_once('m'));
-    first.into_iter().chain(colored.map(|(_, text)| text))
+    let indent = indent_of(&text);
+    fill(&text, indent, indent, room)
 }
 
 #[cfg(test)]
@@ -193,8 +178,9 @@ mod tests {
 
     #[test]
     fn a_table_fits_the_terminal_and_loses_no_text() {
-        let text = "a line that is no table stays whole\nNAME\tCHANGE\tN\nworker-with-a-long-name\t\x1b[31mone two three four\x1b[0m\t1";
-        let expected = "a line that is no table stays whole
+        let text = "a line that is no table continues on the next one\nNAME\tCHANGE\tN\nworker-with-a-long-name\t\x1b[31mone two three four\x1b[0m\t1";
+        let expected = "a line that is no table continues on the
+  next one
 NAME                     CHANGE        N
 worker-with-a-long-name  one two       1
                          three four

@@ -105,3 +105,17 @@ fn the_node_that_drains_comes_before_those_that_wait() {
     );
     assert!(screen.lines().all(|line| line.len() <= 80), "{screen}");
 }
+
+#[test]
+fn problems_fit_the_terminal_but_a_pipe_gets_whole_lines() {
+    let mut world = fleet(0);
+    let status = json!({"syncStatus": "Failed", "lastSyncError": "cannot allocate memory"});
+    let state = json!({"metadata": {"name": "worker-0"}, "status": status});
+    world.node_states = Readable::Read(vec![object(state)]);
+    let report = StatusReport::new(&world);
+    let screen = report.narrow_text().unwrap();
+    assert!(screen.lines().all(|line| line.len() <= 80), "{screen}");
+    let piped = report.text(false).unwrap();
+    assert!(piped.contains(&report.problems[0].remedy), "{piped}");
+    assert!(piped.split_whitespace().eq(screen.split_whitespace()));
+}
