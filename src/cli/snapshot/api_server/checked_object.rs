@@ -58,6 +58,17 @@ pub(crate) struct ObjectError {
     pub(crate) line: Option<usize>,
 }
 
+impl ObjectError {
+    /// Shows the text of the file if a string lacks its quotes. YAML reads `14e4` as 140000.
+    pub(crate) fn advise_quotes(&mut self, text: &str) {
+        const NO_STRING: &str = "must be of type string";
+        if self.message.ends_with(NO_STRING) || self.message.ends_with("expected a string") {
+            let text = crate::base::text::shorten(text, 64);
+            self.message = format!("Invalid value: {text}: {NO_STRING}; add quotes: \"{text}\"");
+        }
+    }
+}
+
 impl From<StatusCause> for ObjectError {
     fn from(cause: StatusCause) -> Self {
         Self {

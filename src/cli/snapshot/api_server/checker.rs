@@ -191,6 +191,9 @@ impl Checker {
         let mut checked = self.check(&document.source, object, &errors);
         for error in &mut checked.errors {
             error.line = document.line(&error.field);
+            if let Some(text) = document.unquoted(&error.field) {
+                error.advise_quotes(text);
+            }
         }
         checked.warnings.extend_from_slice(&document.warnings);
         checked

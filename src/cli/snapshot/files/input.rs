@@ -46,6 +46,11 @@ impl Document {
     pub(crate) fn line(&self, field: &str) -> Option<usize> {
         self.lines.find(field)
     }
+
+    /// Returns the text of a field that YAML has read as a number or a boolean.
+    pub(crate) fn unquoted(&self, field: &str) -> Option<&str> {
+        self.lines.nearest(field).unquoted.as_deref()
+    }
 }
 
 /// Returns the objects of all files, in their order.

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lines {
     pub(super) line: Option<usize>,
+    /// The text of a number or a boolean, as the user wrote it.
+    pub(super) unquoted: Option<Box<str>>,
     /// The fields by their names, or the items by their indexes.
     pub(super) parts: BTreeMap<String, Lines>,
 }
@@ -14,6 +16,11 @@ impl Lines {
     /// Returns the line of a field such as `spec.nodeSelector[role]`. For a missing field, returns
     /// the line of its nearest parent.
     pub(super) fn find(&self, field: &str) -> Option<usize> {
+        self.nearest(field).line
+    }
+
+    /// Returns a field, or its nearest parent.
+    pub(super) fn nearest(&self, field: &str) -> &Self {
         let (path, ends) = match field.strip_prefix('[') {
             Some(path) => (path, &[']'][..]),
             None => (field.strip_prefix('.').unwrap_or(field), &['.', '['][..]),
@@ -25,8 +32,8 @@ impl Lines {
             Some((self.parts.get(key)?, rest.strip_prefix(']').unwrap_or(rest)))
         });
         match part {
-            Some((part, rest)) if !field.is_empty() => part.find(rest),
-            _ => self.line,
+            Some((part, rest)) if !field.is_empty() => part.nearest(rest),
+            _ => self,
         }
     }
 

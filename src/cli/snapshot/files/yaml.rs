@@ -154,9 +154,15 @@ impl Reader<'_> {
                     };
                     let size = VALUE_SIZE + text.len();
                     self.budget.spend(SCALAR)?;
+                    let is_kept = self.keeps_lines && (value.is_number() || value.is_boolean());
+                    let lines = Lines {
+                        unquoted: is_kept.then(|| Box::from(&*text)),
+                        ..Lines::default()
+                    };
                     (
                         Node {
                             value,
+                            lines,
                             size,
                             weight: SCALAR,
                             ..Node::default()
@@ -278,7 +284,7 @@ impl Reader<'_> {
                     return Ok(text.into());
                 };
                 if number.is_i64() && text.parse().is_ok_and(|decimal: i64| number != decimal) {
-                    self.warn(format!("line {line}: {text} is an octal number and means {number}; remove the leading zero"));
+                    self.warn(format!("line {line}: {text} is an octal number and means {number}; remove the leading zero, or add quotes for a text"));
                 }
                 number
             }

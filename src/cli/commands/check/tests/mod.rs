@@ -26,6 +26,7 @@ mod limits;
 mod offline;
 mod repository;
 mod shown;
+mod unquoted;
 mod unusable;
 
 /// Returns the settings of an operator with these flags.
