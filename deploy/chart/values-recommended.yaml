@@ -4,6 +4,8 @@
 sriovOperatorConfig:
   # Without the SriovOperatorConfig, the operator deploys no component.
   deploy: true
+  # With the default of 2, nearly all lines of the log are for debugging.
+  logLevel: 0
 
 operator:
   admissionControllers:

@@ -287,6 +287,7 @@ fn the_notes_say_that_the_webhooks_are_off_unless_the_values_are_the_recommended
     ensure!(!defaults.contains_key("REQUIRE_INJECTOR"));
     let config = &objects.get("SriovOperatorConfig", "default")?["spec"];
     ensure!(config["enableInjector"] == true && config["enableOperatorWebhook"] == true);
+    ensure!(config["logLevel"] == 0, "{config}");
     Ok(())
 }
 
