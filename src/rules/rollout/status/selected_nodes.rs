@@ -140,10 +140,11 @@ impl SelectedNodes {
             self.ready,
             node_count(self.matched)
         )];
+        // A failed node is the reason why others wait.
         texts.extend([
+            self.failure_text(),
             self.progress_text(),
             self.lacking.join("; "),
-            self.failure_text(),
         ]);
         texts.retain(|text| !text.is_empty());
         texts.join("; ")
@@ -251,7 +252,7 @@ mod tests {
                 "hpf",
                 [false, true, true],
                 ["PolicyNotReady", "SomeNodesProgressing", "SomeNodesFailed"],
-                "1 node failed or stalled: n2",
+                "0 of 3 nodes are ready; 1 node failed or stalled: n2; 1 node is being",
             ),
             (
                 "fffff",
