@@ -16,7 +16,7 @@ const MAX_OBJECTS: usize = 10;
 #[derive(Serialize)]
 struct RolloutScreen<'a> {
     result: ColoredText,
-    rows: Shortened<(&'a ObjectProgress, ColoredText)>,
+    rows: Shortened<(&'a ObjectProgress, ColoredText, String)>,
     hint: Option<String>,
 }
 
@@ -38,9 +38,23 @@ impl Report for RolloutReport {
                 RolloutPhase::Failed => ColoredText::bad("The rollout has failed."),
             },
             rows: Shortened::new(objects, MAX_OBJECTS, is_wide)
-                .map(|object| (object, state_text(object.state))),
+                .map(|object| (object, state_text(object.state), message(self, object))),
             hint: hint(self),
         }
+    }
+}
+
+/// Returns the message of an object. An unfinished pool often has the long message of a policy.
+fn message(report: &RolloutReport, object: &ObjectProgress) -> String {
+    let can_repeat = object.object.starts_with("pool/") && object.state != RolloutPhase::Complete;
+    let same = report.objects.iter().find(|it| {
+        can_repeat
+            && it.object.starts_with("policy/")
+            && (it.state, &it.message) == (object.state, &object.message)
+    });
+    match same {
+        Some(policy) => format!("as {}", policy.object),
+        None => object.message.clone(),
     }
 }
 

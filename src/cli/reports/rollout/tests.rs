@@ -233,3 +233,23 @@ fn only_a_pause_by_the_annotation_gets_the_advice_to_resume() {
         assert!(screen.ends_with(end), "{screen}");
     }
 }
+
+#[test]
+fn a_pool_does_not_repeat_the_message_of_a_policy() {
+    let held = policy(
+        &one_node(&DaemonReport::Applied, Some(HoldReason::Paused)),
+        None,
+    );
+    let mut report = RolloutReport::default();
+    report.add_policy(&held);
+    report.add_pool(&object(
+        json!({"metadata": held.metadata, "spec": {}, "status": held.status}),
+    ));
+    let screen = report.text(false).unwrap();
+    assert_eq!(
+        screen.matches("the text of the hold").count(),
+        1,
+        "{screen}"
+    );
+    assert!(screen.contains("Waiting  as policy/fast"), "{screen}");
+}
