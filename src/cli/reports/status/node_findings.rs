@@ -110,6 +110,12 @@ impl NodeFindings {
                 .any(|(name, _)| name == node)
     }
 
+    /// Returns true for several nodes that have the same failure.
+    pub(super) fn share_failure(&self, nodes: &[&str]) -> bool {
+        let failures: BTreeSet<_> = nodes.iter().map(|it| self.failures.get(*it)).collect();
+        nodes.len() > 1 && failures.len() == 1 && !failures.contains(&None)
+    }
+
     /// Returns each problem with its remedy. `errors` has the errors that the config daemons
     /// report. A node that the message `quoted` describes is left out, unless its errors are known.
     pub(super) fn problems(
@@ -186,7 +192,7 @@ pub(super) fn has_daemon_errors(
     errors.contains_key(node) || logged.is_some_and(|errors| !errors.is_empty())
 }
 
-fn explain_command(node: &str) -> String {
+pub(super) fn explain_command(node: &str) -> String {
     format!("sriov-operator explain node/{node}")
 }
 

@@ -5,7 +5,7 @@ mod workloads;
 
 use super::{
     certificates::CertificateStatus,
-    node_findings::has_daemon_errors,
+    node_findings::{explain_command, has_daemon_errors},
     report::{MirrorPod, PolicyStatus, StatusProblem, StatusReport},
     webhooks::WebhookStatus,
 };
@@ -122,19 +122,28 @@ impl Problems<'_> {
         }
     }
 
-    /// Returns true if the config daemon's own errors are known for each node in a message.
+    /// Returns the nodes about which a message has an entry.
+    fn described_nodes(&self, message: &str) -> Vec<&str> {
+        let nodes = self.report.nodes.read().into_iter();
+        let names = nodes.flat_map(|it| &it.states).map(|node| &*node.name);
+        names.filter(|name| has_entry(message, name)).collect()
+    }
+
+    /// Returns true if the problems of the nodes say more than a message about them, or say it once
+    /// for several nodes.
     fn knows_errors_of_nodes(&self, message: &str) -> bool {
-        let Some(nodes) = self.report.nodes.read() else {
+        let described = self.described_nodes(message);
+        let Some(nodes) = self.report.nodes.read().filter(|_| !described.is_empty()) else {
             return false;
         };
-        let mut described = nodes
-            .states
-            .iter()
-            .filter(|node| has_entry(message, &node.name))
-            .peekable();
-        described.peek().is_some()
-            && described
-                .all(|node| has_daemon_errors(&node.name, &nodes.errors, &self.report.daemon_logs))
+        let has_errors =
+            |node: &&str| has_daemon_errors(node, &nodes.errors, &self.report.daemon_logs);
+        described.iter().all(has_errors) || nodes.findings.share_failure(&described)
+    }
+
+    /// Returns the command that explains the first node of a message.
+    fn explain_command(&self, message: &str) -> String {
+        explain_command(self.described_nodes(message).first().unwrap_or(&"NAME"))
     }
 
     /// Returns true if a policy is not ready because of nodes that have their own problem.
@@ -241,7 +250,10 @@ impl Problems<'_> {
         if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
             self.add(
                 format!("the operator cannot drain nodes: {}", draining.message),
-                "fix the problem in the message. The operator tries again. For one node: sriov-operator explain node/NAME",
+                format!(
+                    "{GENERAL_REMEDY}. The operator tries again. For one node: {}",
+                    self.explain_command(&draining.message)
+                ),
             );
         }
         if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True")
@@ -250,7 +262,10 @@ impl Problems<'_> {
             self.quoted_stalls.clone_from(&stalled.message);
             self.add(
                 format!("nodes are not configured: {}", stalled.message),
-                "fix the problem in the message. For the errors of a config daemon: sriov-operator explain node/NAME",
+                format!(
+                    "{GENERAL_REMEDY}. For the errors of a config daemon: {}",
+                    self.explain_command(&stalled.message)
+                ),
             );
         }
         if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
@@ -419,8 +434,14 @@ impl Problems<'_> {
                 );
             } else if policy.needs_help && !self.repeats_node(policy) {
                 self.add(
-                    format!("SriovNetworkNodePolicy {} is not ready: {}", policy.name, policy.message),
-                    "fix the problem in the message. For one node: sriov-operator explain node/NAME",
+                    format!(
+                        "SriovNetworkNodePolicy {} is not ready: {}",
+                        policy.name, policy.message
+                    ),
+                    format!(
+                        "{GENERAL_REMEDY}. For one node: {}",
+                        self.explain_command(&policy.message)
+                    ),
                 );
             }
         }

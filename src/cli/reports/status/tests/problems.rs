@@ -483,3 +483,19 @@ fn an_operator_without_its_image_comes_before_the_consequences() {
         assert!(problem.contains(cause), "{found:#?}");
     }
 }
+
+#[test]
+fn many_nodes_with_the_same_failure_are_one_problem() {
+    one_problem(
+        &["30 nodes are not configured", "explain node/n0"],
+        |world| {
+            let stalled = condition("NodesStalled", "True", "n0: x; n1: x; and 28 more nodes");
+            let conditions = [condition("Ready", "True", ""), stalled];
+            world.config = Readable::Read(Some(object(config(&conditions))));
+            let status = json!({"syncStatus": "Failed"});
+            let state =
+                |n| object(json!({"metadata": {"name": format!("n{n}")}, "status": status}));
+            world.node_states = Readable::Read((0..30).map(state).collect());
+        },
+    );
+}
