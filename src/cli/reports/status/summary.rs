@@ -12,6 +12,7 @@ use super::{
     webhooks::WebhookAccess,
 };
 use crate::{
+    api::condition_message::Pause,
     base::text::ShortList,
     certs::webhook_test::TestResult,
     cli::{
@@ -34,7 +35,7 @@ pub(super) struct StatusSummary<'a> {
     counts: Vec<(&'static str, String)>,
     waits: Shortened<String>,
     /// The label and the text of each row that suggests a step.
-    advice: Vec<(&'static str, &'static str)>,
+    advice: Vec<(&'static str, String)>,
     unfinished: Shortened<NodeRow<'a>>,
     not_checked: Shortened<&'a String>,
     problems: Shortened<&'a StatusProblem>,
@@ -87,23 +88,29 @@ pub(super) fn verdict_text(verdict: StatusVerdict) -> ColoredText {
     }
 }
 
-fn advice_rows(report: &StatusReport) -> Vec<(&'static str, &'static str)> {
+fn advice_rows(report: &StatusReport) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     if let Some(Some(config)) = report.config.read()
         && config.is_paused
     {
-        rows.push(("Rollout", PAUSED));
+        rows.push(("Rollout", PAUSED.to_owned()));
     }
+    let mut held = report.held_nodes.read().into_iter().flatten();
+    let paused_pool = held.find_map(|group| match Pause::find(&group.text)? {
+        Pause::Pool(pool) => Some(pool),
+        Pause::Config => None,
+    });
+    rows.extend(paused_pool.map(|pool| ("Rollout", format!("{PAUSED} --pool {pool}"))));
     if report.webhook_access.read() == Some(&Some(WebhookAccess::Everyone)) {
         rows.push((
             "Advice",
-            "set networkPolicy.webhookClients: every pod reaches the webhooks",
+            "set networkPolicy.webhookClients: every pod reaches the webhooks".to_owned(),
         ));
     }
     if report.replicas_on_every_node == Some(true) {
         rows.push((
             "Advice",
-            "set operator.nodeSelector: every node can get the operator's token",
+            "set operator.nodeSelector: every node can get the operator's token".to_owned(),
         ));
     }
     rows

@@ -54,7 +54,9 @@ async fn a_rollout_is_followed_through_a_pause() -> Result<()> {
     let administer = async {
         eventually(PATIENCE, "the hold", async || {
             let held = run("rollout status fast --watch=false").await?;
-            ensure!(held.code == Some(3) && held.out.contains("rollout resume"));
+            ensure!(held.code == Some(3) && held.out.contains("rollout resume --pool a"));
+            let status = run("status").await?.out;
+            ensure!(status.contains("rollout resume --pool a"), "{status}");
             Ok(())
         })
         .await?;
