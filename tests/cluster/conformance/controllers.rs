@@ -101,8 +101,11 @@ async fn policy_set(admin: &User, set: &Value) -> Result<()> {
     }
     for (node, state) in set["states"].as_object().into_iter().flatten() {
         let mut actual = admin.must_get(NODE_STATE, node).await?;
-        // The upstream operator does not store the origin of a spec.
-        actual["metadata"]["annotations"]["sriovnetwork.openshift.io/spec-origin"] = Value::Null;
+        // The upstream operator stores neither the origin of a spec nor its doubt about a drain.
+        for own in ["spec-origin", "drain-doubt"] {
+            let key = format!("sriovnetwork.openshift.io/{own}");
+            actual["metadata"]["annotations"][key] = Value::Null;
+        }
         // Unlike those of the upstream operator, node states with settings outlast the config.
         let mut state = state.clone();
         if state["spec"]["interfaces"][0].is_object() {
