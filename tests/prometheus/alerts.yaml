@@ -207,9 +207,9 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: sriov, severity: warning}
             exp_annotations:
-              summary: The config daemon makes no progress on 2 nodes.
+              summary: The config daemon makes no progress on 2 of the nodes.
               description: >-
-                9 other nodes wait for them. The condition NodesStalled of the SriovOperatorConfig
+                The number of other nodes that wait is 9. The condition NodesStalled of the SriovOperatorConfig
                 named default names the nodes and the reasons.
 
   - name: a watch is silent

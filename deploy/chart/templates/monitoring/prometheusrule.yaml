@@ -131,10 +131,11 @@ spec:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The config daemon makes no progress on {{ "{{ $value }}" }} nodes.
+            summary: The config daemon makes no progress on {{ "{{ $value }}" }} of the nodes.
             description: >-
-              {{ printf "{{ with query %q }}{{ . | first | value }}{{ end }}" (printf "max(last_over_time(sriov_operator_nodes_behind_stalled{%s}[2m]))" $here) }}
-              other nodes wait for them. The condition NodesStalled of the SriovOperatorConfig named default names the nodes and the reasons.
+              The number of other nodes that wait is
+              {{ printf "{{ with query %q }}{{ . | first | value }}{{ end }}." (printf "max(last_over_time(sriov_operator_nodes_behind_stalled{%s}[2m]))" $here) }}
+              The condition NodesStalled of the SriovOperatorConfig named default names the nodes and the reasons.
         - alert: SriovOperatorStoreStale
           # A store that the API server has denied from the start has no time of a last contact.
           expr: |-
@@ -205,7 +206,7 @@ spec:
             severity: critical
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The VFs of a resource are missing on {{ "{{ $value }}" }} nodes.
+            summary: The VFs of a resource are missing on {{ "{{ $value }}" }} of the nodes.
             description: New pods that need these VFs cannot start there. kubectl sriov status names the nodes and the resources.
         - alert: SriovOperatorNodeDown
           # The time counts for each node, because an upgrade reboots one node after the other.
@@ -235,6 +236,6 @@ spec:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The changes of {{ "{{ $value }}" }} nodes wait with the reason {{ "{{ $labels.reason }}" }}.
+            summary: The changes of {{ "{{ $value }}" }} of the nodes wait with the reason {{ "{{ $labels.reason }}" }}.
             description: The nodes keep their settings until you act. kubectl sriov status names the failed canary or the missing object.
 {{- end }}
