@@ -51,8 +51,10 @@ async fn unreachable_webhooks_show_until_they_are_repaired() -> Result<()> {
     scene.remove(&scene.operator.pod());
     let tested = status(&admin).await?;
     ensure!(tested["webhookTest"]["result"] == "failed", "{tested}");
+    // The missing pod is the cause, so advice about the network would mislead.
+    let problems = tested["problems"].to_string();
     ensure!(
-        tested["problems"].to_string().contains("NO_PROXY"),
+        problems.contains("no ready pod serves") && !problems.contains("NO_PROXY"),
         "{tested}"
     );
     let stored = status(&reader).await?["webhookTest"].take();
