@@ -29,7 +29,11 @@ pub(super) struct ArgoCd {
 }
 
 impl ArgoCd {
-    /// Starts Argo CD with an empty repository. The repo server uses the Helm of the shell.
+    /// Starts Argo CD with an empty repository, after [`install`]. The repo server uses the Helm of
+    /// the shell.
+    ///
+    /// The controller reads its settings before it watches them, so it can miss a change during its
+    /// start. It then does not notice when the health of an object changes.
     pub(super) async fn start(cluster: &Cluster, shell: &Shell) -> Result<Self> {
         let provided = Command::new(root().join("tests/argocd/provide.sh"))
             .stderr(Stdio::inherit())
@@ -41,7 +45,6 @@ impl ArgoCd {
             admin: cluster.admin().clone(),
             directory: tempfile::tempdir()?,
         };
-        install(cluster.admin()).await?;
         std::fs::create_dir(argocd.repository())?;
         argocd.git(&["init", "--initial-branch=main"])?;
 
@@ -53,11 +56,12 @@ impl ArgoCd {
              --metrics-port=18084 --disable-tls"
         );
         // The metrics of the controller have no flag for their address, so they get a free port.
-        // Nothing calls the commit server, but its default is a name in DNS.
+        // Nothing calls the commit server, but its default is a name in DNS. With the default resync
+        // of two minutes, a wait of the test would end before the next one.
         let controller = format!(
             "--redis={ip}:16379 --repo-server={ip}:18081 --repo-server-plaintext \
              --commit-server={ip}:18086 --namespace=argocd --persist-resource-health \
-             --metrics-port=0"
+             --metrics-port=0 --app-resync=20 --app-resync-jitter=0"
         );
         for (name, program, arguments, port) in [
             ("redis-server", "redis-server", redis, Some(16_379)),
@@ -181,7 +185,7 @@ fn git(directory: &Path, arguments: &[&str]) -> Result<String> {
 }
 
 /// Creates the CRDs and the settings of Argo CD, and a project that allows everything.
-async fn install(admin: &User) -> Result<()> {
+pub(super) async fn install(admin: &User) -> Result<()> {
     manifests::namespace(admin, "argocd").await?;
     for kind in [APPLICATION, APP_PROJECT] {
         let mut crd = manifests::stand_in("argoproj.io", kind.name, kind.plural, "Namespaced");

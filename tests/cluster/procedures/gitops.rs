@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::argocd::{ArgoCd, has_synced, health};
+use super::argocd::{ArgoCd, has_synced, health, install};
 use super::release::Release;
 use crate::offline::docs::pages::commands;
 use crate::support::account::Account;
@@ -77,8 +77,9 @@ struct GitCluster {
 
 impl GitCluster {
     async fn start(mut release: Release) -> Result<Self> {
-        let argocd = ArgoCd::start(&release.cluster, &release.shell).await?;
+        install(release.admin()).await?;
         release.follow(&["e2e:argocd"]).await?;
+        let argocd = ArgoCd::start(&release.cluster, &release.shell).await?;
         Ok(Self { argocd, release })
     }
 
