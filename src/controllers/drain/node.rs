@@ -4,11 +4,13 @@ use super::{DrainController, moves::can_move};
 use crate::{
     api::event_reason::Reason,
     base::text::quote,
+    caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
         drain::{
             CordonAction, DRAIN_COMPLETE, DrainStep, NodeView, STATE, find_next_step, protocol,
         },
+        model::NodeSummary,
         rollout::stored::NodeStateSummary,
     },
 };
@@ -53,19 +55,7 @@ impl DrainController {
             DrainStep::Idle if can_move(&node, state) => {
                 return self.continue_move(name, &node, state).await;
             }
-            DrainStep::Idle => {
-                self.stop(name);
-                if state.is_daemon_away() && !state.view().is_stale {
-                    let note = "the node stays drained until its config daemon is back, but spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to end the drain, delete the SriovNetworkNodeState";
-                    self.events
-                        .record_cause(name, state, Reason::DrainWaiting, note);
-                }
-                if state.drain_given_up().is_some()
-                    && !protocol::has_drain_request(node.drain_request())
-                {
-                    self.writer.forget_given_up(name, state).await?;
-                }
-            }
+            DrainStep::Idle => self.rest(name, &node, state).await?,
             // After an uninstallation, nobody would remove the annotation of the Node.
             DrainStep::Initialize { .. } if self.has_deleted_owner(state) => self.stop(name),
             DrainStep::Initialize {
@@ -122,6 +112,25 @@ impl DrainController {
             }
         }
         Ok(ReconcileOutcome::Done)
+    }
+
+    /// Handles a node whose drain has no next step.
+    async fn rest(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        self.stop(name);
+        if state.is_daemon_away() && !state.view().is_stale {
+            let note = "the node stays drained until its config daemon is back, but spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to end the drain, delete the SriovNetworkNodeState";
+            self.events
+                .record_cause(name, state, Reason::DrainWaiting, note);
+        }
+        if state.drain_given_up().is_some() && !protocol::has_drain_request(node.drain_request()) {
+            self.writer.forget_given_up(name, state).await?;
+        }
+        Ok(())
     }
 
     /// Returns true if Kubernetes will delete a node state, because its config is deleted.
