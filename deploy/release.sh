@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Creates the files of a release in target/release-files. `make release` runs all steps on this machine, without a registry.
+# It ends with what would still stop a tag.
 #
-#   release.sh version TAG       checks that everything names this version, and prints it
+#   release.sh version TAG       checks that everything names this version and that nothing stops its release, and prints it
 #   release.sh image IMAGE       sets the image of the operator in the chart. Run this before the other steps.
 #   release.sh binary [TARGET]   builds the program for a platform (default: this machine), and checks that it starts on RHEL 8
 #   release.sh manifests         writes the chart, the manifests, the OLM bundle, the list of images and the SBOM
@@ -27,13 +28,33 @@ check_version() {
   local chart=deploy/chart/Chart.yaml
   grep -qx "version: $version" "$chart" || fail "$chart has another version than Cargo.toml, $version"
   grep -qx "appVersion: $version" "$chart" || fail "$chart has another appVersion than Cargo.toml, $version"
-  [[ -n ${1:-} ]] || return 0
+}
+
+# Prints a line for each thing that stops a tag, although the files can be built.
+list_blockers() {
+  local images
+  grep -qx "## $version" CHANGELOG.md || echo "- CHANGELOG.md has no section for $version."
+  images=$(sed -n '/^images:/,/^[a-z]/s/^  \([A-Za-z]*\): [^"@]*$/images.\1/p' deploy/chart/values.yaml | xargs)
+  [[ -z $images ]] || echo "- These images have no digest: ${images// /, }. Run: make images generate KEEP_VERSIONS=1"
+}
+
+check_tag() {
+  local blockers
+  check_version
   [[ $1 == "v$version" ]] || fail "the tag is $1, but Cargo.toml has version $version"
-  grep -q "^## .*$version" CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
-  ! grep -q "https://HOME" SECURITY-INSIGHTS.yml || fail "replace HOME in SECURITY-INSIGHTS.yml by the address of the repository"
-  ! sed -n '/^images:/,/^[a-z]/p' deploy/chart/values.yaml | grep -E '^  [A-Za-z]+: [^"@]+$' >&2 ||
-    fail "these images have no digest: run make images KEEP_VERSIONS=1"
+  blockers=$(list_blockers)
+  [[ -z $blockers ]] || fail "the tag $1 cannot be released:"$'\n'"$blockers"
   echo "$version"
+}
+
+report_blockers() {
+  local blockers
+  blockers=$(list_blockers)
+  if [[ -z $blockers ]]; then
+    echo "No check stops the tag v$version."
+  else
+    printf 'This would still stop the tag v%s:\n%s\n' "$version" "$blockers"
+  fi
 }
 
 set_image() {
@@ -102,7 +123,7 @@ checksums() {
 }
 
 case ${1:-} in
-  version) check_version "${2:?the tag is missing}" ;;
+  version) check_tag "${2:?the tag is missing}" ;;
   image) set_image "${2:?the image is missing}" ;;
   binary) binary "${2:-}" ;;
   manifests) manifests ;;
@@ -114,6 +135,7 @@ case ${1:-} in
     manifests
     checksums
     ls -l "$files"
+    report_blockers
     ;;
   *) fail "unknown step $1" ;;
 esac

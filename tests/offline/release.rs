@@ -135,6 +135,32 @@ fn a_released_chart_replaces_the_upstream_operator_by_the_released_image() -> Re
 }
 
 #[test]
+fn a_tag_is_refused_with_all_that_stops_it() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let version = env!("CARGO_PKG_VERSION");
+    let check = |changelog: &str, digest: &str| {
+        let script = format!(
+            r#"cp -r "$ROOT"/{{deploy,Cargo.toml}} .
+               echo '{changelog}' >CHANGELOG.md
+               printf 'images:\n  webhook: ""\n  a: a:1{digest}\n  b: b:1@sha256:1\n  c: c:1{digest}\n' \
+                 >deploy/chart/values.yaml
+               deploy/release.sh version v{version}"#
+        );
+        run(folder.path(), &script)
+    };
+    let refused = check("## Unreleased", "")?;
+    let said = String::from_utf8(refused.stderr)?;
+    ensure!(!refused.status.success() && refused.stdout.is_empty());
+    for blocker in ["has no section", "no digest: images.a, images.c. "] {
+        ensure!(said.contains(blocker), "{said}");
+    }
+    let accepted = check(&format!("## {version}"), "@sha256:1")?;
+    ensure!(accepted.status.success(), "{accepted:?}");
+    ensure!(String::from_utf8(accepted.stdout)?.trim() == version);
+    Ok(())
+}
+
+#[test]
 fn only_the_builds_for_users_get_the_commit() -> Result<()> {
     let tools = StandIns::new()?;
     tools.add("git", "echo 1d5c0fa3")?;
