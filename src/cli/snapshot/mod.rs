@@ -21,8 +21,8 @@ pub(crate) use self::{
         nic_list, pod_check, resource_check, schema, skipped_pods,
     },
     cluster::{
-        claims, client, daemon_log, installation, judged_node, live, node, operator_image,
-        operator_settings, part, pod_networks, polling, readable, reader, source,
+        claims, client, daemon_log, installation, judged_node, listed_state, live, node,
+        operator_image, operator_settings, part, pod_networks, polling, readable, reader, source,
     },
     files::{directory, file, images, input},
     preview::{cluster_preview, held_nodes},

@@ -5,7 +5,6 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail, ensure};
 use clap::ArgAction;
 use k8s_openapi::api::core::v1::Node;
-use kube::ResourceExt;
 use tokio::time::Instant;
 
 use crate::{
@@ -20,6 +19,7 @@ use crate::{
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
+            listed_state::ListedNodeState,
             node::{NameAndNode, NodesByName},
             polling::Polling,
             readable::{ReadError, UnreadableCause},
@@ -184,8 +184,8 @@ impl RolloutStatusCommand {
                 .scan(&Collection::of::<Node>(None), |_| true, add)
                 .await
                 .required()?;
-            let add = |_: &_, state: SriovNetworkNodeState| {
-                if let Some(node) = nodes.get(&state.name_any()) {
+            let add = |_: &_, state: ListedNodeState| {
+                if let Some(node) = nodes.get(state.name()) {
                     report.add_node(node, &state, &policies, time::now());
                 }
             };

@@ -29,6 +29,7 @@ use crate::{
     cli::snapshot::{
         installation::STOPPED,
         judged_node::{NodeContext, NodeWithVerdict},
+        listed_state::ListedNodeState,
     },
     rules::{
         model::{NodeSummary, pool::Pool},
@@ -281,15 +282,16 @@ impl RolloutReport {
     pub(crate) fn add_node(
         &mut self,
         node: &NodeSummary,
-        state: &SriovNetworkNodeState,
+        listed: &ListedNodeState,
         policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
         let Some(read) =
-            NodeWithVerdict::new(Some(node.clone()), state, NodeContext::default(), now)
+            NodeWithVerdict::of_listed(Some(node.clone()), listed, NodeContext::default(), now)
         else {
             return;
         };
+        let state = &listed.object;
         let found = find_unfinished(&read, state, policies).or_else(|| self.find_unmoved(&read));
         let Some((phase, reason, message)) = found else {
             return;

@@ -32,6 +32,7 @@ use crate::{
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup, HoldsByNode},
         judged_node::{NodeContext, NodeWithVerdict},
+        listed_state::ListedNodeState,
         node::{NameAndNode, NodesByName},
         operator_settings::find_variable,
         part::Part,
@@ -62,7 +63,7 @@ pub(crate) struct StatusObjects {
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
-    pub(crate) node_states: Readable<Vec<SriovNetworkNodeState>>,
+    pub(crate) node_states: Readable<Vec<ListedNodeState>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
     /// The Secrets with the serving certificates and the CA, by name.
@@ -154,13 +155,11 @@ pub(crate) async fn gather(
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
-    let parts = [
-        held_nodes::PARTS.as_slice(),
-        &[Part::NodeStates, Part::Nodes],
-    ]
-    .concat();
+    let parts = [held_nodes::PARTS.as_slice(), &[Part::Nodes]].concat();
+    let node_states = cluster.collection::<SriovNetworkNodeState>();
     let (
         kept,
+        node_states,
         lease,
         daemon_sets,
         pods,
@@ -175,6 +174,7 @@ pub(crate) async fn gather(
         machine_configs,
     ) = tokio::join!(
         FactReader::keeping(cluster, &parts),
+        reader.list(&node_states),
         reader.get_own(LEASE_NAME),
         reader.list_own(),
         reader.list_own(),
@@ -188,7 +188,6 @@ pub(crate) async fn gather(
         reader.list(&pools),
         reader.list(&machine_configs),
     );
-    let node_states = kept.all(Part::NodeStates).await;
     let nodes = kept.all::<NameAndNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = time::now();
@@ -229,22 +228,23 @@ pub(crate) async fn gather(
 
 /// Returns the nodes that have a node state, by name.
 fn judge(
-    states: &Readable<Vec<SriovNetworkNodeState>>,
+    states: &Readable<Vec<ListedNodeState>>,
     nodes: &Readable<NodesByName>,
     now: Timestamp,
 ) -> BTreeMap<String, NodeWithVerdict> {
     let judged = states.read().into_iter().flatten().filter_map(|state| {
-        let name = state.metadata.name.clone()?;
+        let name = state.name().to_owned();
         let node = nodes.read().and_then(|nodes| nodes.get(&name)).cloned();
         Some((
             name,
-            NodeWithVerdict::new(node, state, NodeContext::default(), now)?,
+            NodeWithVerdict::of_listed(node, state, NodeContext::default(), now)?,
         ))
     });
     judged.collect()
 }
 
-/// Returns the holds in the conditions. Decides only about the nodes that have no conditions.
+/// Returns the holds in the conditions. Decides only about the nodes that have no conditions, and
+/// reads the whole node states only for that.
 async fn read_holds(
     reader: &FactReader<'_>,
     judged: &BTreeMap<String, NodeWithVerdict>,

@@ -7,16 +7,14 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, node_findings::NodeFindings};
 use crate::{
-    api::{
-        DEVICE_PLUGIN_LABEL, SriovNetworkNodeState,
-        node_state::{Interface, InterfaceStatus},
-    },
+    api::{DEVICE_PLUGIN_LABEL, node_state::Interface},
     base::{
         text::{non_empty, shorten},
         time::annotation_text,
     },
     cli::snapshot::{
         judged_node::{NodeContext, NodeWithVerdict},
+        listed_state::ListedNodeState,
         node::{is_pod_new, resource_prefix},
     },
     k8s::pod::node_of,
@@ -126,7 +124,7 @@ pub(crate) struct DrainStatus {
 }
 
 impl NodesStatus {
-    pub(crate) fn new(reported: &[SriovNetworkNodeState], gathered: &StatusObjects) -> Self {
+    pub(crate) fn new(reported: &[ListedNodeState], gathered: &StatusObjects) -> Self {
         let mut nodes = Self {
             total: reported.len(),
             ..Self::default()
@@ -146,13 +144,13 @@ impl NodesStatus {
             .filter_map(node_of)
             .collect();
         for state in reported {
-            let name = state.metadata.name.as_deref().unwrap_or_default();
+            let name = state.name();
             let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));
             let context = NodeContext {
                 prefix,
                 events: &[],
             };
-            let read = NodeWithVerdict::new(summary.cloned(), state, context, gathered.now);
+            let read = NodeWithVerdict::of_listed(summary.cloned(), state, context, gathered.now);
             let mut node = node(state, read.as_ref());
             if let Some(read) = &read {
                 node.offered = summary.and_then(|_| offered(read, prefix));
@@ -162,7 +160,7 @@ impl NodesStatus {
                 .by_sync_status
                 .entry(node.sync_status.clone())
                 .or_default() += 1;
-            if let Some(error) = read.and_then(|read| read.whole_error(state)) {
+            if let Some(error) = read.and_then(|read| read.whole_error(&state.object)) {
                 nodes.errors.insert(node.name.clone(), error);
             }
             nodes.states.push(node);
@@ -184,22 +182,13 @@ impl NodesStatus {
     }
 }
 
-fn node(state: &SriovNetworkNodeState, read: Option<&NodeWithVerdict>) -> NodeStatus {
-    let status = state.status.as_ref();
-    let found = status
-        .and_then(|status| status.interfaces.as_deref())
-        .unwrap_or_default();
+fn node(state: &ListedNodeState, read: Option<&NodeWithVerdict>) -> NodeStatus {
+    let status = state.object.status.as_ref();
     let synced = status.and_then(|status| non_empty(status.sync_status.as_ref()));
     NodeStatus {
-        name: state.metadata.name.clone().unwrap_or_default(),
+        name: state.name().to_owned(),
         sync_status: shorten(synced.unwrap_or("Unknown"), MAX_STATE).into_owned(),
-        interfaces: state
-            .spec
-            .interfaces
-            .iter()
-            .flatten()
-            .map(|wanted| nic(wanted, found))
-            .collect(),
+        interfaces: state.nics().map(nic).collect(),
         phase: read.map(|read| PhaseStatus {
             name: read.verdict.phase.name(),
             since: read.verdict.since.map(annotation_text),
@@ -227,10 +216,7 @@ fn offered(read: &NodeWithVerdict, prefix: Option<&str>) -> Option<BTreeMap<Stri
         .collect()
 }
 
-fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
-    let reported = found
-        .iter()
-        .find(|nic| nic.pci_address == wanted.pci_address);
+fn nic((wanted, reported_vfs): (&Interface, Option<i64>)) -> NicStatus {
     let group = |group: &crate::api::node_state::VfGroup| GroupStatus {
         resource_name: group.resource_name.clone().unwrap_or_default(),
         vf_range: group.vf_range.clone().unwrap_or_default(),
@@ -240,7 +226,7 @@ fn nic(wanted: &Interface, found: &[InterfaceStatus]) -> NicStatus {
         name: wanted.name.clone().unwrap_or_default(),
         pci_address: wanted.pci_address.clone(),
         num_vfs: wanted.num_vfs.unwrap_or_default(),
-        reported_vfs: reported.map(|nic| nic.num_vfs.unwrap_or_default()),
+        reported_vfs,
         vf_groups: wanted.vf_groups.iter().flatten().map(group).collect(),
     }
 }

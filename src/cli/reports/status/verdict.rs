@@ -1,7 +1,5 @@
 //! The overall result of the status, with one sentence that explains it.
 
-use kube::ResourceExt;
-
 use super::{
     gather::StatusObjects,
     report::{StatusReport, StatusVerdict},
@@ -79,7 +77,7 @@ fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
     let policies = by_name(policies);
     let nodes = gathered.nodes.read();
     for state in gathered.node_states.read().into_iter().flatten() {
-        if let Some(node) = nodes.and_then(|nodes| nodes.get(&state.name_any())) {
+        if let Some(node) = nodes.and_then(|nodes| nodes.get(state.name())) {
             rollout.add_node(node, state, &policies, gathered.now);
         }
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
 
+use super::listed_state::ListedNodeState;
 use crate::{
     api::{Condition, SriovNetworkNodeState},
     base::{
@@ -119,8 +120,29 @@ impl NodeWithVerdict {
         context: NodeContext<'_>,
         now: Timestamp,
     ) -> Option<Self> {
-        let node = node.unwrap_or_default();
         let state = NodeStateSummary::of(object).ok()?;
+        Some(Self::judge(node, state, object, context, now))
+    }
+
+    /// Does the same for a node state of a report about all nodes.
+    pub(crate) fn of_listed(
+        node: Option<NodeSummary>,
+        listed: &ListedNodeState,
+        context: NodeContext<'_>,
+        now: Timestamp,
+    ) -> Option<Self> {
+        let state = listed.summary.clone()?;
+        Some(Self::judge(node, state, &listed.object, context, now))
+    }
+
+    fn judge(
+        node: Option<NodeSummary>,
+        state: NodeStateSummary,
+        object: &SriovNetworkNodeState,
+        context: NodeContext<'_>,
+        now: Timestamp,
+    ) -> Self {
+        let node = node.unwrap_or_default();
         let mut verdict = stored_verdict(&node, &state, context, now);
         let stored = &state.conditions.verdict;
         let has_phase = state.stored_phase().map(|(phase, _)| phase) == Some(verdict.phase);
@@ -141,7 +163,7 @@ impl NodeWithVerdict {
             })
         });
         let blocked = find(object, ConditionKind::DrainDegraded.name());
-        Some(Self {
+        Self {
             hold: if verdict.is_in_rollout() { hold } else { None },
             blocked_drain: blocked.filter(|it| it.status == "True").map(message_of),
             node,
@@ -149,7 +171,7 @@ impl NodeWithVerdict {
             verdict,
             is_current,
             now,
-        })
+        }
     }
 
     /// Returns true if the conditions show whether the node is held. Another field manager can own

@@ -5,6 +5,7 @@ pub(crate) mod client;
 pub(crate) mod daemon_log;
 pub(crate) mod installation;
 pub(crate) mod judged_node;
+pub(crate) mod listed_state;
 pub(crate) mod live;
 pub(crate) mod node;
 pub(crate) mod operator_image;

@@ -1,0 +1,83 @@
+//! A node state in a report about all nodes, which has no room for the reported VFs.
+
+use kube::api::ObjectMeta;
+use serde::Deserialize;
+
+use crate::{
+    api::{SriovNetworkNodeState, node_state::Interface},
+    rules::rollout::stored::NodeStateSummary,
+};
+
+/// The parts of a node state that `status` and `rollout status` use.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "SriovNetworkNodeState")]
+pub(crate) struct ListedNodeState {
+    /// The summary of the whole object. `None` if the node state is malformed.
+    pub(super) summary: Option<NodeStateSummary>,
+    /// Has only the name, the generation, the spec, and the status without its NICs.
+    pub(crate) object: SriovNetworkNodeState,
+    /// The number of VFs that the config daemon reports for each NIC of the spec.
+    reported_vfs: Vec<Option<i64>>,
+}
+
+impl From<SriovNetworkNodeState> for ListedNodeState {
+    fn from(mut object: SriovNetworkNodeState) -> Self {
+        let summary = NodeStateSummary::of(&object).ok();
+        let reported = object.status.as_mut().and_then(|it| it.interfaces.take());
+        let reported_vfs = |wanted: &Interface| {
+            let mut nics = reported.iter().flatten();
+            let nic = nics.find(|nic| nic.pci_address == wanted.pci_address)?;
+            Some(nic.num_vfs.unwrap_or_default())
+        };
+        let wanted = object.spec.interfaces.iter().flatten();
+        let reported_vfs = wanted.map(reported_vfs).collect();
+        object.metadata = ObjectMeta {
+            name: object.metadata.name,
+            generation: object.metadata.generation,
+            ..ObjectMeta::default()
+        };
+        Self {
+            summary,
+            object,
+            reported_vfs,
+        }
+    }
+}
+
+impl ListedNodeState {
+    pub(crate) fn name(&self) -> &str {
+        self.object.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    /// Returns each NIC of the spec with its reported number of VFs, which is `None` if the config
+    /// daemon does not report the NIC.
+    pub(crate) fn nics(&self) -> impl Iterator<Item = (&Interface, Option<i64>)> {
+        let wanted = self.object.spec.interfaces.iter().flatten();
+        wanted.zip(self.reported_vfs.iter().copied())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_size_does_not_depend_on_the_reported_vfs_or_on_foreign_metadata() {
+        let vfs: Vec<_> = (0..128)
+            .map(|id| json!({"vfID": id, "pciAddress": format!("vf-{id}"), "driver": "iavf"}))
+            .collect();
+        let wanted = ["b", "missing"].map(|nic| json!({"pciAddress": nic, "numVfs": 4}));
+        let reported = json!([{"pciAddress": "a"}, {"pciAddress": "b", "numVfs": 128, "Vfs": vfs}]);
+        let state = json!({
+            "metadata": {"name": "n", "annotations": {"example.com/note": "x".repeat(100_000)}},
+            "spec": {"interfaces": wanted}, "status": {"interfaces": reported},
+        });
+        let listed: ListedNodeState = serde_json::from_value(state).unwrap();
+        let nics: Vec<_> = listed.nics().map(|it| (&*it.0.pci_address, it.1)).collect();
+        assert_eq!(nics, [("b", Some(128)), ("missing", None)]);
+        let kept = format!("{listed:?}");
+        assert!(!kept.contains("vf-127") && kept.len() < 5_000, "{kept}");
+    }
+}
