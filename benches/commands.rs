@@ -63,6 +63,7 @@ pub(crate) async fn measure_live(
     report: &mut Report,
     scene: &Scene,
     arguments: &[&str],
+    most_mib: f64,
 ) -> Result<f64> {
     let name = arguments[0];
     let before = time_of_children()?;
@@ -93,7 +94,7 @@ pub(crate) async fn measure_live(
         format!("{name}: highest memory"),
         most,
         "MiB",
-        Limit::AtMost(512.0),
+        Limit::AtMost(most_mib),
     );
     Ok(used)
 }

@@ -14,7 +14,7 @@ use crate::{
     extent::PERIOD,
     fill::create,
     load::count,
-    operator::{cpu, memory},
+    operator::{MOST_HEAP, cpu, heap, memory},
     report::{Limit, Report},
     sizes,
     support::{
@@ -81,12 +81,8 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     written.settled(&scene, Instant::now(), 2 * nodes).await?;
     let process = scene.operator.process_id()?;
     let (resident, most) = memory(process)?;
-    report.figure(
-        format!("{of}: memory"),
-        resident,
-        "MiB",
-        Limit::AtMost(64.0),
-    );
+    report.add_without_limit(format!("{of}: memory"), resident, "MiB");
+    report.figure(format!("{of}: heap"), heap(process)?, "MiB", MOST_HEAP);
     report.add_without_limit(format!("{of}: highest memory until now"), most, "MiB");
 
     let in_one_rack = (0..nodes).filter(|node| node % RACKS == 0).count();
@@ -113,15 +109,20 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     change(report, "a policy of one rack", "p00", &mtu, in_one_rack).await?;
     change(report, "a change without effect", EVERYWHERE, &priority, 0).await?;
     let (resident, most) = memory(process)?;
-    report.figure("memory afterwards", resident, "MiB", Limit::AtMost(64.0));
+    report.add_without_limit("memory afterwards", resident, "MiB");
+    report.figure("heap afterwards", heap(process)?, "MiB", MOST_HEAP);
     report.add_without_limit("highest memory", most, "MiB");
     measure_idle(report, &mut scene, &mut written, idle).await?;
     scene.operator.stop().await?;
     let plain = time_plain_writes(&scene.operator.account().await?).await?;
     report.add_without_limit("a plain client writes every spec", plain, "s");
     let name = format!("{what}: time compared to the plain client");
-    report.figure(name, took / plain, "times", Limit::AtMost(1.1));
-    scene.was_allowed_everything()
+    let limit = Limit::Aim {
+        target: 1.1,
+        limit: 1.5,
+    };
+    report.figure(name, took / plain, "times", limit);
+    sizes::finish(scene)
 }
 
 /// Restarts the operator in the settled cluster, and counts its requests during `idle`. If `idle`

@@ -69,12 +69,13 @@ async fn measure_size(report: &mut Report, nodes: usize) -> Result<[f64; 3]> {
         report,
         &scene,
         &["plan", "-f", &file.path().to_string_lossy()],
+        512.0,
     )
     .await?;
     let operator = roll_out(report, &scene, written.restart(), &policies, nodes).await?;
     check_nodes(admin, nodes).await?;
-    let status = measure_live(report, &scene, &["status"]).await?;
-    scene.was_allowed_everything()?;
+    let status = measure_live(report, &scene, &["status"], 192.0).await?;
+    sizes::finish(scene)?;
     Ok([operator, plan, status])
 }
 

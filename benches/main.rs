@@ -149,7 +149,8 @@ fn bench(part: &Part) -> Result<bool> {
                 changes::configure(&mut scene).await?;
                 tokio::time::sleep(operator::SETTLES).await;
                 let baseline = baseline::Baseline::start().await?;
-                endpoints::measure(&mut report, &scene, &baseline, extent).await
+                endpoints::measure(&mut report, &scene, &baseline, extent).await?;
+                sizes::finish(scene)
             }
         }
     });

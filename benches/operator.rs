@@ -7,6 +7,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 
 use crate::{
     load::Target,
+    report::Limit,
     support::{
         NAMESPACE,
         kinds::{Kind, MUTATING, VALIDATING, text},
@@ -17,6 +18,12 @@ use crate::{
 
 /// The time until the caches contain the last writes, and the memory no longer changes.
 pub(crate) const SETTLES: Duration = Duration::from_secs(3);
+
+/// The limit of the [`heap`] with up to 5,000 nodes. The target is the heap of version 0.2.0.
+pub(crate) const MOST_HEAP: Limit = Limit::Aim {
+    target: 43.0,
+    limit: 56.0,
+};
 
 /// A webhook path of the operator.
 #[derive(Clone, Copy)]
@@ -68,8 +75,21 @@ pub(crate) fn cpu(process: u32) -> Result<f64> {
 
 /// Returns the current and the highest memory of a process in MiB.
 pub(crate) fn memory(process: u32) -> Result<(f64, f64)> {
+    let [current, highest] = memory_fields(process, ["VmRSS:", "VmHWM:"])?;
+    Ok((current, highest))
+}
+
+/// Returns the memory of a process without the pages of its binary and its libraries, in MiB. The
+/// kernel shares those pages between processes, and can drop them.
+pub(crate) fn heap(process: u32) -> Result<f64> {
+    let [heap] = memory_fields(process, ["RssAnon:"])?;
+    Ok(heap)
+}
+
+fn memory_fields<const N: usize>(process: u32, names: [&str; N]) -> Result<[f64; N]> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-    let field = |name: &str| -> Result<f64> {
+    let mut values = [0.0; N];
+    for (value, name) in values.iter_mut().zip(names) {
         let line = status
             .lines()
             .find_map(|line| line.strip_prefix(name))
@@ -79,9 +99,9 @@ pub(crate) fn memory(process: u32) -> Result<(f64, f64)> {
             .trim_end_matches(" kB")
             .parse()
             .with_context(|| line.to_owned())?;
-        Ok(f64::from(kibibytes) / 1024.0)
-    };
-    Ok((field("VmRSS:")?, field("VmHWM:")?))
+        *value = f64::from(kibibytes) / 1024.0;
+    }
+    Ok(values)
 }
 
 /// Resets the highest memory of a process to the current memory.

@@ -12,6 +12,7 @@ use crate::{
     load::count,
     operator::cpu,
     report::{Limit, Report},
+    sizes::finish,
     support::{kinds::POLICY, operator::binary, scene::Scene},
     world,
     written::Written,
@@ -40,7 +41,8 @@ pub(crate) async fn measure(report: &mut Report, program: &Path) -> Result<()> {
         "times",
         Limit::AtMost(1.0),
     );
-    Ok(())
+    finish(released.scene)?;
+    finish(current.scene)
 }
 
 struct MeasuredFleet {

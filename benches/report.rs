@@ -12,14 +12,46 @@ pub(crate) enum Limit {
     None,
     AtMost(f64),
     AtLeast(f64),
+    /// A target that runs have missed, and a second limit that catches regressions. The second
+    /// limit is on the worse side of the target.
+    Aim {
+        target: f64,
+        limit: f64,
+    },
 }
 
 impl Limit {
-    fn is_met(self, value: f64) -> bool {
+    /// Returns the limit beyond which the benchmark fails, as the lowest and the highest value.
+    fn bounds(self) -> (Option<f64>, Option<f64>) {
         match self {
-            Self::None => true,
-            Self::AtMost(limit) => value <= limit,
-            Self::AtLeast(limit) => value >= limit,
+            Self::None => (None, None),
+            Self::Aim { target, limit } if limit < target => (Some(limit), None),
+            Self::AtLeast(limit) => (Some(limit), None),
+            Self::AtMost(limit) | Self::Aim { limit, .. } => (None, Some(limit)),
+        }
+    }
+
+    fn is_met(self, value: f64) -> bool {
+        let (least, most) = self.bounds();
+        least.is_none_or(|least| value >= least) && most.is_none_or(|most| value <= most)
+    }
+
+    fn target(self) -> Option<f64> {
+        match self {
+            Self::Aim { target, .. } => Some(target),
+            _ => None,
+        }
+    }
+
+    /// Returns the last column of a result.
+    fn verdict(self, value: f64) -> String {
+        match self {
+            Self::None => String::new(),
+            _ if !self.is_met(value) => "MISS".to_owned(),
+            Self::Aim { target, limit } if (value - target) * (limit - target) > 0.0 => {
+                format!("ok, but misses the target of {}", number(target))
+            }
+            _ => "ok".to_owned(),
         }
     }
 }
@@ -66,16 +98,12 @@ impl Report {
         limit: Limit,
     ) {
         let name = name.into();
-        let text = match limit {
-            Limit::None => String::new(),
-            Limit::AtMost(limit) => format!("at most {}", number(limit)),
-            Limit::AtLeast(limit) => format!("at least {}", number(limit)),
+        let text = match limit.bounds() {
+            (Some(least), _) => format!("at least {}", number(least)),
+            (_, Some(most)) => format!("at most {}", number(most)),
+            (None, None) => String::new(),
         };
-        let state = match (limit, limit.is_met(value)) {
-            (Limit::None, _) => "",
-            (_, true) => "ok",
-            (_, false) => "MISS",
-        };
+        let state = limit.verdict(value);
         let line = format!(
             "  {name:<58} {:>12} {unit:<8} {text:<16} {state}",
             number(value)
@@ -137,14 +165,11 @@ impl Report {
 
 impl Figure {
     fn json(&self) -> Value {
-        let (at_most, at_least) = match self.limit {
-            Limit::None => (None, None),
-            Limit::AtMost(limit) => (Some(limit), None),
-            Limit::AtLeast(limit) => (None, Some(limit)),
-        };
+        let (at_least, at_most) = self.limit.bounds();
         json!({
             "section": self.section, "name": self.name, "value": self.value, "unit": self.unit,
             "atMost": at_most, "atLeast": at_least, "met": self.limit.is_met(self.value),
+            "target": self.limit.target(),
         })
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     extent::Extent,
     fill, leases,
     load::{Target, count},
-    operator::{self, SETTLES, Webhook, forget_peak, memory, target},
+    operator::{self, MOST_HEAP, SETTLES, Webhook, forget_peak, heap, memory, target},
     plot::SizeResult,
     report::{Limit, Report},
     served::{self, Comparison, Endpoint},
@@ -50,6 +50,13 @@ pub(crate) async fn scene() -> Result<Scene> {
     Ok(scene)
 }
 
+/// Ends a scene whose measurements have succeeded, so that nobody needs its log.
+pub(crate) fn finish(mut scene: Scene) -> Result<()> {
+    scene.was_allowed_everything()?;
+    scene.is_quiet = true;
+    Ok(())
+}
+
 pub(crate) async fn measure(report: &mut Report, extent: Extent) -> Result<()> {
     let mut scene = scene().await?;
 
@@ -65,7 +72,8 @@ pub(crate) async fn measure(report: &mut Report, extent: Extent) -> Result<()> {
     report.section("Growing cluster");
     grow(report, &mut scene, &baseline, extent).await?;
     report.section("Networks");
-    networks(report, &scene, extent.networks).await
+    networks(report, &scene, extent.networks).await?;
+    finish(scene)
 }
 
 /// Lets the cluster grow, and measures at each size.
@@ -114,15 +122,17 @@ async fn grow(
     Ok(())
 }
 
-/// Returns the memory of a replica. Also measures its highest memory during reviews.
+/// Returns the memory of a replica. Also measures its heap, before and during reviews.
 async fn measure_memory(report: &mut Report, scene: &Scene, size: usize) -> Result<f64> {
     let limit = match size {
-        ..=LARGE => Limit::AtMost(64.0),
+        ..=LARGE => MOST_HEAP,
         _ => Limit::None,
     };
     let process = scene.operator.process_id()?;
     let (resident, _) = memory(process)?;
-    report.figure(format!("{size} nodes: memory"), resident, MIB, limit);
+    let before = heap(process)?;
+    report.add_without_limit(format!("{size} nodes: memory"), resident, MIB);
+    report.figure(format!("{size} nodes: heap"), before, MIB, limit);
     forget_peak(process)?;
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
@@ -131,8 +141,9 @@ async fn measure_memory(report: &mut Report, scene: &Scene, size: usize) -> Resu
         .drive(Webhook::Validating.path(), &review, 16, time)
         .await?;
     let (_, most) = memory(process)?;
-    let name = format!("{size} nodes: highest memory during 16 reviews");
-    report.figure(name, most, MIB, limit);
+    // The kernel has no highest value of the heap alone, so all growth counts as heap.
+    let name = format!("{size} nodes: highest heap during 16 reviews");
+    report.figure(name, before + most - resident, MIB, limit);
     Ok(resident)
 }
 
@@ -162,7 +173,7 @@ async fn validation(
 /// the first list.
 async fn restart(report: &mut Report, scene: &mut Scene, size: usize) -> Result<f64> {
     let most = |limit| match size {
-        ..=LARGE => Limit::AtMost(limit),
+        ..=LARGE => limit,
         _ => Limit::None,
     };
     let pages = |scene: &Scene| -> Result<usize> {
@@ -179,7 +190,7 @@ async fn restart(report: &mut Report, scene: &mut Scene, size: usize) -> Result<
     let process = scene.operator.process_id()?;
     let (_, peak) = memory(process)?;
     let name = format!("{size} nodes: highest memory during the first list");
-    report.figure(name, peak, MIB, most(128.0));
+    report.figure(name, peak, MIB, most(Limit::AtMost(128.0)));
     report.figure(
         format!("{size} nodes: pages of nodes in the first list"),
         count(pages(scene)? - before),
@@ -187,9 +198,8 @@ async fn restart(report: &mut Report, scene: &mut Scene, size: usize) -> Result<
         Limit::AtLeast(count(size.div_ceil(MOST_OF_A_PAGE))),
     );
     fill::wait_until_idle(scene).await?;
-    let (resident, _) = memory(process)?;
-    let name = format!("{size} nodes: memory after the first list");
-    report.figure(name, resident, MIB, most(64.0));
+    let name = format!("{size} nodes: heap after the first list");
+    report.figure(name, heap(process)?, MIB, most(MOST_HEAP));
     Ok(ready)
 }
 

@@ -43,6 +43,8 @@ pub(crate) struct Scene {
     pub(crate) cluster: Cluster,
     /// Whether the test runs no webhook server, so that the operator repeats its dry runs.
     pub(crate) lacks_webhook_server: bool,
+    /// Whether the scene prints no log when it is dropped. Only tests hide the output of a success.
+    pub(crate) is_quiet: bool,
 }
 
 impl Scene {
@@ -95,6 +97,7 @@ impl Scene {
             proxy,
             cluster,
             lacks_webhook_server: false,
+            is_quiet: false,
         })
     }
 
@@ -452,6 +455,9 @@ impl Scene {
 
 impl Drop for Scene {
     fn drop(&mut self) {
+        if self.is_quiet {
+            return;
+        }
         eprintln!("{}", self.cluster.describe());
         eprintln!("the end of the operator's log:\n{}", self.operator.log(60));
         if let Err(error) = self.was_allowed_everything() {
