@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, CA_SECRET, DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy, SriovNetworkNodeState,
+        API_VERSION, CA_SECRET, DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy,
         SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     base::time,
@@ -156,7 +156,6 @@ pub(crate) async fn gather(
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
     let parts = [held_nodes::PARTS.as_slice(), &[Part::Nodes]].concat();
-    let node_states = cluster.collection::<SriovNetworkNodeState>();
     let (
         kept,
         node_states,
@@ -174,7 +173,7 @@ pub(crate) async fn gather(
         machine_configs,
     ) = tokio::join!(
         FactReader::keeping(cluster, &parts),
-        reader.list(&node_states),
+        reader.list_node_states(),
         reader.get_own(LEASE_NAME),
         reader.list_own(),
         reader.list_own(),
@@ -358,7 +357,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_part_is_read_once_although_nodes_can_be_held() {
+    async fn each_part_is_read_once_if_no_node_lacks_its_conditions() {
         let api = FakeApi::default();
         let annotations = json!({PAUSED: "true"});
         api.put(

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{part::Part, readable::Readable};
+use super::{listed_state::ListedNodeState, part::Part, readable::Readable};
 use crate::{
     api::SriovNetworkNodePolicy,
     base::text::json_error,
@@ -118,9 +118,24 @@ impl<'a> FactReader<'a> {
     /// Returns all objects of a collection. If untrusted users can create them, `T` must keep only
     /// a small part of each.
     pub(crate) async fn list<T: DeserializeOwned>(&self, all: &Collection) -> Readable<Vec<T>> {
+        self.list_within(all, Some(LIST_TIMEOUT)).await
+    }
+
+    /// Lists the node states. Only each page has a time limit, because their number is that of the
+    /// nodes, and thousands of them take seconds to decode.
+    pub(crate) async fn list_node_states(&self) -> Readable<Vec<ListedNodeState>> {
+        let all = Part::NodeStates.collection(&self.cluster.namespace);
+        self.list_within(&all, None).await
+    }
+
+    async fn list_within<T: DeserializeOwned>(
+        &self,
+        all: &Collection,
+        limit: Option<Duration>,
+    ) -> Readable<Vec<T>> {
         let mut objects = Vec::new();
         let add = |object: &RawObject| objects.push(self.decode(all, object));
-        let listed = self.pages(all, Some(LIST_TIMEOUT), add).await;
+        let listed = self.pages(all, limit, add).await;
         listed.and_then(|()| objects.into_iter().collect())
     }
 
@@ -368,6 +383,21 @@ mod tests {
         let listed = listed.required().unwrap();
         assert_eq!(listed.len(), 1, "{listed:?}");
         assert_eq!(listed[0]["metadata"]["name"], "kept");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_node_states_of_a_large_cluster_can_take_longer_than_other_lists() {
+        let api = FakeApi::default();
+        let path = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
+        for number in 0..500 {
+            let metadata = json!({"name": format!("node-{number}"), "namespace": "sriov"});
+            api.put(path, json!({"metadata": metadata, "spec": {}}));
+        }
+        api.set_delay(LIST_TIMEOUT / 3);
+        let cluster = ConnectedCluster::fake(&api);
+        let listed = FactReader::new(&cluster).list_node_states().await;
+        assert!(api.requests(path).len() > 3);
+        assert_eq!(listed.required().unwrap().len(), 500);
     }
 
     #[tokio::test(start_paused = true)]
