@@ -1586,60 +1586,9 @@ spec:
       reason: Forbidden
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml
-# kube-proxy sends the connections for an external address of a Service to the pods of this Service (CVE-2020-8554). Without this
-# policy, a user who may create Services could get the calls of the webhooks. It runs once for each Service of the operator's namespace.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: service-addresses.sriovnetwork.openshift.io
-  labels:
-    app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
-spec:
-  failurePolicy: Fail
-  paramKind:
-    apiVersion: v1
-    kind: Service
-  matchConstraints:
-    resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        resources: [services, services/status]
-        scope: "*"
-  matchConditions:
-    - name: has-external-addresses
-      expression: has(object.spec.externalIPs) || object.?status.?loadBalancer.?ingress.hasValue()
-    # A Service that is older than this policy can still lose its finalizers.
-    - name: changes-routing
-      expression: >-
-        oldObject == null || object.spec != oldObject.spec || object.?status.?loadBalancer != oldObject.?status.?loadBalancer
-  variables:
-    # The time of a loop grows with the square of its length. So the rules search one text, with a space around each address.
-    - name: addresses
-      expression: >-
-        ' ' + object.spec.?externalIPs.orValue([]).join(' ') + ' ' +
-        object.?status.?loadBalancer.?ingress.orValue([]).map(ingress, ingress.?ip.orValue('')).join(' ') + ' '
-  # Kubernetes 1.30 does not allow the function ip(), so these rules compare texts.
-  validations:
-    # The alternatives are: a leading zero in an IPv4 address, and two forms of an IPv4 address inside of an IPv6 address.
-    - expression: >-
-        !variables.addresses.matches('(?i)[ .]0[0-9]+[ .]|:[0-9]+[.]| [0:]+ffff:')
-      message: write each external IPv4 address without leading zeros, and not as a part of an IPv6 address
-      reason: Forbidden
-    # All spellings of an IPv6 address have the same groups that are not zero.
-    - expression: >-
-        !params.spec.?clusterIPs.orValue([]).exists(clusterIP, clusterIP.contains(':') ?
-        variables.addresses.matches('(?i) [0:]*' + clusterIP.findAll('[1-9a-f][0-9a-f]*').join(':[0:]*') + '(:[0:]*)? ') :
-        variables.addresses.contains(' ' + clusterIP + ' '))
-      messageExpression: >-
-        'an external address of this Service is the cluster IP of the Service sriov-network-operator/' + params.metadata.name
-      reason: Forbidden
----
-# Source: sriov-operator/templates/operator/admissionpolicy.yaml
-# The node of a replica also translates the address of the replica, if a Service has it as an external address. Nobody knows the
-# addresses of future replicas, so this policy reserves their port for users who may change the Services of the webhooks anyway.
+# kube-proxy sends the connections for an external address of a Service to the pods of this Service
+# (CVE-2020-8554), also if it is the address of a replica. Nobody knows the addresses of future
+# replicas, so this policy reserves their port for users who may change our Services anyway.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1792,23 +1741,6 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   policyName: new-objects.sriovnetwork.openshift.io
-  validationActions: [Deny]
----
-# Source: sriov-operator/templates/operator/admissionpolicy.yaml
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: service-addresses.sriovnetwork.openshift.io
-  labels:
-    app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
-spec:
-  policyName: service-addresses.sriovnetwork.openshift.io
-  paramRef:
-    namespace: sriov-network-operator
-    selector: {}
-    parameterNotFoundAction: Allow
   validationActions: [Deny]
 ---
 # Source: sriov-operator/templates/operator/admissionpolicy.yaml

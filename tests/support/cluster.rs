@@ -55,18 +55,6 @@ impl Cluster {
         Self::boot_with(false, flags).await
     }
 
-    /// Does the same with IPv4 and IPv6 cluster IPs that are valid as external addresses. The API
-    /// server cannot call these Services. It accepts all spellings of an address, as before
-    /// Kubernetes 1.36.
-    pub(crate) async fn boot_with_routable_services() -> Result<Self> {
-        const RANGES: &str = "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112";
-        let flags: &[&str] = match assets::kubernetes_minor()? {
-            ..36 => &[RANGES],
-            _ => &[RANGES, "--feature-gates=StrictIPCIDRValidation=false"],
-        };
-        Self::boot_with(false, flags).await
-    }
-
     /// Returns a cluster with the CRDs, accounts, roles and admission policies of the manifests.
     pub(crate) async fn installed() -> Result<Self> {
         Self::on(Loan::take(Content::Installed).await?).await

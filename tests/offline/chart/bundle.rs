@@ -12,14 +12,14 @@ use crate::support::manifests::{read_yaml, root};
 use crate::support::operator::binary;
 
 /// Renders the chart with the values of the bundle, and without its hooks.
-fn chart() -> Result<Objects> {
+pub(super) fn chart() -> Result<Objects> {
     let values = read_yaml(&root().join("deploy/olm/chart-values.yaml"))?;
     let Objects(mut objects) = render(&values[0])?;
     objects.retain(|object| object["metadata"]["annotations"]["helm.sh/hook"].is_null());
     Ok(Objects(objects))
 }
 
-fn bundle() -> Result<Objects> {
+pub(super) fn bundle() -> Result<Objects> {
     let values = values_file(&json!({ "objects": chart()?.0 }))?;
     let directory = path(&root().join("deploy/olm"));
     Objects::parse(&Helm::Four.run(&["template", &directory, "--values", &path(values.path())])?)

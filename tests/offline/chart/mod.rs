@@ -2,6 +2,7 @@
 
 pub(crate) mod bundle;
 mod documents;
+mod footprint;
 mod matrix;
 mod object_rights;
 mod objects;

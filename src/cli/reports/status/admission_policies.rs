@@ -10,14 +10,13 @@ use crate::{
 
 const GROUP_PATH: &str = "/apis/admissionregistration.k8s.io/v1";
 /// The policies of the chart. Each has a binding with the same name.
-const NAMES: [&str; 10] = [
+const NAMES: [&str; 9] = [
     "bindings.sriovnetwork.openshift.io",
     "config-daemon.sriovnetwork.openshift.io",
     "mirror-pods.sriovnetwork.openshift.io",
     "networks.sriovnetwork.openshift.io",
     "new-objects.sriovnetwork.openshift.io",
     "pod-status.sriovnetwork.openshift.io",
-    "service-addresses.sriovnetwork.openshift.io",
     "service-ports.sriovnetwork.openshift.io",
     "supported-nics.sriovnetwork.openshift.io",
     "webhooks.sriovnetwork.openshift.io",
