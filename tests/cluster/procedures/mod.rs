@@ -7,3 +7,4 @@ mod gitops;
 mod outage;
 mod release;
 mod restore;
+mod upgrade;

@@ -1,8 +1,9 @@
-//! Finds the admission policies of the chart that the cluster lacks. The Operator Lifecycle Manager
-//! does not install them.
+//! Compares the admission policies of the cluster with those of the chart. The Operator Lifecycle
+//! Manager does not install them, and `kubectl apply` does not delete those of an earlier release.
 
 use kube::{ResourceExt, api::PartialObjectMeta};
 
+use super::report::StatusProblem;
 use crate::{
     cli::snapshot::{readable::Readable, reader::FactReader},
     k8s::collection::Collection,
@@ -21,10 +22,33 @@ const NAMES: [&str; 9] = [
     "supported-nics.sriovnetwork.openshift.io",
     "webhooks.sriovnetwork.openshift.io",
 ];
+/// The policy of the releases up to 0.4.0 that makes each aggregated API server list Services.
+const HARMFUL: &str = "service-addresses.sriovnetwork.openshift.io";
 
-/// Returns the names of the policies that are missing, or that have no effect because their binding
-/// is missing.
-pub(super) async fn find_missing(reader: &FactReader<'_>) -> Readable<Vec<&'static str>> {
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AdmissionPolicies {
+    /// The policies that are missing, or that have no effect because their binding is missing.
+    pub(super) missing: Vec<&'static str>,
+    pub(super) has_harmful: bool,
+}
+
+impl AdmissionPolicies {
+    pub(super) fn warning(&self) -> Option<StatusProblem> {
+        self.has_harmful.then(|| StatusProblem {
+            what: format!(
+                "the admission policy {HARMFUL} of an earlier release stops aggregated API \
+                 servers, such as that of Calico. Delete it, and then restart each such server \
+                 that is not ready"
+            ),
+            remedy: format!(
+                "kubectl delete --ignore-not-found \
+                 validatingadmissionpolicy,validatingadmissionpolicybinding {HARMFUL}"
+            ),
+        })
+    }
+}
+
+pub(super) async fn read(reader: &FactReader<'_>) -> Readable<AdmissionPolicies> {
     let read = async |plural: &str| {
         let all = Collection::new(format!("{GROUP_PATH}/{plural}")).metadata_only();
         reader.list::<PartialObjectMeta>(&all).await
@@ -37,7 +61,10 @@ pub(super) async fn find_missing(reader: &FactReader<'_>) -> Readable<Vec<&'stat
     policies.and_then(|policies| {
         bindings.map(|bindings| {
             let is_missing = |name: &&str| !has(&policies, name) || !has(&bindings, name);
-            NAMES.into_iter().filter(is_missing).collect()
+            AdmissionPolicies {
+                missing: NAMES.into_iter().filter(is_missing).collect(),
+                has_harmful: has(&policies, HARMFUL),
+            }
         })
     })
 }

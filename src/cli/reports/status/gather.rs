@@ -14,7 +14,7 @@ use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
 use super::{
-    admission_policies,
+    admission_policies::{self, AdmissionPolicies},
     networks::{ListedNad, ListedNetwork},
     replicas::{self, NodeLabels},
     webhook_test::{self, WebhookTestStatus},
@@ -70,7 +70,7 @@ pub(crate) struct StatusObjects {
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
     pub(crate) webhook_test: Option<WebhookTestStatus>,
-    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
+    pub(crate) admission_policies: Readable<AdmissionPolicies>,
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
@@ -116,7 +116,7 @@ impl StatusObjects {
     pub(super) fn other_parts(&self) -> Vec<NamedPart> {
         let mut parts = vec![
             named("the NetworkPolicies", &self.network_policies),
-            named("the admission policies", &self.missing_admission_policies),
+            named("the admission policies", &self.admission_policies),
             named("the NetworkAttachmentDefinitions", &self.nads),
             named("the held nodes", &self.held_nodes),
         ];
@@ -166,7 +166,7 @@ pub(crate) async fn gather(
         services,
         secrets,
         configurations,
-        missing_admission_policies,
+        admission_policies,
         networks,
         nads,
         machine_pools,
@@ -181,7 +181,7 @@ pub(crate) async fn gather(
         reader.list_own(),
         join_all(secrets),
         join_all(configurations),
-        admission_policies::find_missing(reader),
+        admission_policies::read(reader),
         join_all(networks),
         reader.list(&nads),
         reader.list(&pools),
@@ -213,7 +213,7 @@ pub(crate) async fn gather(
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
-        missing_admission_policies,
+        admission_policies,
         networks: networks.into_iter().collect(),
         nads,
         machine_pools,

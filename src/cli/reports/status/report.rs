@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use serde::Serialize;
 
 use super::{
+    admission_policies::AdmissionPolicies,
     certificates::{self, CertificateStatus},
     components::{self, ComponentStatus},
     gather::StatusObjects,
@@ -80,6 +81,8 @@ pub(crate) struct StatusReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) machine_config_pools: Option<Readable<Vec<MachinePoolStatus>>>,
     pub(crate) problems: Vec<StatusProblem>,
+    /// The findings that need a step, but change neither the verdict nor the exit code.
+    pub(crate) warnings: Vec<StatusProblem>,
     /// The reason for each part that could not be read.
     pub(crate) not_checked: Vec<String>,
     /// True if a request has failed, so that another attempt can succeed.
@@ -124,7 +127,10 @@ impl StatusReport {
             leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
             webhook_access: webhooks::access(gathered),
             replicas_on_every_node: replicas::can_run_on_every_node(&gathered.deployments),
-            missing_admission_policies: gathered.missing_admission_policies.clone(),
+            missing_admission_policies: gathered
+                .admission_policies
+                .as_ref()
+                .map(|it| it.missing.clone()),
             mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
@@ -150,6 +156,12 @@ impl StatusReport {
             }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
+            warnings: gathered
+                .admission_policies
+                .read()
+                .and_then(AdmissionPolicies::warning)
+                .into_iter()
+                .collect(),
             not_checked: reasons.collect::<BTreeSet<_>>().into_iter().collect(),
             has_failed_read: parts.iter().any(|(_, part)| part.failure().is_some()),
         }

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{StatusObjects, StatusReport};
+use super::{StatusObjects, StatusReport, admission_policies::AdmissionPolicies};
 use crate::{
     api::CA_SECRET,
     base::time::after,
@@ -92,7 +92,7 @@ fn world() -> StatusObjects {
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
         held_nodes: Readable::Read(Vec::new()),
-        missing_admission_policies: Readable::Read(Vec::new()),
+        admission_policies: Readable::Read(AdmissionPolicies::default()),
         now: now(),
         namespace: "sriov".to_owned(),
         secret_names: SecretNames {

@@ -293,10 +293,13 @@ fn missing_admission_policies() {
     one_problem(
         &["bindings are missing: a, b", "docs/install/openshift.md"],
         |world| {
-            world.missing_admission_policies = Readable::Read(vec!["a", "b"]);
+            world.admission_policies = Readable::Read(AdmissionPolicies {
+                missing: vec!["a", "b"],
+                has_harmful: false,
+            });
         },
     );
-    let unknown = problems(|world| world.missing_admission_policies = denied());
+    let unknown = problems(|world| world.admission_policies = denied());
     assert_eq!(unknown, [""; 0]);
 }
 
