@@ -36,6 +36,9 @@ look_in_kubebuilder_assets() {
   look_in "$(cd "$KUBEBUILDER_ASSETS" && pwd)"
 }
 
+# Returns if Go 1.21 or newer is installed, which downloads the toolchain that a module needs.
+has_go() { [[ $(GOTOOLCHAIN=local go version 2>/dev/null) =~ go1\.([0-9]+) ]] && ((BASH_REMATCH[1] >= 21)); }
+
 conda_installer() { command -v micromamba || command -v conda; }
 
 # install_package PACKAGE DIRECTORY PROGRAM...: copies programs of a package of conda-forge into a new directory.
@@ -79,8 +82,9 @@ go_build() (
 build_missing() {
   local directory=$1 build=$2 name
   ((${#missing[@]} > 0)) || return 0
-  if ! command -v go >/dev/null; then
-    say "failed to build ${missing[*]}: install Go (https://go.dev/dl/). make demo and make test can also use micromamba or KUBEBUILDER_ASSETS"
+  if ! has_go; then
+    say "failed to build ${missing[*]}: install Go 1.21 or newer (https://go.dev/dl/)." \
+      "make demo and make test can also use KUBEBUILDER_ASSETS, or micromamba on x86-64"
     exit 2
   fi
   mkdir -p "$directory"

@@ -7,8 +7,8 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/steps.sh
-source "$here/steps.sh"
+# shellcheck source=tests/programs.sh
+source "$here/programs.sh"
 
 programs=()
 needs_helm=false
@@ -27,5 +27,13 @@ provide() {
   if $needs_helm; then "$here/helm/build.sh" --download >/dev/null; fi
 }
 
+compile() { step "compile the Rust code (some minutes the first time)" "$@"; }
+
+# Without Go, nothing replaces a failed download. The user must learn that before the compilation.
+if ! has_go; then
+  provide
+  compile "$@"
+  exit
+fi
 # Ctrl-C ends both parts of a pipeline. A job in the background would ignore it.
-{ provide >&3 3>&- | step "compile the Rust code (some minutes the first time)" "$@" 3>&-; } 3>&1
+{ provide >&3 3>&- | compile "$@" 3>&-; } 3>&1

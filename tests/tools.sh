@@ -7,11 +7,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 declare -A how=(
   [git]="from the distribution: apt install git, dnf install git"
   [cc]="with a C compiler: apt install build-essential, dnf install gcc"
+  [flock]="from the distribution: apt install util-linux, dnf install util-linux"
   [cargo]="with Rust: https://rustup.rs"
   [go]="with Go: https://go.dev/dl/ (or install micromamba, so that the demo and the tests download the control plane and Helm)"
 )
 missing=0
-for tool in git cc cargo go; do
+for tool in git cc flock cargo go; do
   if ! command -v "$tool" >/dev/null; then
     [[ $tool == go && -n ${KUBEBUILDER_ASSETS:-}$(command -v micromamba conda) ]] && continue
     echo "missing: $tool. Get it ${how[$tool]}" >&2

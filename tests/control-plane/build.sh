@@ -49,7 +49,7 @@ setup_envtest() {
 look_in_envtest() {
   local answer
   is_missing etcd || is_missing kube-apiserver || is_missing kubectl || return 0
-  command -v go >/dev/null || return 0
+  has_go || return 0
   answer=$(mktemp)
   if attempt "download Kubernetes 1.$minor with setup-envtest" setup_envtest "$answer"; then look_in "$(<"$answer")"; fi
   rm "$answer"

@@ -13,7 +13,8 @@ const MICROMAMBA: &str = r#"bin=${*: -2:1}/bin; mkdir -p "$bin"
       echo "echo ${*: -1}" >"$bin/$name"; chmod +x "$bin/$name"
     done"#;
 /// Fails to download envtest, and builds a program that prints `built`.
-const GO: &str = r#"[[ $1 == build ]] || exit 1
+const GO: &str = r#"[[ $1 != version ]] || { echo "go version go1.22.2 linux/amd64"; exit; }
+    [[ $1 == build ]] || exit 1
     while [[ $1 != -o ]]; do shift; done
     echo "echo built" >"$2"; chmod +x "$2""#;
 const CONTROL_PLANE: &str = "tests/control-plane/build.sh";
@@ -81,6 +82,7 @@ fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
     let calls = tools.take_calls()?;
     let sources: Vec<&str> = calls
         .lines()
+        .filter(|it| *it != "go version")
         .filter_map(|it| it.split(' ').nth(1))
         .collect();
     ensure!(
@@ -106,6 +108,29 @@ fn the_download_runs_while_cargo_compiles() -> Result<()> {
     Ok(())
 }
 
+/// conda-forge has no etcd for arm64, and the Go of Debian 12 cannot read the modules.
+#[test]
+fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
+    for go in [None, Some("echo go version go1.19.8 linux/arm64")] {
+        let tools = StandIns::new()?;
+        tools.add("micromamba", "exit 1")?;
+        tools.add("cargo", "")?;
+        if let Some(go) = go {
+            tools.add("go", go)?;
+        }
+        for program in ["etcd", "helm"] {
+            let line = format!("tests/set-up.sh {program} -- cargo build");
+            let error = tools.run(&line, &[])?.failed()?;
+            ensure!(error.contains("install Go 1.21"), "{error}");
+            ensure!(!tools.take_calls()?.contains("cargo"));
+        }
+        tools.add("micromamba", MICROMAMBA)?;
+        ensure!(provided(&tools, "tests/set-up.sh etcd -- cargo build")? == "etcd etcd=3.4.16\n");
+        ensure!(tools.take_calls()?.contains("cargo build"));
+    }
+    Ok(())
+}
+
 #[test]
 fn a_failed_step_prints_the_end_of_its_log_and_the_path() -> Result<()> {
     let tools = tools()?;
@@ -119,7 +144,7 @@ fn a_failed_step_prints_the_end_of_its_log_and_the_path() -> Result<()> {
         .context("the path is missing")?;
     ensure!(fs::read_to_string(Path::new(log))?.starts_with("line 1."));
 
-    tools.add("go", "exit 3")?;
+    tools.add("go", &format!("[[ $1 != build ]] || exit 3\n{GO}"))?;
     let failed = tools.run(&format!("{CONTROL_PLANE} kubectl"), &[])?;
     ensure!(
         failed.code == Some(3) && failed.out.is_empty(),
@@ -183,6 +208,6 @@ fn invalid_input_is_named() -> Result<()> {
             "{failed:?}"
         );
     }
-    ensure!(tools.take_calls()?.is_empty());
+    ensure!(tools.take_calls()?.lines().all(|it| it == "go version"));
     Ok(())
 }
