@@ -30,8 +30,7 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 	@programs=; \
 	if [[ -z "$${KUBECONFIG_DEMO:-}" ]]; then programs="etcd kube-apiserver"; [[ "$${KEEP:-0}" == 0 ]] || programs+=" kubectl"; fi; \
 	$(call set_up,$$programs,build --bins --example demo); \
-	if [[ -n "$${KUBECONFIG_DEMO:-}" ]]; then exec $(CARGO) run --quiet --example demo; fi; \
-	exec tests/on-loopback.sh $(CARGO) run --quiet --example demo
+	exec $(CARGO) run --quiet --example demo
 
 test: tools ## run the unit, offline and core cluster tests; TIER=unit, offline, cluster or timed for a whole tier, SUBJECT=drain for all tests with this text in their name
 	@exec tests/run.sh core
@@ -45,7 +44,7 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 	@threads=$$(tests/threads.sh); \
 	KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
-	exec tests/on-loopback.sh $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
+	exec $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
 
 test-alerts: ## test the alerts of the chart with promtool, which comes from PATH or from the packages of Debian or Ubuntu
 	@tests/prometheus/test-alerts.sh
@@ -53,7 +52,7 @@ test-alerts: ## test the alerts of the chart with promtool, which comes from PAT
 test-argocd: tools ## test renames, a revert and a pause with the real Argo CD (needs micromamba or conda)
 	@tests/argocd/provide.sh >/dev/null; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
-	exec tests/on-loopback.sh $(CARGO) test --test suite -- --ignored procedures::gitops::commits
+	exec $(CARGO) test --test suite -- --ignored procedures::gitops::commits
 
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead
@@ -67,7 +66,7 @@ bench: tools ## measure speed and memory and compare them with the limits (45 mi
 	@CONTROL_PLANE_ASSETS=$$(tests/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
 	$(CARGO) bench --profile dist --bench bench --no-run; \
 	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/images}; fi; \
-	exec tests/on-loopback.sh $(CARGO) bench --profile dist --quiet --bench bench
+	exec $(CARGO) bench --profile dist --quiet --bench bench
 
 fuzz: tools ## test every parser with random changes of recorded inputs; FUZZ_CASES=10000 for each
 	FUZZ_CASES=$${FUZZ_CASES:-10000} $(CARGO) test --test fuzz
@@ -77,11 +76,11 @@ simulate: tools ## simulate rollouts with new seeds for five minutes; SIM_SECOND
 
 soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60, SOAK_JSON=file for machines, SOAK_SEED=1
 	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \
-	exec tests/on-loopback.sh $(CARGO) run --quiet --example soak
+	exec $(CARGO) run --quiet --example soak
 
 long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains with a real Prometheus, a real Argo CD
 	@$(call set_up,$(all_programs),test --test suite --no-run); \
-	LONG=1 exec tests/on-loopback.sh $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring procedures::gitops
+	LONG=1 exec $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring procedures::gitops
 
 lint: tools ## format and clippy, warnings denied
 	$(CARGO) fmt --check
@@ -97,7 +96,7 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::custom_resources docs::examples
 	@$(call set_up,etcd kube-apiserver,test --quiet --no-run --test suite); \
-	GENERATE=1 tests/on-loopback.sh $(CARGO) test --quiet --test suite -- commands::screens
+	GENERATE=1 $(CARGO) test --quiet --test suite -- commands::screens
 	@part=$$(mktemp); trap 'rm -f "$$part"' EXIT; \
 	deploy/install-manifest.sh operator >"$$part"; cat "$$part" >deploy/install.yaml; \
 	deploy/install-manifest.sh namespace-and-crds >"$$part"; cat "$$part" >deploy/namespace-and-crds.yaml

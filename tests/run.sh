@@ -6,6 +6,9 @@
 #   run.sh core    runs the unit tests, the offline tests and the cluster tests of core.txt.
 #   run.sh rest    runs the tests that core leaves out.
 #
+# A test that needs root is ignored, and its name ends with _as_root. Only all and rest run it, and
+# only for root. Otherwise, the script names it.
+#
 # TIER and SUBJECT select from all tests, whatever the argument is.
 #
 #   TIER      the tiers, separated by spaces: unit, offline, cluster and timed.
@@ -39,7 +42,7 @@ counted() { "$@" --format "$format" | tee -a "$results"; }
 
 # suite THREADS ARGUMENT...: runs the tests of the suite that the arguments select.
 suite() {
-  counted tests/on-loopback.sh "$cargo" test --test suite -- --test-threads "$@"
+  counted "$cargo" test --test suite -- --test-threads "$@"
 }
 
 # Runs the tests of a tier of the suite. The harness joins several filters with "or", so the other tiers are skipped instead.
@@ -88,6 +91,22 @@ split_suite() {
   mapfile -t timed_tests < <(grep '^timed::' <<<"$runnable")
 }
 
+# Runs the selected tests that need root, or names them.
+root_tests() {
+  local name names=()
+  for name in $(list_suite --ignored _as_root); do
+    if [[ $name == *"$subject"* && ( -z ${TIER:-} || $TIER == *"${name%%::*}"* ) ]]; then
+      names+=("$name")
+    fi
+  done
+  ((${#names[@]} > 0)) || return 0
+  if [[ $part != core ]] && ((EUID == 0)); then
+    step root suite 1 --ignored --exact "${names[@]}"
+  else
+    printf 'left out, because it needs root: %s\n' "${names[@]}"
+  fi
+}
+
 set_up() {
   local programs=()
   case ${tiers[*]} in
@@ -131,6 +150,7 @@ for tier in "${tiers[@]}"; do
     timed) step timed suite_tier timed 1 ;;
   esac
 done
+root_tests
 printf 'time of %s\n' "${times[@]}"
 if [[ $part == core ]]; then
   echo "left to make test-all: ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"

@@ -43,8 +43,6 @@ jobs:
       - run: rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt && rustup default "$RUST"
         env:
           RUST: 1.95.0
-      # The API server calls webhooks at port 443, and the tests of the image enter a user namespace.
-      - run: sudo sysctl net.ipv4.ip_unprivileged_port_start=443 kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
   image:

@@ -32,7 +32,5 @@ jobs:
           key: ci-${{ hashFiles('Cargo.lock', 'tests/**/go.sum', '.ci/*') }}
           restore-keys: ci-
       - run: rustup toolchain install stable --profile minimal && rustup default stable
-      # The API server calls webhooks at port 443.
-      - run: sudo sysctl net.ipv4.ip_unprivileged_port_start=443
       # Without --keep-going, a failed test would hide a new advisory.
       - run: make long deny --keep-going

@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
-use super::values::{List, boolean, duration, list, named_nic};
+use super::values::{List, boolean, duration, list, named_nic, port};
 
 /// The default of `--missing-label-delay`.
 pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
+/// The port of the Services of the webhooks in each installation, and in the templates.
+pub(crate) const SERVICE_PORT: u16 = 443;
 
 /// The values of the added settings.
 #[derive(Clone, Debug, Args)]
@@ -31,6 +33,12 @@ pub(crate) struct AddedSettings {
     #[arg(long, env, value_name = "NICS", default_value = "", value_parser = list(named_nic))]
     #[arg(help_heading = "OLM")]
     pub(crate) bundled_nics: List<(String, String)>,
+    /// Port of the Services of the webhooks. Only the demo and the tests change it, because an
+    /// ordinary user cannot listen on the default port.
+    // The name must not end with "port", because the kubelet sets such variables for each Service.
+    #[arg(long, env, hide = true, value_name = "PORT", value_parser = port)]
+    #[arg(default_value_t = SERVICE_PORT)]
+    pub(crate) port_of_webhook_services: u16,
 }
 
 /// Returns the flags of [`AddedSettings`].

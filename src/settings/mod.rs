@@ -29,7 +29,7 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
-pub(crate) use added::{AddedSettings, AddedValues, MISSING_LABEL_DELAY};
+pub(crate) use added::{AddedSettings, AddedValues, MISSING_LABEL_DELAY, SERVICE_PORT};
 pub use admission::{
     AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
     SecretNames,

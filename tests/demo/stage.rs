@@ -182,19 +182,11 @@ impl Stage {
         let folders = programs.iter().flatten().filter_map(|it| it.parent());
         let folders: Vec<String> = folders.map(|it| it.display().to_string()).collect();
         let kubeconfig = self.kubeconfig.display();
-        let mut entry = String::new();
-        if std::env::var_os("OWN_NETWORK_NAMESPACE").is_some() {
-            entry = format!(
-                "# First enter the network namespace of the demo. This command starts a new shell.\n\
-                 nsenter --target {} --user --net --preserve-credentials\n\n",
-                std::process::id()
-            );
-        }
         let root = manifests::root().display();
         let folders = folders.join(":");
         let repair = if self.cluster.is_some() { REPAIR } else { "" };
         format!(
-            "{entry}cd {root}\nexport KUBECONFIG={kubeconfig}\nexport PATH={folders}:$PATH\n\
+            "cd {root}\nexport KUBECONFIG={kubeconfig}\nexport PATH={folders}:$PATH\n\
              {COMMANDS}{repair}"
         )
     }

@@ -16,13 +16,15 @@ use super::helm::environment;
 use super::kinds::text;
 use super::probe::Probe;
 use super::process::{Launch, Process, tail};
-use super::proxy::Pod;
+use super::proxy::{Pod, service_port};
 use super::user::User;
 use super::wait::{PATIENCE, eventually};
 use super::{NAMESPACE, SERVICE_ACCOUNT};
 
 /// The webhook port of a replica with its own address.
 pub(crate) const WEBHOOK_PORT: u16 = 19_443;
+/// The variable with the port of the Services of the webhooks.
+pub(crate) const PORT_VARIABLE: &str = "PORT_OF_WEBHOOK_SERVICES";
 /// The images in the rendered objects. Nothing pulls them.
 const IMAGES: [(&str, &str); 8] = [
     (
@@ -119,6 +121,7 @@ impl Operator {
             ("NAMESPACE", NAMESPACE),
             ("CLUSTER_TYPE", "kubernetes"),
             ("RESOURCE_PREFIX", "openshift.io"),
+            (PORT_VARIABLE, &service_port().to_string()),
         ] {
             environment.push((name.to_owned(), value.to_owned()));
         }

@@ -29,6 +29,19 @@ pub(crate) const PROBED_RARELY: Duration = Duration::from_secs(2);
 /// The time between two attempts to watch the Services. During this time, new Services do not work.
 const RETRY_PERIOD: Duration = Duration::from_millis(200);
 
+/// The port of the Services of the webhooks in an installation. Only root can listen on it.
+const DEFAULT_PORT: u16 = 443;
+const UNPRIVILEGED_PORT: u16 = 17_443;
+
+/// Returns the port of the Services of the webhooks. The releases up to 0.4.0 know only the default
+/// port, and an upgrade must not change it.
+pub(crate) fn service_port() -> u16 {
+    match std::env::var_os("PREVIOUS_OPERATOR") {
+        Some(_) => DEFAULT_PORT,
+        None => UNPRIVILEGED_PORT,
+    }
+}
+
 /// A pod as Services see it.
 #[derive(Clone)]
 pub(crate) struct Pod {
@@ -75,7 +88,7 @@ struct Forwarder {
 }
 
 impl ServiceProxy {
-    /// Watches the Services in the operator's namespace and serves those with port 443. Probes the
+    /// Watches the Services in the operator's namespace and serves those of webhooks. Probes the
     /// replicas with this period.
     pub(crate) fn start(client: Client, every: Duration) -> Self {
         let pods = Arc::new(Mutex::new(Vec::new()));
@@ -168,8 +181,11 @@ fn described(service: &Service) -> Option<(SocketAddr, IntOrString, BTreeMap<Str
         // The cluster has its own proxy.
         return None;
     }
-    let port = spec.ports.as_ref()?.iter().find(|port| port.port == 443)?;
-    let listen = SocketAddrV4::new(address, 443).into();
+    let port = spec.ports.as_ref()?.first()?;
+    let number = u16::try_from(port.port)
+        .ok()
+        .filter(|number| [DEFAULT_PORT, UNPRIVILEGED_PORT].contains(number))?;
+    let listen = SocketAddrV4::new(address, number).into();
     let target = port.target_port.clone()?;
     Some((listen, target, spec.selector.clone().unwrap_or_default()))
 }

@@ -51,8 +51,8 @@ impl RunCommand {
 }
 
 async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result<()> {
-    let renderer = process::load_renderer(settings.components.templates_dir.as_deref())?
-        .requiring_injector(added.require_injector);
+    let renderer =
+        process::load_renderer(settings.components.templates_dir.as_deref())?.with_settings(&added);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     let client = process.clients.operator.clone();
     let kubernetes_minor = connect::check_version(&client).await?;

@@ -121,6 +121,9 @@ impl Component {
             if renderer.requires_injector && object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {
                 components::add_required_entry(object, input);
             }
+            if self.is_webhook() {
+                components::set_service_port(object, renderer.service_port);
+            }
             objects::set_label_and_owner(object, owners);
         }
         let (created_once, objects) = objects

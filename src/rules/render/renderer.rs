@@ -14,6 +14,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{RenderError, objects};
+use crate::settings::{AddedSettings, SERVICE_PORT};
 
 /// Renders the templates of all components.
 pub struct Renderer {
@@ -27,6 +28,8 @@ pub struct Renderer {
     copied_variables: BTreeMap<String, BTreeSet<String>>,
     /// The value of `--require-injector`, for which the released `RenderInput` has no field.
     pub(super) requires_injector: bool,
+    /// The value of `--port-of-webhook-services`.
+    pub(crate) service_port: u16,
 }
 
 impl Renderer {
@@ -44,6 +47,7 @@ impl Renderer {
             copied: BTreeSet::new(),
             copied_variables: BTreeMap::new(),
             requires_injector: false,
+            service_port: SERVICE_PORT,
         })
     }
 
@@ -82,9 +86,10 @@ impl Renderer {
         Ok(renderer)
     }
 
-    /// Sets the value of `--require-injector`.
-    pub(crate) fn requiring_injector(mut self, is_required: bool) -> Self {
-        self.requires_injector = is_required;
+    /// Takes the added settings that change the rendered objects.
+    pub(crate) fn with_settings(mut self, added: &AddedSettings) -> Self {
+        self.requires_injector = added.require_injector;
+        self.service_port = added.port_of_webhook_services;
         self
     }
 

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::support::account::Account;
 use crate::support::issuer::{Issuer, Role, StandIn};
 use crate::support::kinds::{CLUSTER_ROLE, CONFIG, MUTATING, text};
+use crate::support::operator::PORT_VARIABLE;
 use crate::support::rights::has_right;
 use crate::support::scene::{BOTH_WEBHOOKS, PATIENCE, Scene};
 use crate::support::wait::eventually;
@@ -174,4 +175,15 @@ async fn another_replica_restores_the_former_entries() -> Result<()> {
     .await?;
     scene.is_ready().await?;
     scene.is_called().await
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn the_webhooks_answer_on_the_default_port_as_root() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    scene.operator.set(PORT_VARIABLE, "");
+    let scene = scene.register().await?;
+    let service = &entries(&scene).await?[0]["clientConfig"]["service"];
+    ensure!(service["port"] == 443, "{service}");
+    stores(&scene, "AsExpected", "reaches").await.map(drop)
 }

@@ -131,8 +131,8 @@ async fn deployment_steps(
             &LoadedControlSwitches::parse(text, &start_up).control_switches,
         ),
     };
-    let renderer = load_renderer(settings.components.templates_dir.as_deref())?
-        .requiring_injector(added.require_injector);
+    let renderer =
+        load_renderer(settings.components.templates_dir.as_deref())?.with_settings(added);
     let namespace = cluster
         .live("Namespace", "", &cluster.connected.namespace)
         .and_then(|it| serde_json::from_value(it.clone()).ok())

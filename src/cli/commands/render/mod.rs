@@ -140,7 +140,7 @@ impl RenderCommand {
         }
         let settings = settings.checked()?;
         let renderer = load_renderer(settings.components.templates_dir.as_deref())?
-            .requiring_injector(self.added.0.require_injector);
+            .with_settings(&self.added.0);
         let [operator, injector] = registrations(&settings.certificate_mode());
         let condition =
             inject::match_condition(&default_control_switches(&settings.admission.injector));

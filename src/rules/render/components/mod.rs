@@ -15,6 +15,7 @@ mod webhook;
 use std::fmt;
 
 pub(crate) use self::injector::{REQUIRED_ENTRY, add_required_entry, skipped_namespaces};
+pub(super) use self::webhook::set_service_port;
 use super::{ObjectName, definition::ComponentDefinition};
 use crate::api::SriovOperatorConfigSpec;
 

@@ -7,7 +7,7 @@ use crate::{
         ComponentError, RenderInput, WebhookRegistration, context::require_image,
         definition::ComponentValues,
     },
-    settings::{CertificateMode, FailurePolicy, LogFormat, format_duration},
+    settings::{CertificateMode, FailurePolicy, LogFormat, SERVICE_PORT, format_duration},
 };
 
 /// The port of a webhook server that runs in a DaemonSet. The Service refers to it by its name.
@@ -83,5 +83,23 @@ impl WebhookRegistration {
             "ca_bundle": self.encoded_bundle(),
             "failure_policy": self.failure_policy.unwrap_or(failure_policy),
         })
+    }
+}
+
+/// Replaces the default port in a Service or in the entries of a webhook configuration. A variable
+/// of the templates would not reach the copies of users.
+pub(crate) fn set_service_port(object: &mut Value, port: u16) {
+    for (list, field) in [
+        ("/spec/ports", "/port"),
+        ("/webhooks", "/clientConfig/service/port"),
+    ] {
+        let items = object.pointer_mut(list).and_then(Value::as_array_mut);
+        for item in items.into_iter().flatten() {
+            if let Some(found) = item.pointer_mut(field)
+                && *found == SERVICE_PORT
+            {
+                *found = port.into();
+            }
+        }
     }
 }

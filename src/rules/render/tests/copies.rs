@@ -145,10 +145,10 @@ fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
 
 #[test]
 fn a_required_injector_has_one_more_entry_with_all_templates() {
-    for renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
+    for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
         let mut world = World::new();
         let usual = injector_entries(&world, &renderer);
-        let renderer = renderer.requiring_injector(true);
+        renderer.requires_injector = true;
         let mut entries = injector_entries(&world, &renderer);
         let required = entries.pop().unwrap();
         assert_eq!(entries, usual);
@@ -166,5 +166,23 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
         // The first entry denies the pods already.
         let failing = World::new().with("INJECTOR_FAILURE_POLICY", "Fail");
         assert_eq!(injector_entries(&failing, &renderer).len(), usual.len());
+    }
+}
+
+#[test]
+fn another_service_port_replaces_each_default_port_with_all_templates() {
+    for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
+        renderer.requires_injector = true;
+        let world = World::new();
+        let text = |renderer: &Renderer| {
+            serde_json::to_string(&objects(world.all_with(renderer))).unwrap()
+        };
+        let usual = text(&renderer);
+        renderer.service_port = 17_443;
+        assert!(usual.contains(r#""port":443"#));
+        assert_eq!(
+            text(&renderer),
+            usual.replace(r#""port":443"#, r#""port":17443"#)
+        );
     }
 }
