@@ -4,13 +4,15 @@
 #   docker buildx build --platform linux/amd64,linux/arm64 .            for both, compiled on this machine's own processor
 #   make image FIPS=1                                                   with the FIPS module of AWS-LC, for this machine
 
-# Set these arguments to build from other images, such as those of a mirror.
-ARG RUST_IMAGE=default-rust
-ARG BASE_IMAGE=default-base
+# Set these arguments to build from other images, such as those of a mirror. `make images` updates
+# the defaults. Each default names its registry, because podman and buildah assume none.
+ARG RUST_IMAGE=docker.io/library/rust:1.90-trixie@sha256:e227f20ec42af3ea9a3c9c1dd1b2012aa15f12279b5e9d5fb890ca1c2bb5726c
+# The image is cc and not base, because Rust programs need libgcc_s.
+ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot@sha256:08476c244888bfb425bae1ae4dd7c17f093e972aab8426883d97f3c6f280f7c1
 
-# The defaults are stages, because Dependabot updates only the images that a FROM line names.
-FROM --platform=$BUILDPLATFORM rust:1.90-trixie@sha256:e227f20ec42af3ea9a3c9c1dd1b2012aa15f12279b5e9d5fb890ca1c2bb5726c AS default-rust
-FROM gcr.io/distroless/cc-debian13:nonroot@sha256:08476c244888bfb425bae1ae4dd7c17f093e972aab8426883d97f3c6f280f7c1 AS default-base
+# This stage must be first. Before buildah 1.40 and podman 5.5, the --platform of a stage also
+# applies to later stages, so the base would have the architecture of the build machine.
+FROM ${BASE_IMAGE} AS base
 
 FROM --platform=$BUILDPLATFORM ${RUST_IMAGE} AS build
 ARG BUILDARCH
@@ -73,8 +75,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     install -D -m 0755 "target/$target/dist/sriov-operator" /out/sriov-operator; \
     deploy/licenses.sh "$target" "$features" > /out/THIRD-PARTY-LICENSES
 
-# The image is cc and not base, because Rust programs need libgcc_s.
-FROM ${BASE_IMAGE}
+FROM base
 LABEL org.opencontainers.image.title="sriov-operator" \
       org.opencontainers.image.description="SR-IOV network operator for Kubernetes and OpenShift" \
       org.opencontainers.image.licenses="Apache-2.0"

@@ -12,8 +12,9 @@ updates:
     schedule: { interval: weekly }
     groups:
       actions: { patterns: ["*"] }
+  # `make images` updates the images of /Dockerfile, because Dependabot does not read ARG lines.
   - package-ecosystem: docker
-    directories: [/, /tests/e2e/node]
+    directories: [/tests/e2e/node]
     schedule: { interval: weekly }
   - package-ecosystem: gomod
     directories: [/tests/control-plane, /tests/helm]

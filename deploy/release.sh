@@ -34,7 +34,10 @@ check_version() {
 list_blockers() {
   local images
   grep -qx "## $version" CHANGELOG.md || echo "- CHANGELOG.md has no section for $version."
-  images=$(sed -n '/^images:/,/^[a-z]/s/^  \([A-Za-z]*\): [^"@]*$/images.\1/p' deploy/chart/values.yaml | xargs)
+  images=$({
+    sed -n '/^images:/,/^[a-z]/s/^  \([A-Za-z]*\): [^"@]*$/images.\1/p' deploy/chart/values.yaml
+    sed -n 's/^ARG \([A-Z_]*_IMAGE\)=[^@]*$/\1/p' Dockerfile
+  } | xargs)
   [[ -z $images ]] || echo "- These images have no digest: ${images// /, }. Run: make images generate KEEP_VERSIONS=1"
 }
 

@@ -1,15 +1,20 @@
 #!/usr/bin/env bash
-# Updates the images in chart/values.yaml. Digests come from the registry, through crane, skopeo or
-# docker buildx. Afterwards, `make generate` writes the images into the generated files.
+# Updates the images in chart/values.yaml and the base images in the Dockerfile. Digests come from
+# the registry, through crane, skopeo or docker buildx. Afterwards, `make generate` writes the
+# images into the generated files.
 #
 #   update-images.sh                   Sets each image to the newest release of its project. Needs
 #                                      git, and access to GitHub. If the registry does not answer,
 #                                      the image gets only a tag, and the script says so.
+#                                      A base image gets the newest digest of its tag, or stays as
+#                                      it is. The tag of Rust follows rust-version in Cargo.toml.
 #   update-images.sh --keep-versions   Adds the missing digests, and changes no tag and no digest.
-#                                      Fails unless the registry has each image.
+#                                      Fails unless the registry has each image of the chart.
 set -euo pipefail
 
-values=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/chart/values.yaml
+deploy=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+values=$deploy/chart/values.yaml
+dockerfile=$deploy/../Dockerfile
 # Other sections of the values have keys with the same names.
 section='/^images:/,/^[a-z]/'
 git_host=${GIT_HOST:-https://github.com}
@@ -54,6 +59,35 @@ set_image() {
   echo "$1: $2"
 }
 
+# Prints the build argument and the default of each base image. A copy of only deploy/ has none.
+base_images() {
+  [[ ! -f $dockerfile ]] || sed -n 's/^ARG \([A-Z_]*_IMAGE\)=/\1 /p' "$dockerfile"
+}
+
+# Sets the default of a build argument to an image with its digest. Fails if the digest is unknown.
+pin_base_image() {
+  local found changed
+  found=$(digest "$2") && [[ $found =~ ^sha256:[0-9a-f]{64}$ ]] || return 1
+  # The callers test the result, which turns off `set -e`.
+  changed=$(sed "s|^ARG $1=.*|ARG $1=$2@$found|" "$dockerfile") || exit
+  echo "$changed" >"$dockerfile" || exit
+  echo "$1: $2@$found"
+}
+
+update_base_images() {
+  local argument image rust
+  while read -r argument image; do
+    [[ -n $argument ]] || continue
+    image=${image%@*}
+    if [[ $argument == RUST_IMAGE && $image =~ ^(.+):[0-9.]+(-[^/]+)?$ ]]; then
+      rust=$(awk -F '"' '/^rust-version = / { print $2; exit }' "$deploy/../Cargo.toml")
+      image=${BASH_REMATCH[1]}:$rust${BASH_REMATCH[2]}
+    fi
+    pin_base_image "$argument" "$image" ||
+      echo "$argument: stays as it is, because the digest of $image is not known" >&2
+  done <<<"$(base_images)"
+}
+
 # Looks up each image as the chart names it, which can be in a mirror, and adds its digest.
 add_digests() {
   local value image name found missing=()
@@ -73,6 +107,11 @@ add_digests() {
       set_image "$value" "$image@$found"
     fi
   done <<<"$images"
+  while read -r value image; do
+    # A lookup of a pinned base image would fail for users who reach only their mirror.
+    [[ -n $value && $image != *@* ]] || continue
+    pin_base_image "$value" "$image" || missing+=("$image")
+  done <<<"$(base_images)"
   ((${#missing[@]} > 0)) || return 0
   echo "failed to find these images. Check their names and your access to the registry:" >&2
   printf '  %s\n' "${missing[@]}" >&2
@@ -101,3 +140,4 @@ while read -r value repository project too_old; do
   [[ -n $known ]] || echo "$value: the digest of $image is not known" >&2
   set_image "$value" "$image${known:+@$known}"
 done <<<"$images"
+update_base_images

@@ -1,6 +1,4 @@
-//! Tests the image without a container engine. The root directory contains exactly the files of the
-//! final stage of the Dockerfile and the libraries of the base image. The program runs there with
-//! chroot, as the user of the image.
+//! Tests the Dockerfile and the content of the image without a container engine.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -24,8 +22,61 @@ const BASE: [&str; 8] = [
     "librt.so.1",
 ];
 
+/// buildah 1.28 skips a stage that only an argument names, and Debian resolves few short names.
 #[test]
-fn the_program_runs_with_only_the_files_of_the_image() -> Result<()> {
+fn each_base_image_has_a_registry_and_a_digest() -> Result<()> {
+    for ExternalImage { name, .. } in external_images()? {
+        let (registry, _) = name.split_once('/').unwrap_or_default();
+        ensure!(registry.contains('.'), "{name} names no registry");
+        ensure!(name.contains("@sha256:"), "{name} has no digest");
+    }
+    Ok(())
+}
+
+/// Before buildah 1.40, the `--platform` of a stage also applies to the images of later stages.
+#[test]
+fn the_base_is_pulled_before_a_stage_sets_the_platform() -> Result<()> {
+    let images = external_images()?;
+    let lines: Vec<&str> = images.iter().map(|image| image.line.as_str()).collect();
+    let expected = [
+        "FROM ${BASE_IMAGE} AS base",
+        "FROM --platform=$BUILDPLATFORM ${RUST_IMAGE} AS build",
+    ];
+    ensure!(lines == expected, "{lines:?}");
+    let dockerfile = fs::read_to_string(root().join("Dockerfile"))?;
+    let last = dockerfile.lines().rfind(|line| line.starts_with("FROM "));
+    ensure!(last == Some("FROM base"), "{last:?}");
+    Ok(())
+}
+
+#[test]
+fn the_rust_image_has_the_rust_version_of_the_crate() -> Result<()> {
+    let tag = concat!("/rust:", env!("CARGO_PKG_RUST_VERSION"), "-");
+    let images = external_images()?;
+    ensure!(
+        images.iter().any(|image| image.name.contains(tag)),
+        "RUST_IMAGE differs from rust-version: run `make images`"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_program_needs_only_the_libraries_of_the_base_image() -> Result<()> {
+    let needed = libraries(Path::new(env!("CARGO_BIN_EXE_sriov-operator")))?;
+    ensure!(!needed.is_empty());
+    for library in needed {
+        let name = library.file_name().unwrap_or_default().to_string_lossy();
+        ensure!(
+            BASE.contains(&name.as_ref()),
+            "the binary needs {name}, which the base image lacks"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_program_runs_with_only_the_files_of_the_image_as_root() -> Result<()> {
     let image = Image::assemble()?;
     let version = image.run(&["--version"])?;
     ensure!(version.status.success(), "{version:?}");
@@ -116,7 +167,39 @@ fn the_allocator_keeps_little_free_memory() -> Result<()> {
     Ok(())
 }
 
-/// The root directory of the image.
+/// An image that the build pulls.
+struct ExternalImage {
+    /// The `FROM` line.
+    line: String,
+    /// The name of the image in a build without arguments.
+    name: String,
+}
+
+/// Returns the image of each `FROM` line that does not name an earlier stage directly.
+fn external_images() -> Result<Vec<ExternalImage>> {
+    let dockerfile = fs::read_to_string(root().join("Dockerfile"))?;
+    let (mut stages, mut images) = (Vec::new(), Vec::new());
+    for line in dockerfile.lines().filter(|line| line.starts_with("FROM ")) {
+        let mut words = line.split_whitespace().skip(1);
+        let source = words
+            .find(|word| !word.starts_with("--"))
+            .context("FROM names no image")?;
+        if !stages.contains(&source) {
+            let argument = format!("ARG {}=", source.trim_matches(['$', '{', '}']));
+            let default = dockerfile
+                .lines()
+                .find_map(|other| other.strip_prefix(&argument));
+            images.push(ExternalImage {
+                line: line.to_owned(),
+                name: default.unwrap_or(source).to_owned(),
+            });
+        }
+        stages.extend(words.nth(1));
+    }
+    Ok(images)
+}
+
+/// A root directory with only the files of the final stage and the libraries of the program.
 struct Image {
     folder: TempDir,
     stage: FinalStage,
@@ -138,64 +221,28 @@ impl Image {
             place(&from, folder.path(), Path::new(to))?;
         }
         for library in libraries(binary)? {
-            let name = library.file_name().unwrap_or_default().to_string_lossy();
-            ensure!(
-                BASE.contains(&name.as_ref()),
-                "the binary needs {name}, which the base image lacks"
-            );
             place(&library, folder.path(), &library)?;
         }
         Ok(Self { folder, stage })
     }
 
+    /// Runs the program with chroot, as the user of the image.
     fn run(&self, arguments: &[&str]) -> Result<Output> {
-        let folder = self.folder.path().as_os_str();
-        let mut command = if maps_all_users()? {
-            let mut command = Command::new("chroot");
-            command
-                .arg(format!("--userspec={}", self.stage.user))
-                .arg(folder);
-            command
-        } else {
-            // A user namespace that contains the user of the image.
-            let (user, group) = self
-                .stage
-                .user
-                .split_once(':')
-                .context("USER names no group")?;
-            let mut command = Command::new("unshare");
-            command
-                .args([
-                    &format!("--map-user={user}"),
-                    &format!("--map-group={group}"),
-                    "--keep-caps",
-                    "chroot",
-                ])
-                .arg(folder);
-            command
-        };
-        let output = command
+        // After `su`, root has the PATH of the user, which can lack the directory of chroot.
+        let mut path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin".into());
+        path.push(":/usr/sbin:/sbin");
+        Command::new("chroot")
+            .arg(format!("--userspec={}", self.stage.user))
+            .arg(self.folder.path())
             .arg(&self.stage.entrypoint)
             .args(arguments)
             .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+            .env("PATH", path)
             .envs(self.stage.environment.iter().cloned())
             .stdin(Stdio::null())
-            .output()?;
-        Ok(output)
+            .output()
+            .context("failed to run chroot")
     }
-}
-
-/// Returns true if this process is root and can become the user of the image.
-fn maps_all_users() -> Result<bool> {
-    let status = fs::read_to_string("/proc/self/status")?;
-    let root = status.lines().any(|line| line.starts_with("Uid:\t0\t"));
-    let map = fs::read_to_string("/proc/self/uid_map")?;
-    let all = map
-        .split_whitespace()
-        .nth(2)
-        .is_some_and(|count| count.parse::<u64>().is_ok_and(|count| count > 65_532));
-    Ok(root && all)
 }
 
 fn place(from: &Path, folder: &Path, to: &Path) -> Result<()> {

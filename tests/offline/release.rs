@@ -8,6 +8,7 @@ use std::process::{Command, Output, Stdio};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 
+use crate::support::cli::Outcome;
 use crate::support::helm::{Helm, Objects, RELEASE, path};
 use crate::support::kinds::text;
 use crate::support::manifests::root;
@@ -144,6 +145,7 @@ fn a_tag_is_refused_with_all_that_stops_it() -> Result<()> {
                echo '{changelog}' >CHANGELOG.md
                printf 'images:\n  webhook: ""\n  a: a:1{digest}\n  b: b:1@sha256:1\n  c: c:1{digest}\n' \
                  >deploy/chart/values.yaml
+               printf 'ARG RUST_IMAGE=r:1@sha256:1\nARG BASE_IMAGE=b:1{digest}\n' >Dockerfile
                deploy/release.sh version v{version}"#
         );
         run(folder.path(), &script)
@@ -151,7 +153,10 @@ fn a_tag_is_refused_with_all_that_stops_it() -> Result<()> {
     let refused = check("## Unreleased", "")?;
     let said = String::from_utf8(refused.stderr)?;
     ensure!(!refused.status.success() && refused.stdout.is_empty());
-    for blocker in ["has no section", "no digest: images.a, images.c. "] {
+    for blocker in [
+        "has no section",
+        "no digest: images.a, images.c, BASE_IMAGE. ",
+    ] {
         ensure!(said.contains(blocker), "{said}");
     }
     let accepted = check(&format!("## {version}"), "@sha256:1")?;
@@ -182,7 +187,7 @@ fn only_the_builds_for_users_get_the_commit() -> Result<()> {
 
 /// Dependabot reads only the images that a `FROM` line names, and only in the listed directories.
 #[test]
-fn dependabot_finds_every_base_image() -> Result<()> {
+fn dependabot_finds_the_base_image_of_the_test_node() -> Result<()> {
     let settings = fs::read_to_string(root().join(".github/dependabot.yml"))?;
     let settings: Value = serde_saphyr::from_str(&settings)?;
     let updates = settings["updates"].as_array().into_iter().flatten();
@@ -190,25 +195,74 @@ fn dependabot_finds_every_base_image() -> Result<()> {
         .filter(|update| update["package-ecosystem"] == "docker")
         .flat_map(|update| update["directories"].as_array().into_iter().flatten())
         .collect();
-    for (directory, images) in [("/", 2), ("/tests/e2e/node", 1)] {
-        ensure!(listed.iter().any(|listed| *listed == directory));
-        let file = root().join(&directory[1..]).join("Dockerfile");
-        let dockerfile = fs::read_to_string(file)?;
-        let mut stages = Vec::new();
-        for line in dockerfile.lines() {
-            let words = line.split_whitespace();
-            let words: Vec<&str> = words.filter(|word| !word.starts_with("--")).collect();
-            match words.as_slice() {
-                ["FROM", image, "AS", stage] if image.contains(':') => stages.push(*stage),
-                ["FROM", argument, ..] => {
-                    let name = argument.trim_matches(['$', '{', '}']);
-                    let is_default = |stage| dockerfile.contains(&format!("ARG {name}={stage}\n"));
-                    ensure!(stages.iter().any(is_default), "{directory}: {line}");
-                }
-                _ => {}
-            }
-        }
-        ensure!(stages.len() == images, "{directory} has {stages:?}");
+    ensure!(listed.iter().any(|listed| *listed == "/tests/e2e/node"));
+    let dockerfile = fs::read_to_string(root().join("tests/e2e/node/Dockerfile"))?;
+    let names_image = |line: &str| line.starts_with("FROM ") && line.contains(':');
+    ensure!(dockerfile.lines().any(names_image), "{dockerfile}");
+    Ok(())
+}
+
+const NEW_DIGEST: &str = "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+const BASE_IMAGES: &str = "ARG RUST_IMAGE=example.com:5000/rust:1.80-trixie@sha256:1
+ARG BASE_IMAGE=example.com/cc:nonroot
+";
+
+/// Runs `make images` in a copy of the repository with this Dockerfile and `rust-version` 1.999.
+/// The script `crane` answers for the registry. Also returns the new Dockerfile.
+fn make_images(dockerfile: &str, crane: &str, arguments: &str) -> Result<(Outcome, String)> {
+    let tools = StandIns::new()?;
+    tools.add("git", "echo 1 refs/tags/v9.0.0")?;
+    tools.add("crane", crane)?;
+    let file = tools.path().join("Dockerfile");
+    fs::write(&file, dockerfile)?;
+    fs::write(
+        tools.path().join("Cargo.toml"),
+        "rust-version = \"1.999\"\n",
+    )?;
+    let copy = "cp --parents Makefile deploy/update-images.sh deploy/chart/values.yaml ~ && cd";
+    let outcome = tools.run(&format!("{copy} && make images {arguments}"), &[])?;
+    Ok((outcome, fs::read_to_string(file)?))
+}
+
+#[test]
+fn make_images_updates_each_base_image() -> Result<()> {
+    let before = fs::read_to_string(root().join("Dockerfile"))?;
+    let (outcome, after) = make_images(&before, &format!("echo {NEW_DIGEST}"), "")?;
+    outcome.succeeded()?;
+    let tag = concat!("rust:", env!("CARGO_PKG_RUST_VERSION"));
+    let mut expected = before.replace(tag, "rust:1.999");
+    for (_, digest) in before.lines().filter_map(|line| line.split_once('@')) {
+        expected = expected.replace(digest, NEW_DIGEST);
     }
+    ensure!(after == expected && after != before, "{after}");
+    Ok(())
+}
+
+#[test]
+fn a_base_image_stays_if_its_digest_is_unknown() -> Result<()> {
+    for crane in ["exit 1", "echo Name: table"] {
+        let (outcome, after) = make_images(BASE_IMAGES, crane, "")?;
+        let warning = "example.com:5000/rust:1.999-trixie is not known";
+        ensure!(
+            outcome.success && outcome.err.contains(warning),
+            "{outcome:?}"
+        );
+        ensure!(after == BASE_IMAGES, "{after}");
+    }
+    Ok(())
+}
+
+#[test]
+fn keep_versions_adds_only_the_missing_digest_of_a_base_image() -> Result<()> {
+    let without = |image: &str| format!("[[ $2 != */{image}* ]] && echo {NEW_DIGEST}");
+    let (outcome, after) = make_images(BASE_IMAGES, &without("rust"), "KEEP_VERSIONS=1")?;
+    outcome.succeeded()?;
+    let expected = BASE_IMAGES.replace("nonroot", &format!("nonroot@{NEW_DIGEST}"));
+    ensure!(after == expected, "{after}");
+
+    let (outcome, after) = make_images(BASE_IMAGES, &without("cc"), "KEEP_VERSIONS=1")?;
+    let error = outcome.failed()?;
+    ensure!(error.contains("example.com/cc:nonroot"), "{error}");
+    ensure!(after == BASE_IMAGES, "{after}");
     Ok(())
 }
