@@ -8,6 +8,7 @@ mod inventory;
 mod kubectl;
 mod losses;
 mod operations;
+mod other_injectors;
 mod plan;
 mod reader;
 mod released_fields;

@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     base::text::{ShortList, node_count, quote},
-    cli::{reports::kept_states::KeptStates, snapshot::live::WHEREABOUTS_GROUP},
+    cli::{
+        reports::kept_states::KeptStates,
+        snapshot::{live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT},
+    },
     k8s::apply::Kind,
     rules::{
         model::{Node, daemon_nodes::default_daemon_nodes},
@@ -24,7 +27,6 @@ pub(super) const OLDEST_KUBERNETES: (u32, u32) = (1, 30);
 pub(super) const DEFAULT_CNI_DIRECTORY: &str = "/opt/cni/bin";
 const K3S_CNI_DIRECTORY: &str = "/var/lib/rancher/k3s/data/cni";
 const ENFORCE_LABEL: &str = "pod-security.kubernetes.io/enforce";
-const OPENSHIFT_GROUP: &str = "config.openshift.io";
 
 pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
     let mut checks = vec![
@@ -36,6 +38,9 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
         ("permissions", "Permissions", permissions(facts)),
         ("otherOperator", "Other operator", other_operator(facts)),
     ];
+    if let Some(finding) = other_injector(facts) {
+        checks.push(("otherInjector", "Other injector", finding));
+    }
     if let Some(kept) = &facts.kept_states {
         let finding = Warning
             .because(kept.problem())
@@ -89,7 +94,7 @@ fn kubernetes(facts: &ClusterFacts) -> Finding {
             .with_fix(format!(
                 "Upgrade the cluster to Kubernetes {major}.{minor} or newer."
             )),
-        Some(_) if facts.api_groups.contains(OPENSHIFT_GROUP) && !is_installed(facts) => Warning
+        Some(_) if facts.api_groups.contains(OPENSHIFT) && !is_installed(facts) => Warning
             .because(format!("{version} of OpenShift, which needs a chart value"))
             .with_fix("Install the chart with --set operator.clusterType=openshift."),
         Some(_) => Passed.because(version),
@@ -248,10 +253,9 @@ fn pod_security(facts: &ClusterFacts) -> Finding {
         format!("kubectl label --overwrite namespace {namespace} {ENFORCE_LABEL}=privileged");
     Finding::of(&facts.namespace_labels, |labels| {
         let Some(labels) = labels else {
-            return Warning
-                .because("the namespace does not exist yet, and must allow privileged pods")
-                .with_fix(format!("kubectl create namespace {namespace}"))
-                .with_fix(label);
+            return Passed.because(
+                "the namespace does not exist yet, and the steps of the installation create it",
+            );
         };
         match labels.get(ENFORCE_LABEL).map(String::as_str) {
             Some("privileged") => Passed.because("the namespace allows privileged pods"),
@@ -339,4 +343,23 @@ fn other_device_plugin(facts: &ClusterFacts) -> Finding {
             Passed.because("none")
         }
     })
+}
+
+fn other_injector(facts: &ClusterFacts) -> Option<Finding> {
+    let others: ShortList = facts.other_injectors.iter().collect();
+    let message = if others.is_empty() {
+        format!(
+            "failed to look for another injector: {}",
+            facts.listed_webhooks.reason()?
+        )
+    } else {
+        format!(
+            "with two injectors, the API server can deny each pod with a VF: {}",
+            others.join(", ")
+        )
+    };
+    Some(Warning.because(message).with_fix(
+        "Keep one injector. Delete the webhook configuration of the other one and then its \
+         workload, or set spec.enableInjector of the SriovOperatorConfig to false.",
+    ))
 }

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use k8s_openapi::api::{
+    admissionregistration::v1::MutatingWebhookConfiguration,
     apps::v1::{DaemonSet, Deployment},
     core::v1::{ConfigMap, Namespace, Node, PodSpec},
 };
 use kube::ResourceExt;
 use serde_json::Value;
 
-use super::permissions;
+use super::{injectors, permissions};
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{
@@ -43,6 +44,10 @@ pub(super) struct ClusterFacts {
     /// The webhook configurations that have the names of ours, each with the namespace that it
     /// calls.
     pub(super) webhooks: Readable<Vec<(String, String)>>,
+    /// The webhook configurations and the workloads of other injectors, each with its kind.
+    pub(super) other_injectors: Vec<String>,
+    /// The result of the list of all mutating webhook configurations.
+    pub(super) listed_webhooks: Readable<()>,
     pub(super) missing_permissions: Readable<Vec<String>>,
     /// The node states of an earlier installation. `None` beside an operator.
     pub(super) kept_states: Option<KeptStates>,
@@ -85,6 +90,10 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     let mut nodes = Nodes::default();
     let mut daemon_sets = NetworkDaemonSets::default();
     let mut operators = Vec::new();
+    let mut injector_webhooks = Vec::new();
+    let mut injector_daemon_sets = Vec::new();
+    let mut injector_deployments = Vec::new();
+    let all_webhooks = Collection::of::<MutatingWebhookConfiguration>(None);
     let all_nodes = Collection::of::<Node>(None);
     let all_daemon_sets = Collection::of::<DaemonSet>(None);
     let all_deployments = Collection::of::<Deployment>(None);
@@ -94,6 +103,7 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         listed_nodes,
         listed_daemon_sets,
         listed_operators,
+        listed_webhooks,
         webhooks,
         missing_permissions,
     ) = tokio::join!(
@@ -104,14 +114,31 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
             |_| true,
             |object, node| add_node(&mut nodes, &object.key.name, node)
         ),
-        reader.for_each(&all_daemon_sets, |found: DaemonSet| daemon_sets.add(&found)),
+        reader.for_each(&all_daemon_sets, |found: DaemonSet| {
+            daemon_sets.add(&found);
+            let template = found.spec.as_ref().map(|spec| &spec.template);
+            injector_daemon_sets.extend(injectors::of_workload(
+                &found,
+                template,
+                &cluster.namespace,
+            ));
+        }),
         reader.scan(
             &all_deployments,
-            |it| it.text.contains(OPERATOR_VARIABLE),
+            |it| it.text.contains(OPERATOR_VARIABLE) || injectors::names_injector(&it.text),
             |_, found: Deployment| {
                 operators.extend(FoundOperator::new(&found));
+                let template = found.spec.as_ref().map(|spec| &spec.template);
+                injector_deployments.extend(injectors::of_workload(
+                    &found,
+                    template,
+                    &cluster.namespace,
+                ));
             }
         ),
+        reader.for_each(&all_webhooks, |found| {
+            injector_webhooks.extend(injectors::of_configuration(&found));
+        }),
         read_webhooks(&reader),
         permissions::find_missing(cluster, has_namespace),
     );
@@ -133,6 +160,13 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         nodes: listed_nodes.map(|()| nodes),
         daemon_sets: listed_daemon_sets.map(|()| daemon_sets),
         operators: listed_operators.map(|()| operators),
+        other_injectors: [
+            injector_webhooks,
+            injector_deployments,
+            injector_daemon_sets,
+        ]
+        .concat(),
+        listed_webhooks,
         webhooks,
         missing_permissions,
     })

@@ -8,6 +8,7 @@
 
 mod checks;
 mod facts;
+mod injectors;
 mod permissions;
 mod report;
 mod screen;
@@ -21,9 +22,9 @@ use crate::cli::{output::ReportArgs, snapshot::client::ClusterArgs};
 /// Check if the cluster is ready for the operator, and show how to fix it.
 ///
 /// The command checks the version of Kubernetes, the nodes and their operating systems, Multus,
-/// Whereabouts, Pod Security, your permissions, and if another SR-IOV operator runs. It works
-/// before the installation, and changes nothing. --namespace names the namespace into which you
-/// install the operator.
+/// Whereabouts, Pod Security, your permissions, and if another SR-IOV operator, device plugin or
+/// injector runs. It works before the installation, and changes nothing. --namespace names the
+/// namespace into which you install the operator.
 ///
 /// The exit code is 0 if the cluster is ready, even with warnings, 1 if a check has failed or could
 /// not run, and 2 if the command cannot reach the cluster.

@@ -68,6 +68,8 @@ fn ready_cluster() -> ClusterFacts {
         operators: Readable::Read(Vec::new()),
         webhooks: Readable::Read(Vec::new()),
         missing_permissions: Readable::Read(Vec::new()),
+        other_injectors: Vec::new(),
+        listed_webhooks: Readable::Read(()),
         kept_states: None,
     }
 }
@@ -148,11 +150,7 @@ fn multus_must_exist_and_run() {
 #[test]
 fn the_namespace_must_allow_privileged_pods() {
     for (result, said, labels) in [
-        (
-            Warning,
-            "kubectl create namespace sriov",
-            Readable::Read(None),
-        ),
+        (Passed, "does not exist yet", Readable::Read(None)),
         (Warning, "has no level", Readable::Read(Some([].into()))),
         (
             Failed,
@@ -202,6 +200,16 @@ fn other_installations_are_found() {
             &[(MULTUS, 2), ("sriov-network-device-plugin", 2)],
             "/opt/cni/bin",
         );
+    });
+}
+
+#[test]
+fn another_injector_is_a_warning() {
+    finds("otherInjector", Warning, "Deployment a/b", |it| {
+        it.other_injectors = vec!["Deployment a/b".into()];
+    });
+    finds("otherInjector", Warning, "no permission", |it| {
+        it.listed_webhooks = Readable::from_failure("no permission");
     });
 }
 

@@ -34,7 +34,7 @@ use crate::{
 /// other pods do not have it.
 pub(crate) const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 /// An API group that only OpenShift has.
-const OPENSHIFT: &str = "config.openshift.io";
+pub(crate) const OPENSHIFT: &str = "config.openshift.io";
 
 /// Returns the settings of an unknown operator: the defaults, and the flags of the user.
 pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings> {

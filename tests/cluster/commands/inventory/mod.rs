@@ -50,7 +50,7 @@ async fn preflight_needs_no_installation() -> Result<()> {
     for (name, result) in [
         ("kubernetes", "passed"),
         ("multus", "failed"),
-        ("podSecurity", "warning"),
+        ("podSecurity", "passed"),
         ("permissions", "passed"),
         ("otherOperator", "passed"),
     ] {
