@@ -1614,10 +1614,17 @@ spec:
       expression: object.spec.?ports.orValue([])
     # The limit keeps the loop short.
     - name: hasOnlyOtherPorts
-      expression: size(variables.ports) <= 1000 && !variables.ports.exists(port, port.port in [6443])
+      expression: >-
+        size(variables.ports) <= 1000 &&
+        !variables.ports.exists(port, port.port in [6443] && port.protocol == 'TCP')
+    # A Service that has its addresses and ports already gets no new connections.
+    - name: isUnchanged
+      expression: >-
+        oldObject != null && object.spec.?externalIPs == oldObject.spec.?externalIPs &&
+        object.spec.?ports == oldObject.spec.?ports && object.spec.type == oldObject.spec.type
   validations:
     - expression: >-
-        variables.hasOnlyOtherPorts ||
+        variables.isUnchanged || variables.hasOnlyOtherPorts ||
         authorizer.group('').resource('services').namespace('sriov-network-operator').check('update').allowed()
       message: >-
         to use spec.externalIPs with the port of the SR-IOV webhooks (6443) or with more than 1000 ports,

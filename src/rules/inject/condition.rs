@@ -11,13 +11,14 @@ use super::{
 };
 
 /// Returns a CEL expression that is true for a pod with a network annotation, or with the label of
-/// a user-defined injection.
+/// a user-defined injection. An empty annotation selects no network, so it does not count.
 ///
 /// The expression must not fail for any pod, because the API server would deny the pod.
 pub fn match_condition(control_switches: &ControlSwitches) -> String {
     let annotations = "object.metadata.annotations";
     let mut condition = format!(
-        "has({annotations}) && ({} in {annotations} || {} in {annotations})",
+        "has({annotations}) && [{}, {}].exists(key, \
+         key in {annotations} && {annotations}[key] != \"\")",
         literal(NETWORKS),
         literal(DEFAULT_NETWORK)
     );
@@ -53,8 +54,8 @@ mod tests {
     fn the_condition_contains_both_annotations_and_the_labels_of_injections() {
         let mut control_switches = ControlSwitches::default();
         let base = "has(object.metadata.annotations) && \
-            (\"k8s.v1.cni.cncf.io/networks\" in object.metadata.annotations || \
-            \"v1.multus-cni.io/default-network\" in object.metadata.annotations)";
+            [\"k8s.v1.cni.cncf.io/networks\", \"v1.multus-cni.io/default-network\"].exists(key, \
+            key in object.metadata.annotations && object.metadata.annotations[key] != \"\")";
         assert_eq!(match_condition(&control_switches), base);
 
         let annotations = BTreeMap::from([("a".to_owned(), "b".to_owned())]);

@@ -107,6 +107,7 @@ async fn a_required_injector_sees_later_annotations_and_blocks_only_networks() -
         "{status:?}"
     );
     admin.ask_create(&plain("plain")).await?.object()?;
+    admin.ask_create(&world::pod("empty", "")).await?.object()?;
     pod["metadata"]["annotations"].take();
     admin.ask_create(&pod).await?.object()?;
     Ok(())

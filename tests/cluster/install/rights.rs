@@ -12,7 +12,7 @@ use crate::offline::chart::rights::{Right, granted, rules};
 use crate::support::account::Account;
 use crate::support::chart::{ensure_denied, grant};
 use crate::support::cluster::{Cluster, client};
-use crate::support::helm::{RELEASE, render};
+use crate::support::helm::{Helm, Objects, RELEASE, chart, render};
 use crate::support::kinds::{CONFIG_MAP, MUTATING, NODE, NODE_STATE, POD, text};
 use crate::support::operator::pod_kubeconfig;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
@@ -418,6 +418,35 @@ async fn a_node_cannot_make_a_pod_of_the_operator_large_or_keep_it() -> Result<(
     // The large spec and the large annotation of the creator do not count.
     let usual = json!({ "status": { "phase": "Failed", "message": "x".repeat(20_000) } });
     write(NAMESPACE, &usual).await.map(drop)
+}
+
+#[tokio::test]
+async fn an_installation_in_kube_system_limits_only_the_status_of_its_own_pods() -> Result<()> {
+    let cluster = Cluster::installed().await?;
+    let admin = cluster.admin();
+    let chart = Helm::Four.run(&["template", RELEASE, &chart(), "--namespace=kube-system"])?;
+    let chart = Objects::parse(&chart)?;
+    let name = "pod-status.sriovnetwork.openshift.io";
+    admin
+        .apply(chart.get("ValidatingAdmissionPolicy", name)?)
+        .await?;
+    for account in [SERVICE_ACCOUNT, "coredns"] {
+        let mut pod = world::pod(account, "");
+        pod["metadata"]["namespace"] = "kube-system".into();
+        pod["spec"]["serviceAccountName"] = account.into();
+        admin.create(&pod).await?;
+    }
+    let node = kubelet(&cluster).await?;
+    let large = json!({ "message": "x".repeat(110_000) });
+    let write = async |pod: &str| {
+        node.merge_status(POD, &format!("kube-system/{pod}"), &large)
+            .await
+    };
+    eventually(PATIENCE, "the denial", async || {
+        ensure_denied(write(SERVICE_ACCOUNT).await, "at most 100000 characters")
+    })
+    .await?;
+    write("coredns").await.map(drop)
 }
 
 /// The config daemon copies the entries into udev rules of its node.

@@ -61,6 +61,16 @@ async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() 
     admin.create(&attack).await?;
     let label = json!({ "metadata": { "labels": { "a": "b" } } });
     tenant.merge(SERVICE, "default/attack", &label).await?;
+    let selector = json!({ "spec": { "selector": { "a": "b" } } });
+    tenant.merge(SERVICE, "default/attack", &selector).await?;
+    let address = json!({ "spec": { "externalIPs": ["192.0.2.2"] } });
+    ensure_denied(
+        tenant.merge(SERVICE, "default/attack", &address).await,
+        reserved,
+    )?;
+    let mut datagrams = with_ports("datagrams", &[6443]);
+    datagrams["spec"]["ports"][0]["protocol"] = "UDP".into();
+    tenant.create(&datagrams).await?;
 
     let chart = render(&json!({ "restrictExternalIPs": true }))?;
     admin

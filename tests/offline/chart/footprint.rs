@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use super::bundle;
+use crate::offline::docs::pages::Page;
 use crate::support::helm::{Objects, everything, render};
 use crate::support::kinds::text;
 use crate::support::manifests::{read_yaml, root};
@@ -37,6 +38,20 @@ fn no_admission_policy_has_parameters() -> Result<()> {
                 ensure!(object["spec"][field].is_null(), "{name} has a {field}");
             }
         }
+    }
+    Ok(())
+}
+
+#[test]
+fn the_manual_has_each_admission_policy_and_webhook_entry() -> Result<()> {
+    let page = Page::read("docs/reference/footprint.md")?.text;
+    let installations = installations()?;
+    let policies = installations.iter().flat_map(|it| it.of(POLICY));
+    let deployed = read_yaml(&root().join("tests/data/golden/kubernetes-in-process.yaml"))?;
+    let entries = deployed.iter().filter_map(|it| it["webhooks"].as_array());
+    for named in policies.map(|it| &it["metadata"]).chain(entries.flatten()) {
+        let name = text(named, "/name").trim_end_matches(".sriovnetwork.openshift.io");
+        ensure!(page.contains(&format!("`{name}`")), "the page lacks {name}");
     }
     Ok(())
 }

@@ -157,6 +157,14 @@ spec:
       expression: >-
         'system:nodes' in request.userInfo.groups ||
         request.userInfo.username in ['{{ $prefix }}sriov-network-config-daemon', '{{ $prefix }}sriov-device-plugin']
+    {{- if has .Release.Namespace (list "kube-system" "default") }}
+    {{- $accounts := list (include "sriov-operator.fullname" .) (include "sriov-operator.cleanupName" .) }}
+    {{- $accounts = concat $accounts (list "sriov-network-config-daemon" "sriov-device-plugin" "metrics-exporter-sa") }}
+    {{- $accounts = concat $accounts (list "operator-webhook-sa" "network-resources-injector-sa") }}
+    # This namespace also has the pods of others. Unlike a label, the ServiceAccount cannot change.
+    - name: is-own-pod
+      expression: object.spec.?serviceAccountName.orValue('') in {{ toJson $accounts }}
+    {{- end }}
   variables:
     # The creator of a pod can give it a large spec and large annotations, so they do not count. The managedFields count, because
     # a node can forge them. They reach the limit if a pod has more than about a thousand environment variables.
@@ -261,10 +269,17 @@ spec:
       expression: object.spec.?ports.orValue([])
     # The limit keeps the loop short.
     - name: hasOnlyOtherPorts
-      expression: size(variables.ports) <= 1000 && !variables.ports.exists(port, port.port in [{{ join ", " $ports }}])
+      expression: >-
+        size(variables.ports) <= 1000 &&
+        !variables.ports.exists(port, port.port in [{{ join ", " $ports }}] && port.protocol == 'TCP')
+    # A Service that has its addresses and ports already gets no new connections.
+    - name: isUnchanged
+      expression: >-
+        oldObject != null && object.spec.?externalIPs == oldObject.spec.?externalIPs &&
+        object.spec.?ports == oldObject.spec.?ports && object.spec.type == oldObject.spec.type
   validations:
     - expression: >-
-        variables.hasOnlyOtherPorts ||
+        variables.isUnchanged || variables.hasOnlyOtherPorts ||
         {{ $isAdministrator }}
       message: >-
         to use spec.externalIPs with the port of the SR-IOV webhooks ({{ join ", " $ports }}) or with more than 1000 ports,
