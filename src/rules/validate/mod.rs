@@ -36,7 +36,10 @@ pub use self::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
-    rules::{model::ClusterView, network::NetworkKind},
+    rules::{
+        model::{ClusterView, daemon_settings::DaemonSettings},
+        network::NetworkKind,
+    },
 };
 
 /// Validates an object.
@@ -120,12 +123,23 @@ pub(crate) fn deletion_warnings(
                 pool_config::warn_about_restarts(&subject, None, view, &mut validation);
             }
             ResourceKind::OperatorConfig if subject.name == DEFAULT_CONFIG_NAME => {
-                operator_config::warn_about_deletion(view, &mut validation);
+                return config_deletion_warnings(&subject, view.cluster.daemon_settings());
             }
             _ => return Vec::new(),
         }
         rollout_annotations::warn_about_deletion(&subject, &mut validation);
     }
+    validation.warnings()
+}
+
+/// Returns the warnings about the deletion of the config.
+pub(crate) fn config_deletion_warnings(
+    subject: &ValidationSubject<'_>,
+    settings: DaemonSettings,
+) -> Vec<String> {
+    let mut validation = Validation::default();
+    operator_config::warn_about_deletion(settings, &mut validation);
+    rollout_annotations::warn_about_deletion(subject, &mut validation);
     validation.warnings()
 }
 

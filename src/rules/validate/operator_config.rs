@@ -59,9 +59,8 @@ pub(crate) fn validate(
 }
 
 /// Warns about the components and the settings that are deleted with the config.
-pub(super) fn warn_about_deletion(view: ClusterView<'_>, validation: &mut Validation) {
+pub(super) fn warn_about_deletion(settings: DaemonSettings, validation: &mut Validation) {
     validation.add_warning("deleting the SriovOperatorConfig stops the config daemons, the device plugins and the webhooks, and deletes the ConfigMap nri-control-switches; the nodes keep their VFs, but new pods get none until you create the config again");
-    let settings = view.cluster.daemon_settings();
     if settings.is_openshift && settings.uses_systemd {
         validation.add_warning("the nodes will reboot, because the MachineConfig for configurationMode systemd is deleted too");
     }

@@ -48,6 +48,35 @@ async fn a_running_operator_finishes_first_and_a_second_cleanup_finds_nothing() 
     Ok(())
 }
 
+#[tokio::test]
+async fn the_warnings_of_the_webhook_are_printed_also_without_an_operator() -> Result<()> {
+    let mut scene = Scene::registered().await?;
+    scene.is_validating().await?;
+    let annotations = json!({ "sriovnetwork.openshift.io/rollout-paused": "true" });
+    let pause = json!({ "metadata": { "annotations": annotations } });
+    let config = scene.admin().merge(CONFIG, "default", &pause).await?;
+    let warnings = eventually(PATIENCE, "both warnings", async || {
+        let answer = scene.admin().ask_delete(&config).await?;
+        ensure!(answer.warnings.len() == 2, "{answer:?}");
+        Ok(answer.warnings)
+    })
+    .await?;
+    scene.operator.stop().await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    for (arguments, count) in [
+        (&["cleanup", "--dry-run"][..], 1),
+        (&["cleanup"], 1),
+        (&["cleanup"], 0),
+    ] {
+        let outcome = cli::run(&kubeconfig, arguments).await?;
+        for warning in &warnings {
+            ensure!(outcome.err.matches(warning).count() == count, "{outcome:?}");
+        }
+        outcome.succeeded()?;
+    }
+    Ok(())
+}
+
 /// Helm deletes the operator after the cleanup. Then nothing would remove the finalizer.
 #[tokio::test]
 async fn a_running_operator_does_not_add_the_finalizer_of_a_pool_again() -> Result<()> {

@@ -16,6 +16,7 @@ mod finalizers;
 mod nodes;
 mod problem;
 mod remaining;
+mod warnings;
 
 use std::{collections::BTreeSet, fmt, time::Duration};
 
@@ -68,7 +69,10 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// The time for which the command is silent while it waits for an operator.
 const SILENT_WAIT: Duration = Duration::from_secs(2);
 
-/// Delete what the operator deployed, even if no operator runs.
+/// Uninstall what the operator deployed, even if no operator runs.
+///
+/// Afterwards, new pods get no VFs. The command asks no question, so read the steps and the
+/// warnings of --dry-run first.
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all
 /// components and the certificates. Then it removes the finalizers, labels and annotations of the
@@ -114,20 +118,20 @@ impl CleanupCommand {
             return Ok(());
         }
         installation::ensure_owns_nodes(&cluster).await?;
-        let ConnectedCluster { client, namespace } = cluster;
+        let ConnectedCluster { client, namespace } = &cluster;
         if self.cluster.namespace.is_none() {
             output::print_to_stderr(format_args!("the namespace of the operator is {namespace}"));
         }
         let other =
-            find_other_installation(&client, &namespace, ClusterType::OpenShift, None).await?;
+            find_other_installation(client, namespace, ClusterType::OpenShift, None).await?;
         let secrets = [
             &self.secrets.operator,
             &self.secrets.injector,
             &self.exporter.secret_name,
         ];
         let mut cleaner = Cleaner::new(
-            client,
-            namespace,
+            client.clone(),
+            namespace.clone(),
             secrets.map(String::clone).into(),
             self.dry_run,
         );
@@ -137,6 +141,8 @@ impl CleanupCommand {
                 other.namespace
             ));
             cleaner.is_second = true;
+        } else {
+            warnings::print(&cluster).await;
         }
         Box::pin(cleaner.clean(LeaderElection::defaults()?, self.timeout)).await;
         if !cleaner.problems.is_empty() {
