@@ -12,6 +12,7 @@ const CANNOT: &str = "the operator cannot ";
 const FAILURE: &str = "failure";
 const UNREACHABLE_WEBHOOK: &str = "the API server cannot call ";
 const NO_DAEMON_NODES: &str = "the config daemon runs on no node";
+const UNREADY_PODS: &str = " pods are not ready: ";
 const PAUSES: &str = " pauses the rollout";
 
 /// Returns an entry about a node or a component. A message separates its entries with `; `.
@@ -76,11 +77,29 @@ fn failed_node(cause: &str) -> Option<&str> {
 
 /// Returns the text of the [`entry`] about a component whose pods fail.
 pub(crate) fn unready_pods(failing: usize, total: usize, cause: &str) -> String {
-    format!("{failing} of {total} pods are not ready: {cause}")
+    format!("{failing} of {total}{UNREADY_PODS}{cause}")
 }
 
 pub(crate) fn has_unready_pods(message: &str, component: &str, failing: i32) -> bool {
     message.contains(&entry(component, format_args!("{failing} of ")))
+}
+
+/// Returns a message without the entries about the [`unready_pods`] of these components.
+pub(crate) fn without_unready_pods(message: &str, components: &[&str]) -> String {
+    let mut kept = Vec::new();
+    let mut is_kept = true;
+    for part in message.split("; ") {
+        // The error of a pod can contain the separator too.
+        if let Some((subject, text)) = part.split_once(": ")
+            && !subject.contains(' ')
+        {
+            is_kept = !(components.contains(&subject) && text.contains(UNREADY_PODS));
+        }
+        if is_kept {
+            kept.push(part);
+        }
+    }
+    kept.join("; ")
 }
 
 /// Describes the pods that Kubernetes cannot create for a DaemonSet.

@@ -33,6 +33,18 @@ pub fn shorten(text: &str, max: usize) -> Cow<'_, str> {
     format!("{start}{ELLIPSIS}").into()
 }
 
+/// Like [`shorten`], but keeps both ends, because a chain of errors ends with its cause.
+pub(crate) fn shorten_middle(text: &str, max: usize) -> Cow<'_, str> {
+    if text.len() <= max {
+        return text.into();
+    }
+    let mut starts = text.len() - max / 2..text.len();
+    let end = starts
+        .find_map(|start| text.get(start..))
+        .unwrap_or_default();
+    format!("{}{end}", shorten(text, max - end.len())).into()
+}
+
 /// Returns a user's text in double quotes, shortened, with quotes and unprintable characters
 /// escaped.
 pub fn quote(text: &str) -> String {

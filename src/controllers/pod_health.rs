@@ -9,15 +9,13 @@ use serde::Deserialize;
 
 use crate::{
     api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message},
-    base::{
-        json_scan::decode_limited,
-        text::{one_line, shorten},
-        time::after,
-    },
+    base::{json_scan::decode_limited, time::after},
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
-        pod::{container_statuses, is_crashing, is_creating, is_error, waiting_cause},
+        pod::{
+            container_statuses, describe_cause, is_crashing, is_creating, is_error, waiting_cause,
+        },
     },
     rules::render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
 };
@@ -25,8 +23,6 @@ use crate::{
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to
 /// False. A rolling update and a new node need some time.
 const GRACE: Duration = Duration::from_secs(60);
-/// The longest reason and message of a pod, in bytes.
-pub(super) const MAX_CAUSE_BYTES: usize = 300;
 /// The init container of the device plugin, which runs the image of the config daemon.
 const GATE_CONTAINER: &str = "sriov-device-plugin-init";
 /// The advice if this container fails.
@@ -221,12 +217,7 @@ impl FailingPods {
             message,
             fails_at_gate,
         } = &self.cause;
-        let cause = if message.is_empty() {
-            reason.clone()
-        } else {
-            format!("{reason}: {}", one_line(message))
-        };
-        let cause = shorten(&cause, MAX_CAUSE_BYTES);
+        let cause = describe_cause(reason, message);
         let text = condition_message::unready_pods(self.failing, self.total, &cause);
         if *fails_at_gate {
             format!("{text}. {GATE_ADVICE}")

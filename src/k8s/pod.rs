@@ -5,10 +5,10 @@ use std::{collections::BTreeMap, time::Duration};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodStatus};
 
-use crate::base::text::{one_line, shorten};
+use crate::base::text::{one_line, shorten_middle};
 
-/// The longest reason of a pod, in bytes.
-const MAX_REASON_BYTES: usize = 200;
+/// The longest reason and message of a pod, in bytes.
+pub(crate) const MAX_CAUSE_BYTES: usize = 300;
 
 /// A container that crashes again within this time is in a crash loop. The kubelet uses the same
 /// time.
@@ -110,12 +110,42 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
 /// Returns why a pod does not run, if its status says so.
 pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
     let (reason, message) = waiting_cause(pod.status.as_ref()?)?;
-    let parts: Vec<String> = [reason, message]
-        .into_iter()
-        .flatten()
-        .map(|part| one_line(part))
-        .collect();
-    Some(shorten(&parts.join(": "), MAX_REASON_BYTES).into_owned())
+    let [reason, message] = [reason, message].map(|it| it.as_deref().unwrap_or_default());
+    Some(describe_cause(reason, message))
+}
+
+/// Returns the reason and the message of a pod as one short line.
+pub(crate) fn describe_cause(reason: &str, message: &str) -> String {
+    let image = message.split('"').nth(1).filter(|_| is_failed_pull(reason));
+    let mut parts = vec![reason];
+    let mut has_image = false;
+    let mut rest = message.split(": ").peekable();
+    while let Some(part) = rest.next() {
+        // Each layer of a pull repeats the image, which would leave no room for the cause.
+        let names_image = image.is_some_and(|image| part.contains(image));
+        if !(names_image && has_image) || rest.peek().is_none() {
+            parts.push(part);
+        }
+        has_image |= names_image;
+    }
+    parts.retain(|part| !part.is_empty());
+    shorten_middle(&one_line(&parts.join(": ")), MAX_CAUSE_BYTES).into_owned()
+}
+
+/// Returns true if the reason of a waiting container says that it cannot get its image.
+pub(crate) fn is_failed_pull(reason: &str) -> bool {
+    matches!(
+        reason,
+        "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName"
+    )
+}
+
+/// Returns the first image that the node of a pod has failed to pull.
+pub(crate) fn unpulled_image(pod: &Pod) -> Option<&str> {
+    container_statuses(pod.status.as_ref()?).find_map(|container| {
+        let waiting = container.state.as_ref()?.waiting.as_ref()?;
+        is_failed_pull(waiting.reason.as_deref()?).then_some(&*container.image)
+    })
 }
 
 /// Returns whether the container has restarted several times, and its last run was short and ended
@@ -172,6 +202,27 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+
+    #[test]
+    fn a_long_message_keeps_its_cause() {
+        let image = format!("example.com/sriov-cni:v2@sha256:{}", "0".repeat(64));
+        let message = format!(
+            "failed to pull and unpack image {image:?}: failed to resolve reference {image:?}: \
+             {image}: not found"
+        );
+        assert_eq!(
+            describe_cause("ErrImagePull", &message),
+            format!("ErrImagePull: failed to pull and unpack image {image:?}: not found")
+        );
+        for end in [": no such host", ": no such host."] {
+            let cause = describe_cause("Failed", &format!("{}{end}", "ä".repeat(400)));
+            assert!(
+                cause.starts_with("Failed: ä") && cause.ends_with(end),
+                "{cause}"
+            );
+            assert!(cause.len() <= MAX_CAUSE_BYTES);
+        }
+    }
 
     fn pod(spec: &Value) -> Pod {
         let metadata = json!({"labels": {"app": "agent"}});

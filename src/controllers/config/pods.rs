@@ -30,9 +30,7 @@ use crate::{
     controllers::{
         ControllerContext, Queue,
         node_table::NodeTable,
-        pod_health::{
-            ComponentPod, MAX_CAUSE_BYTES, PodCause, PodHealth, component_pods, find_failing,
-        },
+        pod_health::{ComponentPod, PodCause, PodHealth, component_pods, find_failing},
     },
     k8s::{
         apply::LiveObject,
@@ -40,6 +38,7 @@ use crate::{
         call::{CALL_TIMEOUT, limit_time},
         collection::Collection,
         event_time::last_seen,
+        pod::MAX_CAUSE_BYTES,
     },
     rules::{drain::REBOOT_REQUIRED, model::NodeSummary, render::Component},
 };

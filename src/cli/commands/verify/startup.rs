@@ -9,7 +9,10 @@ use super::{
     network::TestedNetwork,
     observed::{NodeSupply, ObservedPod},
 };
-use crate::{k8s::event_time::last_seen, rules::node::sandbox_errors};
+use crate::{
+    k8s::{event_time::last_seen, pod::is_failed_pull},
+    rules::node::sandbox_errors,
+};
 
 /// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs
 /// for a moment.
@@ -87,7 +90,7 @@ fn judge_container(pod: &ObservedPod) -> Option<TestVerdict> {
     let reason = waiting.reason.as_deref()?;
     let message = waiting.message.as_deref().unwrap_or_default();
     let failure = match reason {
-        "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName" => {
+        _ if is_failed_pull(reason) => {
             FailureCause::ImagePullFailed.with(
                 format!("node {node} cannot pull the image of the test pod: {message}"),
                 "if the registry needs a pull secret, copy the Secret of the operator to the namespace of the pods, or run them in the \

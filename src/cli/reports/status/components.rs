@@ -1,6 +1,6 @@
 //! The status of the operator and of the components that it deploys.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use k8s_openapi::{
     api::{
@@ -14,10 +14,16 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
-    base::time::span,
+    base::{
+        text::{one_line, shorten_middle},
+        time::span,
+    },
     caches::{has_no_node, node_selector},
     cli::snapshot::{operator_settings::is_operator, readable::Readable},
-    k8s::pod::{has_labels, is_creating, is_ready, why_not_running},
+    k8s::pod::{
+        MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
+        why_not_running,
+    },
     rules::render::Component,
 };
 
@@ -47,6 +53,9 @@ pub(crate) struct WorkloadStatus {
     /// A pod that is not ready, if possible one that says why.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) failing_pod: Option<FailingPod>,
+    /// The reason why the API server denies the new pods of a Deployment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) refusal: Option<String>,
     /// A replica of the operator on a node outside of its node selector.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) misplaced_pod: Option<MisplacedPod>,
@@ -57,6 +66,15 @@ pub(crate) struct FailingPod {
     pub(crate) name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reason: Option<String>,
+    #[serde(skip)]
+    pub(crate) failed_pull: Option<FailedPull>,
+}
+
+/// An image of a workload that nodes cannot pull.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FailedPull {
+    pub(crate) image: String,
+    pub(crate) nodes: BTreeSet<String>,
 }
 
 impl FailingPod {
@@ -67,11 +85,26 @@ impl FailingPod {
             has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
         };
         let failing = pods.read()?.iter().filter(is_failing);
-        let failing = failing.map(|pod| Self {
+        let described = failing.clone().map(|pod| Self {
             name: pod.name_any(),
             reason: why_not_running(pod),
+            failed_pull: unpulled_image(pod).map(|image| FailedPull {
+                image: image.to_owned(),
+                nodes: BTreeSet::new(),
+            }),
         });
-        failing.max_by_key(|pod| (pod.has_error(), pod.reason.is_some()))
+        let mut found = described.max_by_key(|pod| {
+            (
+                pod.failed_pull.is_some(),
+                pod.has_error(),
+                pod.reason.is_some(),
+            )
+        })?;
+        if let Some(pull) = &mut found.failed_pull {
+            let same = failing.filter(|pod| unpulled_image(pod) == Some(&pull.image));
+            pull.nodes = same.filter_map(node_of).map(str::to_owned).collect();
+        }
+        Some(found)
     }
 
     /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot
@@ -121,7 +154,13 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
     let status = live.status.clone().unwrap_or_default();
     let updated = status.updated_replicas.unwrap_or_default();
+    let mut conditions = status.conditions.iter().flatten();
+    let refusal = conditions
+        .find(|it| it.type_ == "ReplicaFailure" && it.status == "True")
+        .and_then(|it| it.message.as_deref())
+        .map(|message| shorten_middle(&one_line(message), MAX_CAUSE_BYTES).into_owned());
     WorkloadStatus {
+        refusal,
         name: format!("Deployment {}", live.name_any()),
         desired: replicas.unwrap_or(1),
         ready: status.ready_replicas.unwrap_or_default(),
@@ -162,6 +201,7 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
         is_updating,
         selects_no_node: has_no_node(live).then(|| labels.join(",")),
         failing_pod,
+        refusal: None,
         misplaced_pod: None,
     }
 }

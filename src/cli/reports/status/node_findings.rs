@@ -118,16 +118,19 @@ impl NodeFindings {
 
     /// Returns each problem with its remedy. `errors` has the errors that the config daemons
     /// report. A node that the message `quoted` describes is left out, unless its errors are known.
+    /// So are the failures and the missing VFs of the nodes `without_image`.
     pub(super) fn problems(
         &self,
         errors: &BTreeMap<String, String>,
         logs: &BTreeMap<String, DaemonLog>,
         quoted: &str,
+        without_image: &BTreeSet<String>,
     ) -> Vec<(String, String)> {
         let failed: BTreeSet<&String> = errors
             .keys()
             .chain(logs.keys())
             .chain(self.failures.keys())
+            .filter(|node| !without_image.contains(*node) || has_daemon_errors(node, errors, logs))
             .collect();
         let mut problems = Vec::new();
         let mut by_failure: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
@@ -164,11 +167,12 @@ impl NodeFindings {
             }
         }
         let groups = self.groups.iter().filter_map(|(problem, nodes)| {
+            let mut nodes = nodes.iter().filter(|(name, _)| *problem != NodeProblem::ShortResource || !without_image.contains(name));
             let names: ShortList = nodes
-                .iter()
+                .clone()
                 .map(|(name, details)| format!("{name}{details}"))
                 .collect();
-            let (first, _) = nodes.first()?;
+            let (first, _) = nodes.next()?;
             let remedy = match problem {
                 NodeProblem::Retired => format!(
                     "when no pod of the node has a VF: kubectl annotate node {first} {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"

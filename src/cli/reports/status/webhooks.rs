@@ -38,6 +38,32 @@ pub(crate) struct WebhookStatus {
     pub(crate) service: &'static str,
 }
 
+impl WebhookStatus {
+    /// Returns true if the pods of the operator serve the webhook.
+    pub(super) fn is_in_process(&self) -> bool {
+        self.served_by
+            .read()
+            .is_some_and(|it| it.serving == "in-process")
+    }
+
+    /// Says what the API server does, if the webhook is registered and has no ready pod.
+    pub(super) fn outage(&self) -> Option<String> {
+        let registered = self.registered.read()?.as_ref()?;
+        if self.served_by.read()?.ready > 0 {
+            return None;
+        }
+        let result = match registered.failure_policy.as_str() {
+            "Fail" => "denies the objects",
+            _ if registered.required_for_networks => "denies pods with networks",
+            _ => "accepts the objects",
+        };
+        Some(format!(
+            "no ready pod serves the Service {}, so the API server {result} without a review",
+            self.service
+        ))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RegisteredWebhook {

@@ -1,8 +1,10 @@
 //! Finds the problems of an installation, and says what the user can do. A cause comes before
 //! its consequences. A part that the user may not read is no problem.
 
+mod causes;
 mod workloads;
 
+use self::causes::Causes;
 use super::{
     certificates::CertificateStatus,
     node_findings::{explain_command, has_daemon_errors},
@@ -14,7 +16,7 @@ use crate::{
         condition::{DRAINING, NODES_STALLED},
         condition_message::{
             has_entry, has_invalid_secret, has_no_daemon_nodes, has_unreachable_webhook,
-            invalid_secret,
+            invalid_secret, without_unready_pods,
         },
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY,
@@ -35,6 +37,7 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         report,
         kubectl: format!("kubectl -n {}", report.namespace),
         found: Vec::new(),
+        causes: Causes::default(),
         quoted_stalls: String::new(),
         lacks_daemon_nodes: false,
     };
@@ -49,8 +52,8 @@ pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
         return problems.found;
     }
     problems.check_mirror_pods();
+    problems.check_causes();
     problems.check_config();
-    problems.check_stopped_operator();
     problems.check_leader();
     problems.check_conditions();
     for webhook in &report.webhooks {
@@ -83,6 +86,7 @@ struct Problems<'a> {
     /// The beginning of a command in the namespace of the operator.
     kubectl: String,
     found: Vec<StatusProblem>,
+    causes: Causes,
     /// The message of the condition `NodesStalled`, if a problem quotes it.
     quoted_stalls: String,
     /// True if a problem says that the DaemonSet of the config daemon selects no node.
@@ -96,6 +100,13 @@ impl Problems<'_> {
         let problem = StatusProblem { what, remedy };
         if !self.found.contains(&problem) {
             self.found.push(problem);
+        }
+    }
+
+    /// Adds a problem that a running operator would repair, unless a problem says why none runs.
+    fn add_undone(&mut self, what: impl Into<String>, remedy: impl Into<String>) {
+        if !self.causes.stop_operator {
+            self.add(what, remedy);
         }
     }
 
@@ -136,8 +147,10 @@ impl Problems<'_> {
         let Some(nodes) = self.report.nodes.read().filter(|_| !described.is_empty()) else {
             return false;
         };
-        let has_errors =
-            |node: &&str| has_daemon_errors(node, &nodes.errors, &self.report.daemon_logs);
+        let has_errors = |node: &&str| {
+            self.causes.nodes.contains(*node)
+                || has_daemon_errors(node, &nodes.errors, &self.report.daemon_logs)
+        };
         described.iter().all(has_errors) || nodes.findings.share_failure(&described)
     }
 
@@ -157,7 +170,8 @@ impl Problems<'_> {
         };
         matches!(&*policy.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
             && nodes.states.iter().any(|node| {
-                nodes.findings.is_unusable(&node.name) && has_entry(&policy.message, &node.name)
+                (nodes.findings.is_unusable(&node.name) || self.causes.nodes.contains(&node.name))
+                    && has_entry(&policy.message, &node.name)
             })
     }
 
@@ -228,22 +242,24 @@ impl Problems<'_> {
         let kubectl = self.kubectl.clone();
         let condition = |type_: &str| config.conditions.iter().find(|it| it.type_ == type_);
         let Some(ready) = condition("Ready") else {
-            return self.add(
+            return self.add_undone(
                 "no operator has reconciled the SriovOperatorConfig",
                 format!("{kubectl} get pods -l app.kubernetes.io/name=sriov-operator"),
             );
         };
         if !ready.current {
-            self.add(
+            self.add_undone(
                 "the operator has not reconciled the latest change of the SriovOperatorConfig",
                 format!(
                     "wait a moment, then: {kubectl} logs -l app.kubernetes.io/name=sriov-operator"
                 ),
             );
         }
-        if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE {
+        let message = without_unready_pods(&ready.message, &self.causes.components);
+        let is_explained = message.is_empty() && !ready.message.is_empty();
+        if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
             self.add(
-                format!("the condition Ready is {}: {}", ready.status, ready.message),
+                format!("the condition Ready is {}: {message}", ready.status),
                 format!("fix the problem in the message. Events have more details: {kubectl} events --for sriovoperatorconfig/default"),
             );
         }
@@ -294,7 +310,7 @@ impl Problems<'_> {
         let remedy = format!(
             "{kubectl} get pods -l app.kubernetes.io/name=sriov-operator. This is no problem if you set --leader-elect=false"
         );
-        self.add(
+        self.add_undone(
             format!("no replica leads: {reason}. Nobody repairs or changes objects"),
             remedy,
         );
@@ -305,7 +321,7 @@ impl Problems<'_> {
         let registered = match &webhook.registered {
             Readable::Read(Some(registered)) => registered,
             Readable::Read(None) if webhook.wanted == Some(true) => {
-                return self.add(
+                return self.add_undone(
                     format!("{configuration} is enabled, but not registered"),
                     "the condition Ready names the reason",
                 );
@@ -323,35 +339,20 @@ impl Problems<'_> {
                 remedy,
             );
         }
-        if webhook
-            .served_by
-            .read()
-            .is_some_and(|backend| backend.ready == 0)
-        {
-            let result = match registered.failure_policy.as_str() {
-                "Fail" => "denies the objects",
-                _ if registered.required_for_networks => "denies pods with networks",
-                _ => "accepts the objects",
-            };
+        if let Some(outage) = webhook.outage() {
             let kubectl = &self.kubectl;
             let remedy = format!("{kubectl} get pods. The logs say why the pods are not ready");
-            self.add(
-                format!(
-                    "no ready pod serves the Service {}, so the API server {result} without a review",
-                    webhook.service
-                ),
-                remedy,
-            );
+            if webhook.is_in_process() {
+                self.add_undone(outage, remedy);
+            } else {
+                self.add(outage, remedy);
+            }
         }
     }
 
     fn check_webhook_test(&mut self) {
         // Without a pod, each call fails, and the advice about the network would mislead.
-        let lacks_pod = self.report.webhooks.iter().any(|webhook| {
-            let backend = webhook.served_by.read();
-            matches!(webhook.registered, Readable::Read(Some(_)))
-                && backend.is_some_and(|backend| backend.ready == 0)
-        });
+        let lacks_pod = self.report.webhooks.iter().any(|it| it.outage().is_some());
         if let Some(status) = &self.report.webhook_test
             && !lacks_pod
             && status.test.result == TestResult::Failed
@@ -378,7 +379,10 @@ impl Problems<'_> {
                     _ => "the condition Ready names the reason".to_owned(),
                 };
                 let what = format!("the Secret {secret} with a serving certificate is missing");
-                return self.add(what, remedy);
+                return match mode {
+                    "cert-manager" | "provided" => self.add(what, remedy),
+                    _ => self.add_undone(what, remedy),
+                };
             }
             _ => return,
         };
@@ -521,6 +525,7 @@ impl Problems<'_> {
                 &nodes.errors,
                 &self.report.daemon_logs,
                 &self.quoted_stalls,
+                &self.causes.nodes,
             );
             for (what, remedy) in problems {
                 self.add(what, remedy);

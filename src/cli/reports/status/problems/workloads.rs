@@ -11,6 +11,7 @@ use crate::{
         reports::status::{
             components::{ComponentStatus, FailingPod, WorkloadStatus},
             replicas::MisplacedPod,
+            report::StatusProblem,
         },
         snapshot::readable::Readable,
     },
@@ -18,16 +19,6 @@ use crate::{
 };
 
 impl Problems<'_> {
-    /// Checks the operator before the parts that depend on it, if no replica is ready.
-    pub(super) fn check_stopped_operator(&mut self) {
-        for component in &self.report.components {
-            let workload = component.workload.read().and_then(Option::as_ref);
-            if component.name == "operator" && workload.is_some_and(|it| it.ready == 0) {
-                self.check_component(component);
-            }
-        }
-    }
-
     pub(super) fn check_components(&mut self) {
         for component in &self.report.components {
             self.check_component(component);
@@ -39,8 +30,6 @@ impl Problems<'_> {
             return;
         };
         let name = &workload.name;
-        let ready = workload.ready;
-        let desired = workload.desired;
         if component.name == "config-daemon"
             && let Some(labels) = &workload.selects_no_node
             && !self.awaits_nodes()
@@ -61,32 +50,65 @@ impl Problems<'_> {
                     ),
                 );
         }
-        // The old pods stay ready if a new pod cannot start.
-        let is_update_waiting = workload.outdated > 0 && workload.failing_pod.is_some();
-        let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
-        if component.enabled != Some(false)
-            && !workload.is_updating
-            && (lacks_pods || is_update_waiting)
+        if !self.causes.components.contains(&component.name)
+            && let Some(StatusProblem { what, remedy }) = self.pod_problem(component)
         {
-            let mut what = if ready < desired {
-                format!("{name}: {ready} of {desired} pods are ready")
-            } else {
-                format!("{name}: the update waits for pods that are not ready")
-            };
-            let mut object = name.to_lowercase();
-            if let Some(pod) = &workload.failing_pod {
-                object = format!("pod {}", pod.name);
-                if let Some(reason) = &pod.reason {
-                    what = format!("{what}. One reports {reason}");
-                }
-            }
-            let remedy = format!("{} describe {object}", self.kubectl);
             let is_in = |message: &str| {
-                has_unready_pods(message, component.name, desired - ready)
+                has_unready_pods(message, component.name, workload.desired - workload.ready)
                     || has_missing_pods(message, name)
             };
             self.add_unless_quoted(is_in, what, remedy);
         }
+    }
+
+    /// Returns the problem of a component that lacks ready pods, or whose update cannot continue.
+    pub(super) fn pod_problem(&self, component: &ComponentStatus) -> Option<StatusProblem> {
+        let workload = component.workload.read()?.as_ref()?;
+        let WorkloadStatus {
+            name,
+            ready,
+            desired,
+            ..
+        } = workload;
+        let kubectl = &self.kubectl;
+        // The old pods stay ready if a new pod cannot start.
+        let is_update_waiting =
+            workload.outdated > 0 && (workload.failing_pod.is_some() || workload.refusal.is_some());
+        let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
+        if component.enabled == Some(false)
+            || workload.is_updating
+            || !(lacks_pods || is_update_waiting)
+        {
+            return None;
+        }
+        if let Some(refusal) = &workload.refusal {
+            return Some(StatusProblem {
+                what: format!("{name} cannot create its pods: {refusal}"),
+                remedy: format!(
+                    "change the rule that denies them, or a chart value such as \
+                     operator.resources. Then: {kubectl} rollout restart {}",
+                    name.to_lowercase()
+                ),
+            });
+        }
+        let mut what = if ready < desired {
+            format!("{name}: {ready} of {desired} pods are ready")
+        } else {
+            format!("{name}: the update waits for pods that are not ready")
+        };
+        let mut remedy = format!("{kubectl} describe {}", name.to_lowercase());
+        if let Some(pod) = &workload.failing_pod {
+            remedy = format!("{kubectl} describe pod {}", pod.name);
+            if let Some(reason) = &pod.reason {
+                what = format!("{what}. One reports {reason}");
+            }
+            if pod.failed_pull.is_some() {
+                remedy = format!(
+                    "correct the image or imagePullSecrets in the chart. For details: {remedy}"
+                );
+            }
+        }
+        Some(StatusProblem { what, remedy })
     }
 
     /// Returns true if policies exist, and all of them wait for their nodes.

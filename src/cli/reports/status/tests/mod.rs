@@ -25,6 +25,7 @@ use crate::{
     testing::object,
 };
 
+mod causes;
 mod nodes;
 mod problems;
 mod recordings;

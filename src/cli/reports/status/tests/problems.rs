@@ -457,34 +457,27 @@ fn a_config_daemon_without_nodes_is_one_problem_unless_the_policies_wait() {
 }
 
 #[test]
-fn an_operator_without_its_image_comes_before_the_consequences() {
-    let found = problems(|world| {
-        let mut pod = operator_pod();
-        pod["status"] = json!({"containerStatuses": [{
-            "name": "operator", "image": "", "imageID": "", "ready": false, "restartCount": 0,
-            "state": {"waiting": {"reason": "ImagePullBackOff"}},
-        }]});
-        world.pods = Readable::Read(vec![object(pod)]);
-        let mut deployments = json!(world.deployments.read());
-        deployments[0]["status"] = json!({});
-        world.deployments = Readable::Read(object(deployments));
-        world.config = Readable::Read(Some(object(config(&[]))));
-        world.lease = Readable::Read(None);
-        world.webhook_test = Some(WebhookTestStatus {
-            test: WebhookTest::failed(WebhookConfiguration::OperatorValidating, "no endpoints"),
-            stored_since: None,
-        });
-    });
-    let causes = [
-        "ImagePullBackOff",
-        "no replica leads",
-        "no operator has",
-        "no ready pod",
-    ];
-    assert_eq!(found.len(), causes.len(), "{found:#?}");
-    for (problem, cause) in found.iter().zip(causes) {
-        assert!(problem.contains(cause), "{found:#?}");
-    }
+fn an_operator_without_its_image_is_one_problem() {
+    one_problem(
+        &["ImagePullBackOff", "imagePullSecrets", "no ready pod"],
+        |world| {
+            let mut pod = operator_pod();
+            pod["status"] = json!({"containerStatuses": [{
+                "name": "operator", "image": "", "imageID": "", "ready": false, "restartCount": 0,
+                "state": {"waiting": {"reason": "ImagePullBackOff"}},
+            }]});
+            world.pods = Readable::Read(vec![object(pod)]);
+            let mut deployments = json!(world.deployments.read());
+            deployments[0]["status"] = json!({});
+            world.deployments = Readable::Read(object(deployments));
+            world.config = Readable::Read(Some(object(config(&[]))));
+            world.lease = Readable::Read(None);
+            world.webhook_test = Some(WebhookTestStatus {
+                test: WebhookTest::failed(WebhookConfiguration::OperatorValidating, "no endpoints"),
+                stored_since: None,
+            });
+        },
+    );
 }
 
 #[test]

@@ -1,0 +1,123 @@
+//! Tests that a failed installation shows its cause, and not each consequence.
+
+use super::*;
+
+const QUOTA: &str = "pods \"op-1\" is forbidden: failed quota: memory: must specify limits.memory";
+
+fn assert_problems(found: &[String], expected: &[&str]) {
+    assert_eq!(found.len(), expected.len(), "{found:#?}");
+    for (problem, said) in found.iter().zip(expected) {
+        assert!(problem.contains(said), "{found:#?}");
+    }
+}
+
+fn set_operator_status(world: &mut StatusObjects, status: Value) {
+    let mut deployments = json!(world.deployments.read());
+    deployments[0]["status"] = status;
+    world.deployments = Readable::Read(object(deployments));
+}
+
+/// Removes everything that an operator has written.
+fn never_started(world: &mut StatusObjects) {
+    set_operator_status(world, json!({}));
+    world.config = Readable::Read(Some(object(config(&[]))));
+    world.lease = Readable::Read(None);
+    world.pods = Readable::Read(Vec::new());
+    for part in world.configurations.values_mut() {
+        *part = Readable::Read(None);
+    }
+    for part in world.secrets.values_mut() {
+        *part = Readable::Read(None);
+    }
+}
+
+#[test]
+fn refused_pods_of_the_operator_are_one_problem() {
+    let conditions = json!([condition("ReplicaFailure", "True", QUOTA)]);
+    one_problem(&[QUOTA, "operator.resources"], |world| {
+        never_started(world);
+        set_operator_status(world, json!({"conditions": conditions}));
+    });
+    one_problem(&[QUOTA], |world| {
+        let upgrade = json!({"replicas": 2, "readyReplicas": 2, "conditions": conditions});
+        set_operator_status(world, upgrade);
+    });
+}
+
+#[test]
+fn without_a_known_cause_the_other_problems_follow_the_operator() {
+    let found = problems(never_started);
+    let expected = [
+        "0 of 2 pods",
+        "no replica leads",
+        "no operator has",
+        "not registered",
+        "not registered",
+        "is missing",
+    ];
+    assert_problems(&found, &expected);
+}
+
+/// Lets the node `bm-0` fail to pull these images for its config daemon and its device plugin.
+/// `more` ends the condition `Ready`.
+fn fail_pulls(world: &mut StatusObjects, images: [&str; 2], more: &str) {
+    let mut pods = vec![object(operator_pod())];
+    let mut daemon_sets = Vec::new();
+    for (name, image) in ["sriov-network-config-daemon", "sriov-device-plugin"]
+        .into_iter()
+        .zip(images)
+    {
+        let mut set: Value = daemon_set(name);
+        set["spec"] = json!({"selector": {"matchLabels": {"app": name}}, "template": {}});
+        set["status"]["numberReady"] = 2.into();
+        daemon_sets.push(object(set));
+        let waiting = json!({"reason": "ErrImagePull", "message": format!("{image}: not found")});
+        pods.push(object(json!({
+            "metadata": {"name": name, "labels": {"app": name}},
+            "spec": {"nodeName": "bm-0", "containers": []},
+            "status": {"initContainerStatuses": [{"image": image, "state": {"waiting": waiting}}]},
+        })));
+    }
+    world.pods = Readable::Read(pods);
+    world.daemon_sets = Readable::Read(daemon_sets);
+    let unready = "1 of 3 pods are not ready: ImagePullBackOff: denied; artifact err: denied";
+    let message = format!("config-daemon: {unready}; device-plugin: {unready}{more}");
+    let conditions = [
+        condition("Ready", "False", &message),
+        condition("NodesStalled", "True", "bm-0: no progress"),
+    ];
+    world.config = Readable::Read(Some(object(config(&conditions))));
+    world.node_states = Readable::Read(vec![failed_state("bm-0")]);
+}
+
+fn failed_state<T: DeserializeOwned>(name: &str) -> T {
+    object(json!({"metadata": {"name": name}, "status": {"syncStatus": "Failed"}}))
+}
+
+#[test]
+fn an_image_of_both_node_programs_is_one_problem() {
+    one_problem(
+        &[
+            "daemon: not found",
+            "sriov-device-plugin needs this image too",
+        ],
+        |world| {
+            fail_pulls(world, ["daemon", "daemon"], "");
+        },
+    );
+}
+
+#[test]
+fn a_failed_pull_hides_no_other_fault() {
+    let found = problems(|world| {
+        fail_pulls(world, ["cni", "plugin"], "; injector: failed to apply");
+        world.node_states = Readable::Read(vec![failed_state("bm-0"), failed_state("bm-1")]);
+    });
+    let expected = [
+        "cni: not found",
+        "plugin: not found",
+        "Ready is False: injector: failed to apply ->",
+        "node bm-1",
+    ];
+    assert_problems(&found, &expected);
+}
