@@ -159,6 +159,14 @@ impl CallError {
         Self::denied(verb, object, Box::new(status.with_code(409)))
     }
 
+    /// Names the CRD if the kind is unknown, because the API server only says "page not found".
+    pub(super) fn naming_crd(mut self, crd: Option<String>) -> Self {
+        if let Some(crd) = crd.filter(|_| self.is_unknown_kind()) {
+            self.message = format!("the CRD {crd} is not installed");
+        }
+        self
+    }
+
     /// The cause on one line, without verb and object.
     pub fn message(&self) -> &str {
         &self.message

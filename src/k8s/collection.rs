@@ -302,13 +302,17 @@ impl Collection {
         request.map_err(kube::Error::BuildRequest)
     }
 
+    /// The name of the CRD of the kind, if it is a custom resource.
+    pub(super) fn crd_name(&self) -> Option<String> {
+        let (group, _) = self.path.strip_prefix("/apis/")?.split_once('/')?;
+        let (_, plural) = self.path.rsplit_once('/')?;
+        Some(format!("{plural}.{group}"))
+    }
+
     /// The CRD of the kind, if it is a custom resource.
     pub(crate) fn crd(&self) -> Self {
-        let below_groups = self.path.strip_prefix("/apis/").unwrap_or_default();
-        let group = below_groups.split('/').next().unwrap_or_default();
-        let plural = self.path.rsplit('/').next().unwrap_or_default();
         Self::new("/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
-            .named(&format!("{plural}.{group}"))
+            .named(&self.crd_name().unwrap_or_default())
             .metadata_only()
     }
 }

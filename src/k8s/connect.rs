@@ -40,6 +40,11 @@ pub(crate) struct Clients {
 impl Clients {
     /// Creates both clients with [`connect`].
     pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Self> {
+        ensure!(
+            !kubeconfig.is_empty() || is_pod(),
+            "no kubeconfig is named. Name one with --kubeconfig or KUBECONFIG. The operator does \
+             not take ~/.kube/config by itself, because it could change a production cluster"
+        );
         Ok(Self {
             operator: connect(kubeconfig).await?,
             reviews: connect(kubeconfig).await?,

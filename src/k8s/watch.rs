@@ -150,6 +150,7 @@ impl Reflector {
                     let missing = missing.get_or_insert_with(|| {
                         info!(
                             what,
+                            crd = self.collection.crd_name(),
                             "the API server does not know the kind, continuing without its objects"
                         );
                         MissingKind::new(&self.client, &self.collection)
@@ -162,6 +163,7 @@ impl Reflector {
                     continue;
                 }
                 Err(error) => {
+                    let error = error.naming_crd(self.collection.crd_name());
                     self.record_error(&error);
                     health.end_list(turn, Err(error));
                     list_pauses.pause()

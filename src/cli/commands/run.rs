@@ -1,12 +1,13 @@
 //! `sriov-operator run`: the operator and the admission server in one process.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use anyhow::Result;
 use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
+    api::SriovOperatorConfigSpec,
     base::time,
     caches::Caches,
     certs::serving::ServingStore,
@@ -25,6 +26,7 @@ use crate::{
     },
     rules::model::installation::Installation,
     rules::model::platform::ApiServerConfig,
+    rules::render::Component,
     server::tls::SharedTlsConfig,
     settings::{AddedValues, ClusterType, Settings},
 };
@@ -54,6 +56,7 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
     let renderer =
         process::load_renderer(settings.components.templates_dir.as_deref())?.with_settings(&added);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
+    warn_about_missing_images(&settings);
     let client = process.clients.operator.clone();
     let kubernetes_minor = connect::check_version(&client).await?;
     add_bundled_nics(&client, &settings.process.namespace, &added.bundled_nics).await?;
@@ -111,6 +114,24 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         spawn_writer(&mut process, name, controller);
     }
     process.run().await
+}
+
+/// Names the images that a config with the defaults would lack. The process continues, because the
+/// webhooks and the controllers work without them.
+fn warn_about_missing_images(settings: &Settings) {
+    let config = SriovOperatorConfigSpec::default();
+    let missing: BTreeSet<&str> = Component::ALL
+        .into_iter()
+        .flat_map(|component| component.missing_images(&config, settings))
+        .collect();
+    if !missing.is_empty() {
+        warn!(
+            variables = Vec::from_iter(missing).join(","),
+            "images are not set, so their components are not deployed. The operator takes no \
+             default images, because they could replace those of a production cluster. \
+             `sriov-operator images` prints those of the chart"
+        );
+    }
 }
 
 /// Starts the leader election.

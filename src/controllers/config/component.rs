@@ -70,7 +70,8 @@ impl ComponentDeployer {
                 None
             }
             Err(error) => {
-                report.add_lasting_error(component, error);
+                let text = component.error_text(&error, &config.spec, &self.context.settings);
+                report.add_lasting_error(component, text);
                 None
             }
         };

@@ -147,11 +147,3 @@ impl RenderInput<'_> {
         self.node_selector().unwrap_or(self.default_nodes).clone()
     }
 }
-
-/// Returns an error if an enabled component has no image.
-pub(super) fn require_image(image: &str, variable: &'static str) -> Result<(), ComponentError> {
-    if image.is_empty() {
-        return Err(ComponentError::ImageNotSet { variable });
-    }
-    Ok(())
-}

@@ -15,6 +15,7 @@ mod context;
 mod definition;
 mod error;
 mod former_variables;
+mod images;
 pub(crate) mod inventory;
 pub mod machine_config;
 pub mod objects;
@@ -107,6 +108,9 @@ impl Component {
     ) -> Result<DesiredComponent, ComponentError> {
         if !self.is_enabled(input.config) {
             return Ok(DesiredComponent::Off);
+        }
+        if let Some(variable) = self.missing_images(input.config, input.settings).first() {
+            return Err(ComponentError::ImageNotSet { variable });
         }
         let Some(own) = (self.definition().values)(input)? else {
             return Ok(DesiredComponent::Off);

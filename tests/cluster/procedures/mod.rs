@@ -2,6 +2,7 @@
 //! kubectl and Argo CD.
 
 mod argocd;
+mod by_hand;
 mod certificates;
 mod gitops;
 mod outage;

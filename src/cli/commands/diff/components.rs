@@ -143,7 +143,8 @@ async fn deployment_steps(
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
             Err(error) => {
-                report.warnings.push(format!("{component}: {error}"));
+                let text = component.error_text(&error, input.config, input.settings);
+                report.warnings.push(format!("{component}: {text}"));
                 continue;
             }
         };

@@ -183,7 +183,10 @@ impl RenderCommand {
                     let warnings = rendered.warnings.iter();
                     notes.warnings.extend(warnings.map(ToString::to_string));
                 }
-                Err(error) => notes.errors.push(format!("{component}: {error}")),
+                Err(error) => {
+                    let text = component.error_text(&error, input.config, input.settings);
+                    notes.errors.push(format!("{component}: {text}"));
+                }
             }
         }
         Ok((objects, notes))

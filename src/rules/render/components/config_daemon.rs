@@ -5,7 +5,6 @@ use crate::{
     rules::render::{
         ComponentError, RenderInput, RenderWarning,
         catalog::{APPS, CONFIG_DAEMON, object},
-        context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
 };
@@ -19,10 +18,6 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 };
 
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &input.settings.components.images;
-    require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
-    require_image(&images.sriov_cni, "SRIOV_CNI_IMAGE")?;
-    require_image(&images.infiniband_cni, "SRIOV_INFINIBAND_CNI_IMAGE")?;
     let variables = input.config.config_daemon_env_vars.iter().flatten();
     let (reserved, variables): (Vec<_>, Vec<_>) =
         variables.partition(|(name, _)| RESERVED_VARIABLES.contains(&name.as_str()));

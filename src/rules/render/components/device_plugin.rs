@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, features::Feature},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED},
     rules::render::{
         ComponentError, RenderInput,
         catalog::{APPS, CORE, DEVICE_PLUGIN, RBAC, object},
-        context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
 };
@@ -30,12 +29,6 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 };
 
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &input.settings.components.images;
-    let gate = Feature::BlockDevicePluginUntilConfigured;
-    if input.config.features().is_enabled(gate) {
-        require_image(&images.config_daemon, "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")?;
-    }
-    require_image(&images.device_plugin, "SRIOV_DEVICE_PLUGIN_IMAGE")?;
     let mut node_selector = input
         .node_selector()
         .cloned()

@@ -56,11 +56,8 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 };
 
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let settings = &input.settings.components;
     let webhook = Webhook {
         secret_name: &input.settings.admission.secret_names.injector,
-        image: &settings.images.injector,
-        image_variable: "NETWORK_RESOURCES_INJECTOR_IMAGE",
         arguments: arguments(&input.settings.admission.injector),
     };
     let condition = has_condition(input).then(|| {

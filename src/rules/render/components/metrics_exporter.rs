@@ -5,7 +5,6 @@ use crate::{
     rules::render::{
         ComponentError, RenderInput, RenderWarning,
         catalog::{APPS, CORE, EXPORTER_SERVICE, MONITORING, RBAC, object},
-        context::require_image,
         definition::{ComponentDefinition, ComponentValues},
     },
 };
@@ -47,12 +46,6 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 };
 
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
-    let images = &input.settings.components.images;
-    require_image(&images.metrics_exporter, "METRICS_EXPORTER_IMAGE")?;
-    require_image(
-        &images.kube_rbac_proxy,
-        "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE",
-    )?;
     let (arguments, warnings) = input.tls().proxy_arguments();
     let values = ComponentValues {
         warnings: warnings.into_iter().map(RenderWarning::ProxyTls).collect(),

@@ -51,8 +51,6 @@ pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
 fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentError> {
     let webhook = Webhook {
         secret_name: &input.settings.admission.secret_names.operator,
-        image: &input.settings.components.images.operator_webhook,
-        image_variable: "SRIOV_NETWORK_WEBHOOK_IMAGE",
         arguments: Vec::new(),
     };
     let mutating = input.operator_registration;

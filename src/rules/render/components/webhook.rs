@@ -4,8 +4,7 @@ use serde_json::{Value, json};
 
 use crate::{
     rules::render::{
-        ComponentError, RenderInput, WebhookRegistration, context::require_image,
-        definition::ComponentValues,
+        ComponentError, RenderInput, WebhookRegistration, definition::ComponentValues,
     },
     settings::{CertificateMode, FailurePolicy, LogFormat, SERVICE_PORT, format_duration},
 };
@@ -16,9 +15,6 @@ const DEDICATED_PORT: u16 = 6443;
 /// The differences between the two webhooks.
 pub(super) struct Webhook<'a> {
     pub(super) secret_name: &'a str,
-    /// The image for the DaemonSet that serves the webhook in dedicated mode.
-    pub(super) image: &'a str,
-    pub(super) image_variable: &'static str,
     /// More arguments of `sriov-operator webhook`.
     pub(super) arguments: Vec<String>,
 }
@@ -26,9 +22,6 @@ pub(super) struct Webhook<'a> {
 impl Webhook<'_> {
     pub(super) fn values(self, input: &RenderInput<'_>) -> Result<ComponentValues, ComponentError> {
         let settings = input.settings;
-        if input.is_dedicated() {
-            require_image(self.image, self.image_variable)?;
-        }
         let process = &settings.process;
         let log_format = match process.log_format {
             LogFormat::Text => "text",
