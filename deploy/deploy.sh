@@ -21,6 +21,9 @@ fail() {
 kubectl() { command kubectl --context "$context" "$@"; }
 helm() { command helm --kube-context "$context" --namespace "$namespace" "$@"; }
 
+# shellcheck source=deploy/wait.sh
+source deploy/wait.sh
+
 choose_context() {
   type -P kubectl >/dev/null || fail "failed to find kubectl: https://kubernetes.io/docs/tasks/tools/" 2
   type -P helm >/dev/null || fail "failed to find helm: https://helm.sh/docs/intro/install/" 2
@@ -98,18 +101,6 @@ build_and_push() {
   make --no-print-directory image IMAGE_PLATFORM="$platform"
   "${engine[@]}" tag "sriov-operator:$version" "$image"
   "${engine[@]}" push "$image" || fail "failed to push $image. Log in to the registry, and run make deploy again"
-}
-
-wait_until_ready() {
-  local help="Look at the pods: kubectl -n $namespace describe pods" deployment config reason
-  deployment=$(kubectl -n "$namespace" get deployments --selector app.kubernetes.io/name=sriov-operator --output name)
-  kubectl -n "$namespace" rollout status "$deployment" --timeout=5m || fail "failed to start the replicas. $help"
-  config=$(kubectl -n "$namespace" get sriovoperatorconfig default --ignore-not-found --output name)
-  [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with -f $recommended"
-  say "waiting up to 5 minutes for the condition Ready, which needs the pods of the config daemon"
-  kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=5m && return
-  reason=$(kubectl -n "$namespace" get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}')
-  fail "the operator is not ready: ${reason:-it has reported nothing}. $help"
 }
 
 install() {

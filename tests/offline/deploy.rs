@@ -15,13 +15,15 @@ const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
 /// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
-/// `NODES` and `FAILS` describe.
-fn tools() -> Result<StandIns> {
+/// `NODES`, `REFUSAL` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`.
+pub(super) fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
     let kubectl = r#"case $* in
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
+        *"}pods|"*) echo "$ROWS" ;;
+        *ReplicaFailure*) echo "$REFUSAL" ;;
         *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
@@ -33,6 +35,7 @@ fn tools() -> Result<StandIns> {
     for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", docker)] {
         tools.add(name, &format!("{fails}\n{script}"))?;
     }
+    tools.add("sleep", "")?;
     Ok(tools)
 }
 
@@ -83,7 +86,7 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
     }
 
     tools
-        .run("sleep 1; make deploy", &[("IMAGE", REPOSITORY)])?
+        .run("command -p sleep 1; make deploy", &[("IMAGE", REPOSITORY)])?
         .succeeded()?;
     let calls = tools.take_calls()?;
     ensure!(!call(&calls, "docker push")?.1.ends_with(image), "{calls}");

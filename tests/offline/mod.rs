@@ -3,6 +3,7 @@
 mod argocd;
 pub(crate) mod chart;
 mod deploy;
+mod deploy_wait;
 pub(crate) mod docs;
 mod image;
 mod layers;

@@ -14,7 +14,7 @@ use super::manifests::root;
 /// The real tools in `PATH`. No other one is there, so that a script reaches neither a cluster nor
 /// a registry.
 const REAL_TOOLS: &str = "awk basename bash cat chmod cp cut date dirname flock grep ln make mkdir mktemp mv rm sed sha256sum sleep \
-    sort tail tee timeout";
+    sort tail tee timeout tr";
 
 /// A directory with the tools, the cache and the temporary files of a script.
 pub(crate) struct StandIns(TempDir);
@@ -42,6 +42,10 @@ impl StandIns {
     pub(crate) fn add(&self, name: &str, script: &str) -> Result<()> {
         let file = self.path().join("bin").join(name);
         let text = format!("#!/usr/bin/env bash\necho {name} \"$@\" >>\"$HOME/calls\"\n{script}\n");
+        // A write through the link would replace the real tool.
+        if file.is_symlink() {
+            fs::remove_file(&file)?;
+        }
         fs::write(&file, text)?;
         Ok(fs::set_permissions(file, Permissions::from_mode(0o755))?)
     }

@@ -4,6 +4,7 @@
 mod argocd;
 mod by_hand;
 mod certificates;
+mod deploy;
 mod gitops;
 mod outage;
 mod release;

@@ -1,0 +1,76 @@
+# Judges the pods of an installation for wait.sh, which explains the lines that this program prints.
+# `kind` is Deployment for the replicas with the image `new_image`, or DaemonSet.
+
+BEGIN { FS = "|" }
+
+$1 == "nodes" {
+  is_up[$2] = $3 == "True"
+  requests_drain[$2] = $4 ~ /_Required$/
+}
+
+$1 == "daemonsets" && kind == "DaemonSet" && $3 == "sriov-operator" {
+  if ($4 != $5) print "wait Kubernetes has not read the new DaemonSet " $2
+  desired[$2] = $6 + 0
+  template[$2] = $7
+  max_unavailable[$2] = $8 ~ /%$/ ? $6 * $8 / 100 : $8 + 0
+}
+
+$1 == "pods" {
+  pod = $2; owner = $3; node = $4; application = $5; image = $6; generation = $7
+  is_deleted = $8 != ""; is_ready = $9 == "True"; waits_for_daemon = $10 != ""
+  error = $11; message = $12
+  gsub(/ContainerCreating|PodInitializing/, "", error)
+  sub(/^ +/, "", error)
+  sub(/ .*/, "", error)
+  is_down = node != "" && !is_up[node]
+  if (kind == "Deployment" && application == "sriov-operator" && !is_down) check_replica()
+  if (owner in desired) check_node_program()
+}
+
+# An old replica releases the Lease some seconds before it ends.
+function check_replica() {
+  if (is_deleted) print "wait the old pod " pod " has not stopped"
+  else if (image == new_image && (error message) != "") report_pod()
+}
+
+function check_node_program() {
+  if (is_down) {
+    excuse("is down")
+  } else if (is_deleted || generation != template[owner]) {
+    # The error of an old pod does not count, because the new template can be its repair.
+    if (is_ready && !is_deleted) outdated[owner]++
+  } else if (is_ready) {
+    running[owner]++
+  } else if (waits_for_daemon && error == "" && requests_drain[node]) {
+    excuse("is in a change that needs a drain")
+  } else {
+    report_pod()
+  }
+}
+
+function excuse(cause) {
+  if (!is_noted[owner, node]++) excused[owner]++
+  if (!is_noted[node]++) print "note node " node " " cause ", so its programs start later"
+}
+
+function report_pod(    place) {
+  place = "pod " pod (node == "" ? "" : " on node " node)
+  if (error != "") print "fault " place " reports " error ": " message
+  else if (waits_for_daemon) print "wait " place " waits for its config daemon"
+  else print "wait " place " is not ready" (message == "" ? "" : ": " message)
+}
+
+END {
+  for (set in desired) {
+    missing = desired[set] - running[set] - excused[set]
+    # Kubernetes replaces no further pod while too many are unavailable.
+    is_stuck = excused[set] > 0 && excused[set] >= max_unavailable[set] && missing <= outdated[set]
+    if (is_stuck && outdated[set] > 0) {
+      print "note until then, DaemonSet " set " keeps its old pods on " outdated[set] " of the other nodes"
+    } else if (missing > 0) {
+      print "wait DaemonSet " set " runs " (running[set] + 0) " of " desired[set] " new pods"
+    } else if (desired[set] == 0 && set == "sriov-network-config-daemon") {
+      print "note the config daemon selects no node. Add nodes, or set sriovOperatorConfig.configDaemonNodeSelector"
+    }
+  }
+}
