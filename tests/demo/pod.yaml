@@ -5,7 +5,7 @@ metadata:
   name: app
   namespace: default
   annotations:
-    k8s.v1.cni.cncf.io/networks: fast,fast
+    k8s.v1.cni.cncf.io/networks: demo,demo
 spec:
   containers:
     - name: app

@@ -1,4 +1,4 @@
-//! A change that drains nodes: the plan, a canary, and the explanation of its failure.
+//! A change that drains nodes: the plan, a canary, the explanation of its failure, and the revert.
 
 use std::path::Path;
 
@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::commands::{each, report, show};
+use crate::sequence::is_healthy;
 use crate::stage::Stage;
 use crate::story::manifest;
 use crate::support::config_daemons::ConfigDaemons;
@@ -42,6 +43,12 @@ pub(crate) async fn rollout(
         .step(
             "the canary fails, and worker-1 keeps its VFs: `explain` names the setting that the node lacks",
             async || explain_failure(admin, kubeconfig, daemons).await,
+        )
+        .await?;
+    transcript
+        .step(
+            "you take the change back, and delete the pool: worker-0 has its VFs again",
+            async || revert(admin, kubeconfig, daemons).await,
         )
         .await
 }
@@ -102,4 +109,24 @@ async fn explain_failure(
     let wanted = &state["spec"]["interfaces"][0]["numVfs"];
     ensure!(*wanted == 8, "worker-1 gets {wanted} VFs");
     show(kubeconfig, &["explain", "node/worker-0"], 1).await
+}
+
+/// Leaves a cluster in which neither a failure nor a canary holds the policies of the user.
+async fn revert(
+    admin: &User,
+    kubeconfig: &Path,
+    daemons: &mut ConfigDaemons,
+) -> Result<Vec<String>> {
+    admin.apply(&manifest("policy.yaml")?).await?;
+    eventually(PATIENCE, "worker-0 to have its VFs", async || {
+        daemons.turn(admin).await?;
+        let reported = daemons.reported();
+        ensure!(reported == [8, 8], "the nodes have {reported:?} VFs");
+        Ok(())
+    })
+    .await?;
+    daemons.stop_failing();
+    admin.delete(POOL, "workers").await?;
+    is_healthy(kubeconfig).await?;
+    show(kubeconfig, &["rollout", "status"], 0).await
 }

@@ -15,7 +15,7 @@ use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{cli, manifests};
 use crate::transcript::Transcript;
 
-const GENERATE: &str = "generate --nic ens1f0 --vfs 8 --subnet 192.0.2.0/24 --name fast-nics";
+const GENERATE: &str = "generate --nic ens1f0 --vfs 8 --subnet 198.51.100.0/24 --name fast-nics";
 /// The time between two steps of the config daemons.
 const TURN: Duration = Duration::from_millis(100);
 
@@ -107,7 +107,7 @@ pub(crate) async fn first_network(
         .await
 }
 
-async fn is_healthy(kubeconfig: &Path) -> Result<()> {
+pub(crate) async fn is_healthy(kubeconfig: &Path) -> Result<()> {
     eventually(PATIENCE, "the verdict Healthy", async || {
         let status = report(kubeconfig, &["status"]).await?;
         let (verdict, problems) = (&status["verdict"], &status["problems"]);

@@ -30,12 +30,13 @@ kubectl create --dry-run=server -f tests/demo/impossible-policy.yaml
 kubectl create --dry-run=server -o yaml -f tests/demo/pod.yaml
 kubectl delete mutatingwebhookconfiguration network-resources-injector-config
 ";
-/// The way out of the failed rollout.
-const REPAIR: &str = "
-# The canary still fails. Its pods run no container, so they have no logs. Take the change back:
-kubectl sriov explain node/worker-0
-kubectl sriov plan --server-side -f tests/demo/policy.yaml
-kubectl apply --server-side -f tests/demo/policy.yaml
+/// The steps of the README, for the free NIC of a cluster that the demo booted.
+const FIRST_POLICY: &str = "
+# No pod starts here, so there are no logs, and `kubectl sriov verify` cannot work.
+# The nodes follow your policies, but never reboot. Give the free NIC its VFs:
+kubectl sriov generate --node worker-0 --nic ens2f0 --vfs 4 --subnet 192.0.2.0/24 --name fast > fast.yaml
+kubectl sriov plan -f fast.yaml
+kubectl apply -f fast.yaml
 kubectl sriov rollout status
 ";
 
@@ -103,7 +104,7 @@ impl Stage {
         }
         let mut objects = manifests::shipped()?;
         let mut created = Vec::new();
-        for object in objects.iter().chain(&world::seeds()?) {
+        for object in objects.iter().chain(&seeds()?) {
             if !exists(&admin, object).await? {
                 created.push(object.clone());
             }
@@ -148,7 +149,7 @@ impl Stage {
     /// Creates the objects that the demo needs, unless they exist.
     pub(crate) async fn seed(&mut self) -> Result<()> {
         let mut missing = Vec::new();
-        for object in world::seeds()? {
+        for object in seeds()? {
             if !exists(&self.admin, &object).await? {
                 missing.push(object);
             }
@@ -184,10 +185,14 @@ impl Stage {
         let kubeconfig = self.kubeconfig.display();
         let root = manifests::root().display();
         let folders = folders.join(":");
-        let repair = if self.cluster.is_some() { REPAIR } else { "" };
+        let policy = if self.cluster.is_some() {
+            FIRST_POLICY
+        } else {
+            ""
+        };
         format!(
             "cd {root}\nexport KUBECONFIG={kubeconfig}\nexport PATH={folders}:$PATH\n\
-             {COMMANDS}{repair}"
+             {COMMANDS}{policy}"
         )
     }
 
@@ -212,6 +217,18 @@ impl Stage {
         }
         Ok(())
     }
+}
+
+/// Returns the first objects of the tests. Their network gets another name, because the steps of
+/// the README create the network `fast`.
+fn seeds() -> Result<Vec<Value>> {
+    let mut seeds = world::seeds()?;
+    for seed in &mut seeds {
+        if seed["kind"] == "NetworkAttachmentDefinition" {
+            seed["metadata"]["name"] = "demo".into();
+        }
+    }
+    Ok(seeds)
 }
 
 fn proxy(admin: &User, operator: &Operator) -> ServiceProxy {

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use crate::stage::Stage;
 use crate::support::kinds::{CONFIG, MUTATING, VALIDATING, text};
-use crate::support::load::is_answered;
 use crate::support::user::DeniedBy;
 use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{NAMESPACE, SERVICE_ACCOUNT, manifests, world};
@@ -35,7 +34,7 @@ pub(crate) async fn opening(transcript: &Transcript, stage: &mut Stage) -> Resul
                     "worker-0: ens1f0 (Intel XXV710, 64 VFs), ens2f0 (ConnectX-5, 8 VFs)"
                         .to_owned(),
                     "worker-1: ens1f0 (Intel E810-C, 128 VFs)".to_owned(),
-                    "network fast: resource openshift.io/fast_nics".to_owned(),
+                    "network demo: resource openshift.io/fast_nics".to_owned(),
                 ])
             },
         )
@@ -135,7 +134,7 @@ pub(crate) async fn admission(transcript: &Transcript, stage: &mut Stage) -> Res
         .await?;
     transcript
         .main_step(
-            "you create a pod that names the network fast twice: it gets two VFs",
+            "you create a pod that names the network demo twice: it gets two VFs",
             async || {
                 let pod = new_pod(stage).await?;
                 let resources = &pod["spec"]["containers"][0]["resources"];
@@ -253,9 +252,19 @@ pub(crate) async fn ending(transcript: &Transcript, stage: &mut Stage) -> Result
 /// Waits until the API server calls the webhooks. It reads a new configuration a moment after the
 /// operator has written it.
 async fn is_called(stage: &Stage) -> Result<()> {
-    is_answered(&stage.admin).await?;
     let policy = manifest("impossible-policy.yaml")?;
-    eventually(PATIENCE, "the validating webhook", async || {
+    eventually(PATIENCE, "the webhooks to be called", async || {
+        let valid = stage
+            .admin
+            .ask_create(&manifest("policy.yaml")?)
+            .await?
+            .object()?;
+        ensure!(valid["spec"]["priority"] == 99, "a policy gets no defaults");
+        let pod = new_pod(stage).await?;
+        ensure!(
+            pod.pointer("/spec/containers/0/resources/limits").is_some(),
+            "a pod gets no VFs"
+        );
         let answer = stage.admin.ask_create(&policy).await?;
         ensure!(!answer.allowed(), "an invalid policy is allowed");
         Ok(())

@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::config_daemons::{COMPLETE, ConfigDaemon, DaemonBehavior, DaemonStep, IDLE};
 use crate::support::kinds::text;
@@ -38,7 +38,7 @@ fn recorded_steps(recording: &Value) -> Result<Vec<&str>> {
 fn own_steps(mut daemon: ConfigDaemon, wanted: i64, fails: bool) -> Vec<&'static str> {
     let (mut steps, mut progress, mut sync_status) = (Vec::new(), IDLE, "Succeeded");
     for _ in 0..20 {
-        for step in daemon.next_steps(2, wanted, progress, fails) {
+        for step in daemon.next_steps(2, &[json!({ "numVfs": wanted })], progress, fails) {
             steps.extend(match step {
                 DaemonStep::Report(new, _) => {
                     (std::mem::replace(&mut sync_status, new) != new).then_some(new)
@@ -59,8 +59,7 @@ fn own_steps(mut daemon: ConfigDaemon, wanted: i64, fails: bool) -> Vec<&'static
 #[test]
 fn the_stand_in_makes_the_recorded_steps() -> Result<()> {
     use DaemonBehavior::{Configure, LoopWith, Reboot};
-    // The stand-in knows only the number of VFs, so another number takes the place of another MTU
-    // or driver.
+    // Another number of VFs takes the place of another MTU or driver.
     for (name, before, wanted, behavior, fails) in [
         ("01-first-policy", 0, 4, Configure, false),
         ("03-num-vfs-up", 4, 6, Configure, false),
@@ -73,7 +72,8 @@ fn the_stand_in_makes_the_recorded_steps() -> Result<()> {
         let path = manifests::root().join(format!("tests/data/recordings/{name}.json"));
         let recording: Value = serde_json::from_str(&fs::read_to_string(path)?)?;
         let mut daemon = ConfigDaemon::default();
-        (daemon.num_vfs, daemon.behavior) = (before, behavior);
+        daemon.interfaces = vec![json!({ "numVfs": before })];
+        daemon.behavior = behavior;
         let (mut own, mut recorded) = (
             own_steps(daemon, wanted, fails),
             recorded_steps(&recording)?,

@@ -1,6 +1,5 @@
-//! A stand-in for the config daemons of all nodes. They configure the first NIC of each node. If
-//! the NIC has virtual functions, a change needs a drain. `offline::stand_in` compares the steps
-//! with the recordings of a real node.
+//! A stand-in for the config daemons of all nodes. If a NIC has virtual functions, its change needs
+//! a drain. `offline::stand_in` compares the steps with the recordings of a real node.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::NAMESPACE;
 use super::kinds::{NODE, NODE_STATE, POD, text};
+use super::nics;
 use super::user::User;
 
 /// The states of a drain.
@@ -73,7 +73,10 @@ pub(crate) struct ConfigDaemon {
     applied: i64,
     /// The generation of the node state on which the config daemon works.
     read: i64,
-    pub(crate) num_vfs: i64,
+    /// The `spec.interfaces` that the node has.
+    pub(crate) interfaces: Vec<Value>,
+    /// The number of devices of each resource that the node has ever offered.
+    offered: BTreeMap<String, i64>,
     is_asking: bool,
     /// Never withdraws a request, as version 1.6 and later.
     keeps_request: bool,
@@ -100,10 +103,10 @@ pub(crate) enum DaemonBehavior {
 }
 
 /// A change that a config daemon causes in the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DaemonStep {
-    /// Writes `syncStatus` and the number of virtual functions.
-    Report(&'static str, i64),
+    /// Writes `syncStatus` and the settings of the NICs.
+    Report(&'static str, Vec<Value>),
     Ask(&'static str),
     ReplacePlugin,
     ShutDown,
@@ -116,6 +119,12 @@ impl ConfigDaemons {
     /// Makes all config daemons fail to create this number of virtual functions.
     pub(crate) fn fail_with(&mut self, num_vfs: i64) {
         self.failing = Some(num_vfs);
+    }
+
+    /// Ends the failures of [`Self::fail_with`].
+    #[allow(dead_code, reason = "only the demo asks for it")]
+    pub(crate) fn stop_failing(&mut self) {
+        self.failing = None;
     }
 
     pub(crate) fn set_behavior(&mut self, node: &str, behavior: DaemonBehavior) {
@@ -131,7 +140,10 @@ impl ConfigDaemons {
 
     /// Returns the number of virtual functions of each node.
     pub(crate) fn reported(&self) -> Vec<i64> {
-        self.nodes.values().map(|daemon| daemon.num_vfs).collect()
+        self.nodes
+            .values()
+            .map(|daemon| nics::count_vfs(&daemon.interfaces))
+            .collect()
     }
 
     /// Performs the next step of each config daemon.
@@ -144,10 +156,8 @@ impl ConfigDaemons {
                 continue;
             }
             let generation = state["metadata"]["generation"].as_i64().unwrap_or_default();
-            let wanted = state["spec"]["interfaces"][0]["numVfs"]
-                .as_i64()
-                .unwrap_or_default();
-            let fails = self.failing == Some(wanted);
+            let wanted = nics::items(&state["spec"]["interfaces"]);
+            let fails = self.failing == Some(nics::count_vfs(wanted));
             // After a reset of its request, a config daemon compares the node again.
             daemon.is_asking &= annotation(state, DESIRED) != IDLE;
             for step in daemon.next_steps(generation, wanted, annotation(state, CURRENT), fails) {
@@ -155,6 +165,8 @@ impl ConfigDaemons {
                 // rollout.
                 if fails || step != DaemonStep::ReplacePlugin {
                     daemon.perform(admin, state, step).await?;
+                } else {
+                    daemon.delete_plugin(admin).await?;
                 }
             }
         }
@@ -163,29 +175,30 @@ impl ConfigDaemons {
 }
 
 impl ConfigDaemon {
-    /// Returns the next steps towards a spec with `wanted` virtual functions. `progress` is that of
-    /// the drain.
+    /// Returns the next steps towards these interfaces. `progress` is that of the drain.
     pub(crate) fn next_steps(
         &mut self,
         generation: i64,
-        wanted: i64,
+        interfaces: &[Value],
         progress: &str,
         fails: bool,
     ) -> Vec<DaemonStep> {
         if std::mem::take(&mut self.is_down) {
             return vec![DaemonStep::Boot];
         }
+        let wanted = nics::count_vfs(interfaces);
+        let changes_vfs = nics::changes_vfs(&self.interfaces, interfaces);
         let mut steps = Vec::new();
         if generation != self.read {
             (self.read, self.retries) = (generation, 0);
-            steps.push(DaemonStep::Report("InProgress", self.num_vfs));
+            steps.push(DaemonStep::Report("InProgress", self.interfaces.clone()));
         }
         let loops = self.behavior == DaemonBehavior::LoopWith(wanted);
         let reboots = loops || self.behavior == DaemonBehavior::Reboot;
         if generation == self.applied || self.retries == RETRIES {
             return steps;
         }
-        if self.num_vfs > 0 && wanted != self.num_vfs && !self.is_asking {
+        if changes_vfs && !self.is_asking {
             self.is_asking = progress == IDLE;
             steps.extend(self.is_asking.then_some(DaemonStep::Ask(if reboots {
                 REBOOT
@@ -195,8 +208,7 @@ impl ConfigDaemon {
             return steps;
         }
         // Config daemon 1.5 withdraws its request, but only before the drain begins.
-        let needs_drain =
-            self.is_asking && (self.keeps_request || wanted != self.num_vfs || progress != IDLE);
+        let needs_drain = self.is_asking && (self.keeps_request || changes_vfs || progress != IDLE);
         if needs_drain
             && (progress != COMPLETE || self.behavior == DaemonBehavior::HangWith(wanted))
         {
@@ -209,12 +221,15 @@ impl ConfigDaemon {
         } else if fails {
             // The config daemon deletes the virtual functions, and reports no error. The node stays
             // drained.
-            (self.num_vfs, self.retries) = (0, self.retries + 1);
-            steps.push(DaemonStep::Report("InProgress", 0));
+            (self.interfaces, self.retries) = (Vec::new(), self.retries + 1);
+            steps.push(DaemonStep::Report("InProgress", Vec::new()));
         } else {
-            (self.num_vfs, self.applied) = (wanted, generation);
+            (self.interfaces, self.applied) = (interfaces.to_vec(), generation);
             steps.extend(std::mem::take(&mut self.is_asking).then_some(DaemonStep::Ask(IDLE)));
-            steps.extend([DaemonStep::Report("Succeeded", wanted), DaemonStep::Offer]);
+            steps.extend([
+                DaemonStep::Report("Succeeded", interfaces.to_vec()),
+                DaemonStep::Offer,
+            ]);
         }
         steps
     }
@@ -223,8 +238,13 @@ impl ConfigDaemon {
         let name = text(state, "/metadata/name");
         self.steps += 1;
         match step {
-            DaemonStep::Report(sync_status, num_vfs) => {
-                report(admin, state, sync_status, num_vfs).await
+            DaemonStep::Report(sync_status, interfaces) => {
+                let nics = nics::reported(&state["status"]["interfaces"], &interfaces);
+                let status = json!({ "syncStatus": sync_status, "interfaces": nics });
+                admin
+                    .merge_status(NODE_STATE, name, &status)
+                    .await
+                    .map(drop)
             }
             DaemonStep::Ask(what) => set_drain_request(admin, name, what).await,
             DaemonStep::ReplacePlugin => self.replace_plugin(admin, name).await,
@@ -234,21 +254,33 @@ impl ConfigDaemon {
                 admin.merge_status(NODE, name, &status).await?;
                 set_ready(admin, name, true).await
             }
-            DaemonStep::Offer => match text(state, "/spec/interfaces/0/vfGroups/0/resourceName") {
-                "" => Ok(()),
-                resource => offer(admin, name, resource, self.num_vfs).await,
-            },
+            DaemonStep::Offer => {
+                // The kubelet keeps a resource that has gone, without devices.
+                self.offered.values_mut().for_each(|count| *count = 0);
+                self.offered.extend(nics::resources(&self.interfaces)?);
+                for (resource, count) in &self.offered {
+                    offer(admin, name, resource, *count).await?;
+                }
+                Ok(())
+            }
         }
+    }
+
+    /// Deletes the pod that [`Self::replace_plugin`] has created.
+    async fn delete_plugin(&mut self, admin: &User) -> Result<()> {
+        if let Some(old) = self.plugin.take()
+            && admin.get(POD, &old).await?.is_some()
+        {
+            admin.delete(POD, &old).await?;
+        }
+        Ok(())
     }
 
     /// Deletes the pod of the device plugin, and creates the next one as its DaemonSet does.
     async fn replace_plugin(&mut self, admin: &User, node: &str) -> Result<()> {
         let name = format!("sriov-device-plugin-{node}-{}", self.steps);
-        if let Some(old) = self.plugin.replace(format!("{NAMESPACE}/{name}"))
-            && admin.get(POD, &old).await?.is_some()
-        {
-            admin.delete(POD, &old).await?;
-        }
+        self.delete_plugin(admin).await?;
+        self.plugin = Some(format!("{NAMESPACE}/{name}"));
         let pod = json!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": { "name": name, "namespace": NAMESPACE, "labels": { "app": "sriov-device-plugin" } },
@@ -256,21 +288,4 @@ impl ConfigDaemon {
         });
         admin.create(&pod).await.map(drop)
     }
-}
-
-/// Writes the status. A node state without NICs gets one.
-async fn report(admin: &User, state: &Value, sync_status: &str, num_vfs: i64) -> Result<()> {
-    let mut nics = state["status"]["interfaces"].clone();
-    if nics[0].is_null() {
-        nics = json!([{
-            "name": "ens1f0", "pciAddress": "0000:18:00.0", "vendor": "8086", "deviceID": "158b", "totalvfs": 64,
-            "mtu": 1500, "linkType": "ETH",
-        }]);
-    }
-    nics[0]["numVfs"] = num_vfs.into();
-    let status = json!({ "syncStatus": sync_status, "interfaces": nics });
-    admin
-        .merge_status(NODE_STATE, text(state, "/metadata/name"), &status)
-        .await
-        .map(drop)
 }

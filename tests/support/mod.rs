@@ -11,6 +11,7 @@
 //! pool        -> lends control planes to one test after another
 //! cluster     -> the control plane of a test, and its credentials
 //! config_daemons -> a stand-in for the config daemons of all nodes
+//! nics        -> the NICs of these nodes
 //! user        -> REST requests of an account
 //! account     -> a ServiceAccount with the rights that a test gives it
 //! manifests   -> the CRDs and roles that an administrator applies
@@ -55,6 +56,7 @@ pub(crate) mod kinds;
 pub(crate) mod load;
 pub(crate) mod loopback;
 pub(crate) mod manifests;
+mod nics;
 pub(crate) mod old_webhook;
 pub(crate) mod operator;
 pub(crate) mod pki;
