@@ -104,11 +104,16 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 site: tools ## build the documentation site in target/site
 	@docs/site.sh
 
-images: ## set the images of the chart to the newest releases of their projects; KEEP_VERSIONS=1 only adds the missing digests
+images: ## update the images of the chart and the base images of the Dockerfile; KEEP_VERSIONS=1 only adds the missing digests
 	@deploy/update-images.sh $(if $(filter-out 0,$(KEEP_VERSIONS)),--keep-versions)
 
+# podman and buildah get both platforms explicitly. buildah 1.28 and podman 4.3 leave BUILDPLATFORM
+# empty, and without --platform, podman reuses a base that it pulled for another architecture.
+# Docker needs neither, and does not match because it indents the line.
 image: ## build the container image for this machine or for IMAGE_PLATFORM=linux/arm64, with docker, podman or buildah, or with what CONTAINER_ENGINE names; FIPS=1 for the FIPS mode
-	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $(if $(IMAGE_PLATFORM),--platform $(IMAGE_PLATFORM)) --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
+	native=$$($(CONTAINER_ENGINE) version 2>/dev/null | sed -n 's|^OS/Arch: *linux/|linux/|p' | tail -n 1) || true; \
+	platform=$(or $(IMAGE_PLATFORM),$$native); \
+	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $${native:+--build-arg BUILDPLATFORM=$$native} $${platform:+--platform $$platform} --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
 
 bundle: tools ## make the bundle for the Operator Lifecycle Manager in target/olm-bundle, and validate it
 	@deploy/olm/bundle.sh target/olm-bundle

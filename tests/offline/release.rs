@@ -266,3 +266,38 @@ fn keep_versions_adds_only_the_missing_digest_of_a_base_image() -> Result<()> {
     ensure!(after == BASE_IMAGES, "{after}");
     Ok(())
 }
+
+#[test]
+fn make_image_gives_podman_and_buildah_both_platforms() -> Result<()> {
+    // podman prints its client and then its server. Docker indents the line.
+    let podman = "echo 'OS/Arch:  darwin/arm64'; echo 'OS/Arch:  linux/arm64'";
+    let docker = "echo ' OS/Arch:  linux/arm64'";
+    for (version, chosen, target, native) in [
+        (podman, "", Some("linux/arm64"), Some("linux/arm64")),
+        (
+            podman,
+            "linux/amd64",
+            Some("linux/amd64"),
+            Some("linux/arm64"),
+        ),
+        (docker, "", None, None),
+        ("exit 1", "linux/amd64", Some("linux/amd64"), None),
+    ] {
+        let tools = StandIns::new()?;
+        tools.add("git", "echo 1d5c0fa3")?;
+        tools.add(
+            "engine",
+            &format!("[[ $1 == version ]] || exit 0; {version}"),
+        )?;
+        let line = format!("make image CONTAINER_ENGINE=engine IMAGE_PLATFORM={chosen}");
+        tools.run(&line, &[])?.succeeded()?;
+        let calls = tools.take_calls()?;
+        for (flag, expected) in [("--platform ", target), ("BUILDPLATFORM=", native)] {
+            let value = calls
+                .split_once(flag)
+                .and_then(|(_, rest)| rest.split(' ').next());
+            ensure!(value == expected, "{calls}");
+        }
+    }
+    Ok(())
+}
