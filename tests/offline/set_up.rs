@@ -113,11 +113,17 @@ fn the_download_runs_while_cargo_compiles() -> Result<()> {
 fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
     for go in [None, Some("echo go version go1.19.8 linux/arm64")] {
         let tools = StandIns::new()?;
-        tools.add("micromamba", "exit 1")?;
         tools.add("cargo", "")?;
         if let Some(go) = go {
             tools.add("go", go)?;
         }
+        ensure!(
+            tools
+                .run("tests/tools.sh", &[])?
+                .failed()?
+                .contains("missing: go")
+        );
+        tools.add("micromamba", "exit 1")?;
         for program in ["etcd", "helm"] {
             let line = format!("tests/set-up.sh {program} -- cargo build");
             let error = tools.run(&line, &[])?.failed()?;
