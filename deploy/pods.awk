@@ -1,5 +1,6 @@
 # Judges the pods of an installation for wait.sh, which explains the lines that this program prints.
-# `kind` is Deployment for the replicas with the image `new_image`, or DaemonSet.
+# `kind` is replicasets for the replicas of the operator, and daemonsets for the node programs.
+# The errors of an old template do not count, because the new one can be their repair.
 
 BEGIN { FS = "|" }
 
@@ -8,7 +9,11 @@ $1 == "nodes" {
   requests_drain[$2] = $4 ~ /_Required$/
 }
 
-$1 == "daemonsets" && kind == "DaemonSet" && $3 == "sriov-operator" {
+$1 == "replicasets" && kind == $1 && $3 == "sriov-operator" && $4 + 0 > revision {
+  newest_set = $2; revision = $4 + 0; refusal = $5
+}
+
+$1 == "daemonsets" && kind == $1 && $3 == "sriov-operator" {
   if ($4 != $5) print "wait Kubernetes has not read the new DaemonSet " $2
   desired[$2] = $6 + 0
   template[$2] = $7
@@ -16,28 +21,27 @@ $1 == "daemonsets" && kind == "DaemonSet" && $3 == "sriov-operator" {
 }
 
 $1 == "pods" {
-  pod = $2; owner = $3; node = $4; application = $5; image = $6; generation = $7
-  is_deleted = $8 != ""; is_ready = $9 == "True"; waits_for_daemon = $10 != ""
-  error = $11; message = $12
-  gsub(/ContainerCreating|PodInitializing/, "", error)
+  pod = $2; owner = $3; node = $4; application = $5; generation = $6
+  is_deleted = $7 != ""; is_ready = $8 == "True"; waits_for_daemon = $9 != ""
+  error = $10; message = $11
+  gsub(/ContainerCreating|PodInitializing|Completed/, "", error)
   sub(/^ +/, "", error)
   sub(/ .*/, "", error)
   is_down = node != "" && !is_up[node]
-  if (kind == "Deployment" && application == "sriov-operator" && !is_down) check_replica()
+  if (kind == "replicasets" && application == "sriov-operator" && !is_down) check_replica()
   if (owner in desired) check_node_program()
 }
 
 # An old replica releases the Lease some seconds before it ends.
 function check_replica() {
   if (is_deleted) print "wait the old pod " pod " has not stopped"
-  else if (image == new_image && (error message) != "") report_pod()
+  else if (owner == newest_set && (error message) != "") report_pod()
 }
 
 function check_node_program() {
   if (is_down) {
     excuse("is down")
   } else if (is_deleted || generation != template[owner]) {
-    # The error of an old pod does not count, because the new template can be its repair.
     if (is_ready && !is_deleted) outdated[owner]++
   } else if (is_ready) {
     running[owner]++
@@ -55,18 +59,21 @@ function excuse(cause) {
 
 function report_pod(    place) {
   place = "pod " pod (node == "" ? "" : " on node " node)
-  if (error != "") print "fault " place " reports " error ": " message
+  if (message != "") message = ": " message
+  if (error != "") print "fault " place " reports " error message
   else if (waits_for_daemon) print "wait " place " waits for its config daemon"
-  else print "wait " place " is not ready" (message == "" ? "" : ": " message)
+  else print "wait " place " is not ready" message
 }
 
 END {
+  if (refusal != "") print "fault " refusal
   for (set in desired) {
     missing = desired[set] - running[set] - excused[set]
     # Kubernetes replaces no further pod while too many are unavailable.
     is_stuck = excused[set] > 0 && excused[set] >= max_unavailable[set] && missing <= outdated[set]
     if (is_stuck && outdated[set] > 0) {
       print "note until then, DaemonSet " set " keeps its old pods on " outdated[set] " of the other nodes"
+      if (!running[set]) print "note no node has tried its new images, so check kubectl sriov status later"
     } else if (missing > 0) {
       print "wait DaemonSet " set " runs " (running[set] + 0) " of " desired[set] " new pods"
     } else if (desired[set] == 0 && set == "sriov-network-config-daemon") {

@@ -7,7 +7,7 @@
 #   fault   Kubernetes reports an error, which fails the wait if it lasts
 #   note    something is missing, but the installation is not the cause
 
-# shellcheck disable=SC2154 # deploy.sh sets namespace, recommended and image.
+# shellcheck disable=SC2154 # deploy.sh sets namespace and recommended.
 
 period=3
 # The kubelet repeats a failed pull after 10 seconds, and again after 20.
@@ -15,22 +15,28 @@ fault_limit=45
 
 get() { kubectl -n "$namespace" get "$@"; }
 
-# rows KIND FIELDS: prints the kind and the fields of each object, separated by |.
-rows() { get "$1" --output "jsonpath={range .items[*]}$1|$2{\"\\n\"}{end}"; }
+# rows KIND FIELDS [FLAG]: prints the kind and the fields of each object, separated by |.
+rows() { get "$1" --output "jsonpath={range .items[*]}$1|$2{\"\\n\"}{end}" "${@:3}"; }
 
-# poll SECONDS CHECK: repeats a check until it has only notes. Otherwise, sets `obstacle` and fails.
+# poll LIMIT CHECK [STABLE]: repeats a check until it has had only notes for STABLE seconds. After
+# LIMIT seconds or a lasting fault, sets `obstacle` and fails.
 poll() {
-  local waited faulty=0 findings
-  for ((waited = 0; waited < $1 && faulty < fault_limit; waited += period)); do
+  local waited faulty=0 stable=0 findings fault awaited
+  obstacle=
+  for ((waited = 0; waited < $1 || stable > 0; waited += period)); do
     findings=$("$2" | tr -d '\000-\011\013-\037') || findings="wait failed to read the cluster"
-    obstacle=$(sed -n '/^fault /{s///p;q;}' <<<"$findings")
-    if [[ -n $obstacle ]]; then
-      faulty=$((faulty + period))
+    fault=$(sed -n '/^fault /{s///p;q;}' <<<"$findings")
+    awaited=$(sed -n '/^wait /{s///p;q;}' <<<"$findings")
+    if [[ -n $fault ]]; then
+      # Between two pulls, older kubelets name only the image, and not the cause.
+      [[ $obstacle == *ErrImagePull* && $fault == *ImagePullBackOff* ]] || obstacle=$fault
+      faulty=$((faulty + period)) stable=0
+      ((faulty < fault_limit)) || break
+    elif [[ -n $awaited ]]; then
+      obstacle=$awaited faulty=0 stable=0
+    elif ((stable < ${3:-0})); then
+      stable=$((stable + period))
     else
-      faulty=0
-      obstacle=$(sed -n '/^wait /{s///p;q;}' <<<"$findings")
-    fi
-    if [[ -z $obstacle ]]; then
       sed -n 's/^note /deploy: note: /p' <<<"$findings"
       return
     fi
@@ -39,31 +45,27 @@ poll() {
   return 1
 }
 
-# check_pods KIND: checks the pods whose owner has this kind. pods.awk names the fields.
+# check_pods KIND FIELDS: checks the pods whose owners have this kind. pods.awk reads the fields.
 check_pods() {
   local ready='{.status.conditions[?(@.type=="Ready")].status}'
   local own='.metadata.annotations.sriovnetwork\.openshift\.io'
   local unscheduled='.status.conditions[?(@.reason=="Unschedulable")]'
-  local init='.status.initContainerStatuses[*].state.waiting'
-  local main='.status.containerStatuses[*].state.waiting'
-  local sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
-  sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
-  sets+='|{.metadata.annotations.deprecated\.daemonset\.template\.generation}'
-  sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}'
+  local init='.status.initContainerStatuses[*].state.*' main='.status.containerStatuses[*].state.*'
   local pods='{.metadata.name}|{.metadata.ownerReferences[0].name}|{.spec.nodeName}'
-  pods+='|{.metadata.labels.app\.kubernetes\.io/name}|{.spec.containers[0].image}'
-  pods+="|{.metadata.labels.pod-template-generation}|{.metadata.deletionTimestamp}|$ready"
-  pods+="|{$own/device-plugin-wait-config}|{$init.reason} {$main.reason}"
-  pods+="|{$unscheduled.message}{$init.message}{$main.message}"
-  { rows nodes "{.metadata.name}|$ready|{$own/state}" && rows daemonsets "$sets" && rows pods "$pods"; } |
-    awk -v kind="$1" -v new_image="$image" -f deploy/pods.awk
+  pods+='|{.metadata.labels.app\.kubernetes\.io/name}|{.metadata.labels.pod-template-generation}'
+  pods+="|{.metadata.deletionTimestamp}|$ready|{$own/device-plugin-wait-config}"
+  pods+="|{$init.reason} {$main.reason}|{$unscheduled.message}{$init.message}{$main.message}"
+  # An evicted pod keeps its error, although its owner has replaced it.
+  local unfinished=--field-selector=status.phase!=Failed,status.phase!=Succeeded
+  { rows nodes "{.metadata.name}|$ready|{$own/state}" && rows "$1" "$2" && rows pods "$pods" "$unfinished"; } |
+    awk -v kind="$1" -f deploy/pods.awk
 }
 
 check_replicas() {
-  local refusal progress
-  refusal=$(get "$deployment" --output 'jsonpath={.status.conditions[?(@.type=="ReplicaFailure")].message}') || return
-  [[ -z $refusal ]] || echo "fault $refusal"
-  check_pods Deployment || return
+  local progress sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/name}'
+  sets+='|{.metadata.annotations.deployment\.kubernetes\.io/revision}'
+  sets+='|{.status.conditions[?(@.type=="ReplicaFailure")].message}'
+  check_pods replicasets "$sets" || return
   if ! progress=$(kubectl -n "$namespace" rollout status "$deployment" --watch=false 2>&1); then
     echo "wait the rollout has failed: $progress"
   elif [[ $progress == *Waiting* ]]; then
@@ -86,16 +88,24 @@ check_templates() {
 }
 
 check_node_programs() {
-  local reason
-  check_pods DaemonSet || return
-  kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null && return
-  reason=$(get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}') || return
-  # Only the operator has read the Event that says why the API server denies a pod.
-  if [[ $reason == *" has no pods"* ]]; then
-    echo "fault $reason"
-  else
-    echo "wait ${reason:-it has reported nothing}"
+  local pods reason sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
+  sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
+  sets+='|{.metadata.annotations.deprecated\.daemonset\.template\.generation}'
+  sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}'
+  pods=$(check_pods daemonsets "$sets") || return
+  # The condition comes first, because the operator also reads the causes that only an Event has.
+  if ! kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null; then
+    reason=$(get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}') || return
+    if [[ $reason == *" has no pods"* ]]; then
+      echo "fault $reason"
+    elif [[ $pods == *" is down, "* ]] && ! grep -qv " pods are not ready: " <<<"${reason//;/$'\n'}"; then
+      # The condition keeps the last error of a pod whose node is down.
+      echo "note the condition Ready is False: $reason"
+    else
+      echo "wait ${reason:-it has reported nothing}"
+    fi
   fi
+  echo "$pods"
 }
 
 wait_until_ready() {
@@ -109,5 +119,6 @@ wait_until_ready() {
   say "waiting about 10 minutes at most for the node programs and the condition Ready"
   # A copy of the templates, or a policy engine, can give the DaemonSets other images on purpose.
   poll 60 check_templates || say "note: $obstacle"
-  poll 600 check_node_programs || fail "the operator is not ready: $obstacle. $help"
+  # The node programs have no readiness probe, so a pod is ready until its program crashes.
+  poll 600 check_node_programs 15 || fail "the operator is not ready: $obstacle. $help"
 }

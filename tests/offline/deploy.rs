@@ -15,19 +15,19 @@ const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
 /// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
-/// `NODES`, `REFUSAL` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`.
+/// `NODES`, `READY` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`, and
+/// `FIRST_ROWS` can replace it for three checks.
 pub(super) fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
     let kubectl = r#"case $* in
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
-        *"}pods|"*) echo "$ROWS" ;;
-        *ReplicaFailure*) echo "$REFUSAL" ;;
+        *"}pods|"*) if [[ $(grep -c '}pods|' ~/calls) -le 3 ]]; then echo "${FIRST_ROWS:-$ROWS}"; else echo "$ROWS"; fi ;;
         *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
-        *.message*) echo "2 pods fail" ;;
+        *.message*) echo "${READY:-2 pods fail}" ;;
         *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
     let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n' "$CHART""#;

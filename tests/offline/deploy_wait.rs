@@ -6,7 +6,6 @@ use anyhow::{Result, ensure};
 use super::deploy::tools;
 use crate::support::cli::Outcome;
 
-const IMAGE: &str = "example.com/operator:2";
 const DAEMON: &str = "sriov-network-config-daemon";
 const NODES: &str = "nodes|a|True|Idle\nnodes|b|True|Idle\nnodes|down|Unknown|\n\
     nodes|held|True|Drain_Required";
@@ -16,21 +15,21 @@ const STARTING: &str = "|False||PodInitializing PodInitializing|";
 const GATED: &str = "|False|true| PodInitializing|";
 const UNPULLED: &str = "|False||ErrImagePull PodInitializing|\u{1b}not found";
 
-fn deploy(variable: &str, value: &str) -> Result<Outcome> {
-    tools()?.run("make deploy", &[("IMAGE", IMAGE), (variable, value)])
+fn deploy(variables: &[(&str, &str)]) -> Result<Outcome> {
+    tools()?.run("make deploy IMAGE=example.com/operator:2", variables)
 }
 
-/// Deploys template 2 of a DaemonSet, whose pods have these nodes, templates and states.
-fn with_daemons(desired: u8, pods: &[(&str, u8, &str)]) -> Result<Outcome> {
+/// Returns template 2 of a DaemonSet, whose pods have these nodes, templates and states.
+fn daemons(desired: u8, pods: &[(&str, u8, &str)]) -> String {
     let mut rows = vec![
         NODES.to_owned(),
         format!("daemonsets|{DAEMON}|sriov-operator|2|2|{desired}|2|33%"),
         "daemonsets|of-others|Helm|2|1|3|2|1".to_owned(),
     ];
     for (node, template, state) in pods {
-        rows.push(format!("pods|p|{DAEMON}|{node}||daemon|{template}|{state}"));
+        rows.push(format!("pods|p|{DAEMON}|{node}||{template}|{state}"));
     }
-    deploy("ROWS", &rows.join("\n"))
+    rows.join("\n")
 }
 
 #[test]
@@ -50,7 +49,7 @@ fn a_node_program_that_does_not_run_fails_although_the_config_is_ready() -> Resu
             "runs 0 of 2 new pods",
         ),
     ] {
-        let error = with_daemons(2, pods)?.failed()?;
+        let error = deploy(&[("ROWS", &daemons(2, pods))])?.failed()?;
         ensure!(error.contains(said), "{pods:?}: {error}");
     }
     Ok(())
@@ -76,7 +75,7 @@ fn a_node_that_cannot_start_its_programs_now_gets_a_note() -> Result<()> {
             "keeps its old pods on 1 of",
         ),
     ] {
-        let output = with_daemons(desired, pods)?.succeeded()?;
+        let output = deploy(&[("ROWS", &daemons(desired, pods))])?.succeeded()?;
         ensure!(output.contains(said), "{pods:?}: {output}");
     }
     Ok(())
@@ -84,10 +83,55 @@ fn a_node_that_cannot_start_its_programs_now_gets_a_note() -> Result<()> {
 
 #[test]
 fn a_replica_that_cannot_start_is_named_unless_the_upgrade_replaces_it() -> Result<()> {
-    let error = deploy("REFUSAL", "failed quota")?.failed()?;
-    ensure!(error.contains("the replicas: failed quota"), "{error}");
-    let rows = |image| format!("{NODES}\npods|p|set|a|sriov-operator|{image}||{UNPULLED}");
-    let error = deploy("ROWS", &rows(IMAGE))?.failed()?;
-    ensure!(error.contains("ErrImagePull: not found"), "{error}");
-    deploy("ROWS", &rows("old"))?.succeeded().map(drop)
+    for (refusal, pod, said) in [
+        ("failed quota", READY, "the replicas: failed quota"),
+        ("", UNPULLED, "ErrImagePull: not found"),
+    ] {
+        let broken = format!(
+            "{NODES}\nreplicasets|set|sriov-operator|9|{refusal}\npods|p|set|a|sriov-operator||{pod}"
+        );
+        let error = deploy(&[("ROWS", &broken)])?.failed()?;
+        ensure!(error.contains(said), "{error}");
+        let repaired = format!("replicasets|new|sriov-operator|10|\n{broken}");
+        deploy(&[("ROWS", &repaired)])?.succeeded()?;
+    }
+    Ok(())
+}
+
+#[test]
+fn one_look_at_a_pod_does_not_decide() -> Result<()> {
+    for (first, later, said) in [
+        (READY, "|False||Completed Error|", "reports Error"),
+        (UNPULLED, "|False|| ImagePullBackOff|", "not found"),
+        (UNPULLED, READY, "the operator is ready"),
+    ] {
+        let [before, after] = [first, later].map(|state| daemons(1, &[("a", 2, state)]));
+        let outcome = deploy(&[("FIRST_ROWS", &before), ("ROWS", &after)])?;
+        ensure!(outcome.success == (later == READY), "{outcome:?}");
+        ensure!(
+            outcome.out.contains(said) || outcome.err.contains(said),
+            "{outcome:?}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn the_condition_names_the_cause_unless_it_is_about_a_node_that_is_down() -> Result<()> {
+    let pods = "config-daemon: 1 of 1 pods are not ready: no such Secret";
+    let with_pod_on = |node| {
+        let rows = daemons(1, &[(node, 2, STARTING)]);
+        deploy(&[
+            ("FAILS", "--for=condition=Ready"),
+            ("READY", pods),
+            ("ROWS", &rows),
+        ])
+    };
+    ensure!(with_pod_on("a")?.failed()?.contains(pods));
+    ensure!(
+        with_pod_on("down")?
+            .succeeded()?
+            .contains("node down is down")
+    );
+    Ok(())
 }
