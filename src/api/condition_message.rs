@@ -84,22 +84,19 @@ pub(crate) fn has_unready_pods(message: &str, component: &str, failing: i32) -> 
     message.contains(&entry(component, format_args!("{failing} of ")))
 }
 
-/// Returns a message without the entries about the [`unready_pods`] of these components.
-pub(crate) fn without_unready_pods(message: &str, components: &[&str]) -> String {
-    let mut kept = Vec::new();
-    let mut is_kept = true;
-    for part in message.split("; ") {
+/// Returns the entries about the [`unready_pods`] of these components, and the other entries.
+pub(crate) fn split_unready_pods(message: &str, components: &[&str]) -> (String, String) {
+    let mut is_about_pods = false;
+    let (pods, others): (Vec<_>, Vec<_>) = message.split("; ").partition(|part| {
         // The error of a pod can contain the separator too.
         if let Some((subject, text)) = part.split_once(": ")
             && !subject.contains(' ')
         {
-            is_kept = !(components.contains(&subject) && text.contains(UNREADY_PODS));
+            is_about_pods = components.contains(&subject) && text.contains(UNREADY_PODS);
         }
-        if is_kept {
-            kept.push(part);
-        }
-    }
-    kept.join("; ")
+        is_about_pods
+    });
+    (pods.join("; "), others.join("; "))
 }
 
 /// Describes the pods that Kubernetes cannot create for a DaemonSet.

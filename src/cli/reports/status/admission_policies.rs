@@ -3,7 +3,6 @@
 
 use kube::{ResourceExt, api::PartialObjectMeta};
 
-use super::report::StatusProblem;
 use crate::{
     cli::snapshot::{readable::Readable, reader::FactReader},
     k8s::collection::Collection,
@@ -33,17 +32,20 @@ pub(crate) struct AdmissionPolicies {
 }
 
 impl AdmissionPolicies {
-    pub(super) fn warning(&self) -> Option<StatusProblem> {
-        self.has_harmful.then(|| StatusProblem {
-            what: format!(
-                "the admission policy {HARMFUL} of an earlier release stops aggregated API \
+    /// Returns the warning about the harmful policy, and its remedy.
+    pub(super) fn warning(&self) -> Option<(String, String)> {
+        self.has_harmful.then(|| {
+            (
+                format!(
+                    "the admission policy {HARMFUL} of an earlier release stops aggregated API \
                  servers, such as that of Calico. Delete it, and then restart each such server \
                  that is not ready"
-            ),
-            remedy: format!(
-                "kubectl delete --ignore-not-found \
+                ),
+                format!(
+                    "kubectl delete --ignore-not-found \
                  validatingadmissionpolicy,validatingadmissionpolicybinding {HARMFUL}"
-            ),
+                ),
+            )
         })
     }
 }

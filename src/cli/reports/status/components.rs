@@ -75,6 +75,8 @@ pub(crate) struct FailingPod {
 pub(crate) struct FailedPull {
     pub(crate) image: String,
     pub(crate) nodes: BTreeSet<String>,
+    /// The name and the reason of a pod of the workload that fails in another way.
+    pub(crate) other_error: Option<(String, String)>,
 }
 
 impl FailingPod {
@@ -85,26 +87,33 @@ impl FailingPod {
             has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
         };
         let failing = pods.read()?.iter().filter(is_failing);
-        let described = failing.clone().map(|pod| Self {
+        let describe = |pod: &Pod| Self {
             name: pod.name_any(),
             reason: why_not_running(pod),
-            failed_pull: unpulled_image(pod).map(|image| FailedPull {
-                image: image.to_owned(),
-                nodes: BTreeSet::new(),
-            }),
-        });
-        let mut found = described.max_by_key(|pod| {
-            (
-                pod.failed_pull.is_some(),
-                pod.has_error(),
-                pod.reason.is_some(),
-            )
-        })?;
-        if let Some(pull) = &mut found.failed_pull {
-            let same = failing.filter(|pod| unpulled_image(pod) == Some(&pull.image));
-            pull.nodes = same.filter_map(node_of).map(str::to_owned).collect();
-        }
-        Some(found)
+            failed_pull: None,
+        };
+        let Some(image) = failing.clone().find_map(unpulled_image) else {
+            return failing
+                .map(describe)
+                .max_by_key(|pod| (pod.has_error(), pod.reason.is_some()));
+        };
+        let (same, others): (Vec<_>, Vec<_>) =
+            failing.partition(|pod| unpulled_image(pod) == Some(image));
+        let other = others.into_iter().map(describe).find(Self::has_error);
+        let pull = FailedPull {
+            image: image.to_owned(),
+            nodes: same
+                .iter()
+                .copied()
+                .filter_map(node_of)
+                .map(str::to_owned)
+                .collect(),
+            other_error: other.and_then(|pod| Some((pod.name, pod.reason?))),
+        };
+        Some(Self {
+            failed_pull: Some(pull),
+            ..describe(same.first()?)
+        })
     }
 
     /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot
@@ -154,9 +163,12 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
     let status = live.status.clone().unwrap_or_default();
     let updated = status.updated_replicas.unwrap_or_default();
+    let failing_pod = FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector));
+    // A Deployment repeats the refusal of an old ReplicaSet until the new pods are ready.
+    let is_starting = updated > 0 && failing_pod.is_some();
     let mut conditions = status.conditions.iter().flatten();
     let refusal = conditions
-        .find(|it| it.type_ == "ReplicaFailure" && it.status == "True")
+        .find(|it| it.type_ == "ReplicaFailure" && it.status == "True" && !is_starting)
         .and_then(|it| it.message.as_deref())
         .map(|message| shorten_middle(&one_line(message), MAX_CAUSE_BYTES).into_owned());
     WorkloadStatus {
@@ -167,7 +179,7 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
         outdated: (status.replicas.unwrap_or_default() - updated).max(0),
         is_updating: false,
         selects_no_node: None,
-        failing_pod: FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector)),
+        failing_pod,
         misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),
     }
 }

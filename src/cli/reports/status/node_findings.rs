@@ -9,7 +9,7 @@ use crate::{
     rules::{
         model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
         node::config_daemon::known_errors,
-        rollout::judge::NodeFinding,
+        rollout::{judge::NodeFinding, status::NodePhase},
     },
 };
 
@@ -22,6 +22,8 @@ pub(crate) struct NodeFindings {
     pub(super) changing: usize,
     /// The failures that the operator has noticed, by node.
     failures: BTreeMap<String, String>,
+    /// The nodes with a failure that a missing image cannot cause.
+    pub(super) with_other_cause: BTreeSet<String>,
     /// The nodes with each of the other problems, and the details.
     groups: BTreeMap<NodeProblem, Vec<(String, String)>>,
 }
@@ -62,6 +64,12 @@ impl NodeFindings {
         if verdict.phase.is_failure() {
             self.failures
                 .insert(name.to_owned(), verdict.text.to_string());
+            if !matches!(
+                verdict.phase,
+                NodePhase::Stalled | NodePhase::NotOffered | NodePhase::OfferLost
+            ) {
+                self.with_other_cause.insert(name.to_owned());
+            }
         }
         for finding in &verdict.findings {
             let (problem, details) = match finding {

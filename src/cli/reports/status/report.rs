@@ -160,6 +160,7 @@ impl StatusReport {
                 .admission_policies
                 .read()
                 .and_then(AdmissionPolicies::warning)
+                .map(|(what, remedy)| StatusProblem { what, remedy })
                 .into_iter()
                 .collect(),
             not_checked: reasons.collect::<BTreeSet<_>>().into_iter().collect(),

@@ -5,22 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Problems;
 use crate::{
+    api::condition_message::split_unready_pods,
     cli::reports::status::{
         components::FailingPod, report::StatusProblem, webhooks::WebhookStatus,
     },
     rules::render::Component,
 };
-
-/// The parts whose problem is explained by a reported cause.
-#[derive(Default)]
-pub(super) struct Causes {
-    /// True if no replica is ready, and a problem says why.
-    pub(super) stop_operator: bool,
-    /// The components whose pods have a reported problem.
-    pub(super) components: Vec<&'static str>,
-    /// The nodes that cannot pull an image of the config daemon or of the device plugin.
-    pub(super) nodes: BTreeSet<String>,
-}
 
 impl Problems<'_> {
     pub(super) fn check_causes(&mut self) {
@@ -38,6 +28,9 @@ impl Problems<'_> {
                 continue;
             };
             self.causes.components.push(component.name);
+            if let Some(cause) = pod.and_then(|pod| self.stored_cause(component.name, pod)) {
+                problem.what = format!("{}: {cause}", problem.what);
+            }
             if is_stopped && (is_refused || pod.is_some_and(FailingPod::has_error)) {
                 self.causes.stop_operator = true;
                 self.add_outages(&mut problem);
@@ -47,17 +40,43 @@ impl Problems<'_> {
             if let Some(pull) = pull
                 && node_programs.contains(&component.name)
             {
-                self.causes.nodes.extend(pull.nodes.iter().cloned());
+                let nodes = self.report.nodes.read();
+                let is_explained = |name: &&String| {
+                    nodes.is_none_or(|it| !it.findings.with_other_cause.contains(*name))
+                };
+                self.causes
+                    .nodes
+                    .extend(pull.nodes.iter().filter(is_explained).cloned());
             }
             let image = pull.filter(|_| !is_refused).map(|pull| &*pull.image);
             let position = *positions_by_image.entry(image).or_insert(self.found.len());
             match self.found.get_mut(position) {
                 Some(first) => {
-                    first.what = format!("{}. {} needs this image too", first.what, workload.name)
+                    first.what = format!("{}. {} needs this image too", first.what, workload.name);
                 }
                 None => self.found.push(problem),
             }
+            if let Some((pod, reason)) = pull.and_then(|pull| pull.other_error.as_ref()) {
+                self.add(
+                    format!("{}: another pod reports {reason}", workload.name),
+                    format!("{} describe pod {pod}", self.kubectl),
+                );
+            }
         }
+    }
+
+    /// Returns the cause of a failed pull from the condition `Ready`, if the pod only names the
+    /// image. Older kubelets do so between two attempts.
+    fn stored_cause(&self, component: &str, pod: &FailingPod) -> Option<String> {
+        let image = format!("{}\"", pod.failed_pull.as_ref()?.image);
+        let config = self.report.config.read()?.as_ref()?;
+        let ready = config.conditions.iter().find(|it| it.type_ == "Ready")?;
+        let (entry, _) = split_unready_pods(&ready.message, &[component]);
+        let (_, cause) = entry.rsplit_once(&format!("{image}: "))?;
+        pod.reason
+            .as_ref()?
+            .ends_with(&image)
+            .then(|| cause.to_owned())
     }
 
     /// Adds to the problem of a stopped operator what its webhooks do meanwhile.

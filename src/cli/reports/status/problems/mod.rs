@@ -4,7 +4,8 @@
 mod causes;
 mod workloads;
 
-use self::causes::Causes;
+use std::collections::BTreeSet;
+
 use super::{
     certificates::CertificateStatus,
     node_findings::{explain_command, has_daemon_errors},
@@ -16,7 +17,7 @@ use crate::{
         condition::{DRAINING, NODES_STALLED},
         condition_message::{
             has_entry, has_invalid_secret, has_no_daemon_nodes, has_unreachable_webhook,
-            invalid_secret, without_unready_pods,
+            invalid_secret, split_unready_pods,
         },
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY,
@@ -79,6 +80,17 @@ pub(super) fn is_installed(report: &StatusReport) -> bool {
     !report.config.is_unknown_kind()
         || components.any(|component| component.workload != Readable::Read(None))
         || webhooks.any(|webhook| webhook.registered != Readable::Read(None))
+}
+
+/// The parts whose problem is explained by a reported cause.
+#[derive(Default)]
+struct Causes {
+    /// True if no replica is ready, and a problem says why.
+    stop_operator: bool,
+    /// The components whose pods have a reported problem.
+    components: Vec<&'static str>,
+    /// The nodes that cannot pull an image of the config daemon or of the device plugin.
+    nodes: BTreeSet<String>,
 }
 
 struct Problems<'a> {
@@ -255,7 +267,7 @@ impl Problems<'_> {
                 ),
             );
         }
-        let message = without_unready_pods(&ready.message, &self.causes.components);
+        let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
         let is_explained = message.is_empty() && !ready.message.is_empty();
         if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
             self.add(

@@ -80,18 +80,35 @@ fn fail_pulls(world: &mut StatusObjects, images: [&str; 2], more: &str) {
     }
     world.pods = Readable::Read(pods);
     world.daemon_sets = Readable::Read(daemon_sets);
-    let unready = "1 of 3 pods are not ready: ImagePullBackOff: denied; artifact err: denied";
+    let unready =
+        r#"1 of 3 pods are not ready: failed to pull "daemon": denied; artifact err: 401"#;
     let message = format!("config-daemon: {unready}; device-plugin: {unready}{more}");
     let conditions = [
         condition("Ready", "False", &message),
         condition("NodesStalled", "True", "bm-0: no progress"),
     ];
     world.config = Readable::Read(Some(object(config(&conditions))));
-    world.node_states = Readable::Read(vec![failed_state("bm-0")]);
+    let mut phase = condition("Phase", "True", "no progress");
+    phase["reason"] = "Stalled".into();
+    let conditions = [
+        phase,
+        condition("Ready", "False", "no progress"),
+        condition("Degraded", "True", "no progress"),
+    ];
+    world.node_states = Readable::Read(vec![object(json!({
+        "metadata": {"name": "bm-0", "generation": 3},
+        "status": {"syncStatus": "InProgress", "conditions": conditions},
+    }))]);
 }
 
-fn failed_state<T: DeserializeOwned>(name: &str) -> T {
-    object(json!({"metadata": {"name": name}, "status": {"syncStatus": "Failed"}}))
+fn change_pods(world: &mut StatusObjects, change: impl FnOnce(&mut Vec<Value>)) {
+    let mut pods: Vec<Value> = object(json!(world.pods.read()));
+    change(&mut pods);
+    world.pods = Readable::Read(object(json!(pods)));
+}
+
+fn waiting(pod: &mut Value) -> &mut Value {
+    &mut pod["status"]["initContainerStatuses"][0]["state"]["waiting"]
 }
 
 #[test]
@@ -111,13 +128,46 @@ fn an_image_of_both_node_programs_is_one_problem() {
 fn a_failed_pull_hides_no_other_fault() {
     let found = problems(|world| {
         fail_pulls(world, ["cni", "plugin"], "; injector: failed to apply");
-        world.node_states = Readable::Read(vec![failed_state("bm-0"), failed_state("bm-1")]);
+        let failed = json!({"metadata": {"name": "bm-0"}, "status": {"syncStatus": "Failed"}});
+        world.node_states = Readable::Read(vec![object(failed)]);
+        change_pods(world, |pods| {
+            let mut other = pods[2].clone();
+            *waiting(&mut other) = json!({"reason": "CrashLoopBackOff"});
+            pods.push(other);
+        });
     });
     let expected = [
         "cni: not found",
         "plugin: not found",
+        "another pod reports CrashLoopBackOff",
         "Ready is False: injector: failed to apply ->",
-        "node bm-1",
+        "not configured: bm-0",
     ];
     assert_problems(&found, &expected);
+}
+
+#[test]
+fn the_condition_gives_the_cause_between_two_pulls() {
+    one_problem(&[r#"Back-off pulling image "daemon": denied"#], |world| {
+        fail_pulls(world, ["daemon", "daemon"], "");
+        change_pods(world, |pods| {
+            waiting(&mut pods[1])["message"] = r#"Back-off pulling image "daemon""#.into();
+        });
+    });
+}
+
+#[test]
+fn an_old_refusal_does_not_hide_the_error_of_a_new_pod() {
+    one_problem(&["ErrImagePull"], |world| {
+        never_started(world);
+        let conditions = [condition("ReplicaFailure", "True", QUOTA)];
+        set_operator_status(
+            world,
+            json!({"updatedReplicas": 1, "conditions": conditions}),
+        );
+        let mut pod = operator_pod();
+        pod["status"] = json!({"initContainerStatuses": [{}]});
+        *waiting(&mut pod) = json!({"reason": "ErrImagePull"});
+        world.pods = Readable::Read(vec![object(pod)]);
+    });
 }
