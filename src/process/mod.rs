@@ -2,6 +2,7 @@
 //! its logs and its shutdown.
 
 mod liveness;
+pub(crate) mod missing;
 mod readiness;
 mod replica_metrics;
 pub(crate) mod serving;

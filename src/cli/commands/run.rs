@@ -1,13 +1,12 @@
 //! `sriov-operator run`: the operator and the admission server in one process.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use anyhow::Result;
 use tokio::sync::watch;
 use tracing::warn;
 
 use crate::{
-    api::SriovOperatorConfigSpec,
     base::time,
     caches::Caches,
     certs::serving::ServingStore,
@@ -20,13 +19,12 @@ use crate::{
     },
     observe::metrics::Metrics,
     process::{
-        self, Process,
+        self, Process, missing,
         serving::{self, AdmissionServer},
         supervisor::ShutdownStage,
     },
     rules::model::installation::Installation,
     rules::model::platform::ApiServerConfig,
-    rules::render::Component,
     server::tls::SharedTlsConfig,
     settings::{AddedValues, ClusterType, Settings},
 };
@@ -56,9 +54,13 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
     let renderer =
         process::load_renderer(settings.components.templates_dir.as_deref())?.with_settings(&added);
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
-    warn_about_missing_images(&settings);
+    missing::warn_about_images(&settings);
     let client = process.clients.operator.clone();
     let kubernetes_minor = connect::check_version(&client).await?;
+    // An API server that does not answer must not delay the start a second time.
+    if kubernetes_minor.is_some() {
+        missing::warn_about_crds(&client).await;
+    }
     add_bundled_nics(&client, &settings.process.namespace, &added.bundled_nics).await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores(Installation {
@@ -114,24 +116,6 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         spawn_writer(&mut process, name, controller);
     }
     process.run().await
-}
-
-/// Names the images that a config with the defaults would lack. The process continues, because the
-/// webhooks and the controllers work without them.
-fn warn_about_missing_images(settings: &Settings) {
-    let config = SriovOperatorConfigSpec::default();
-    let missing: BTreeSet<&str> = Component::ALL
-        .into_iter()
-        .flat_map(|component| component.missing_images(&config, settings))
-        .collect();
-    if !missing.is_empty() {
-        warn!(
-            variables = Vec::from_iter(missing).join(","),
-            "images are not set, so their components are not deployed. The operator takes no \
-             default images, because they could replace those of a production cluster. \
-             `sriov-operator images` prints those of the chart"
-        );
-    }
 }
 
 /// Starts the leader election.
