@@ -37,7 +37,7 @@ pub(crate) struct AddedSettings {
     /// ordinary user cannot listen on the default port.
     // The name must not end with "port", because the kubelet sets such variables for each Service.
     #[arg(long, env, hide = true, value_name = "PORT", value_parser = port)]
-    #[arg(default_value_t = SERVICE_PORT)]
+    #[arg(default_value_t = SERVICE_PORT, help_heading = "Injector")]
     pub(crate) port_of_webhook_services: u16,
 }
 
