@@ -14,7 +14,9 @@ const POLICY: &str = "ValidatingAdmissionPolicy";
 /// Returns the objects of each way to install the operator.
 fn installations() -> Result<Vec<Objects>> {
     let recommended = read_yaml(&root().join("deploy/chart/values-recommended.yaml"))?;
-    let optional = json!({ "restrictExternalIPs": true, "dra": { "enabled": true } });
+    let optional = json!({
+        "restrictExternalIPs": true, "dra": { "enabled": true, "driverImage": "driver:1" },
+    });
     Ok(vec![
         render(&json!({}))?,
         render(&recommended[0])?,
