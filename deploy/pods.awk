@@ -16,12 +16,16 @@ $1 == "replicasets" && kind == $1 && $3 == "sriov-operator" && $4 + 0 > revision
 $1 == "daemonsets" && kind == $1 && $3 == "sriov-operator" {
   if ($4 != $5) print "wait Kubernetes has not read the new DaemonSet " $2
   desired[$2] = $6 + 0
-  template[$2] = $7
-  max_unavailable[$2] = $8 ~ /%$/ ? $6 * $8 / 100 : $8 + 0
+  max_unavailable[$2] = $7 ~ /%$/ ? $6 * $7 / 100 : $7 + 0
+}
+
+# Only the hash identifies a template, because a revert keeps the pods of an earlier generation.
+$1 == "controllerrevisions" && $3 + 0 > last_revision[$2] {
+  last_revision[$2] = $3 + 0; newest_hash[$2] = $4 ""
 }
 
 $1 == "pods" {
-  pod = $2; owner = $3; node = $4; application = $5; generation = $6
+  pod = $2; owner = $3; node = $4; application = $5; hash = $6 ""
   is_deleted = $7 != ""; is_ready = $8 == "True"; waits_for_daemon = $9 != ""
   error = $10; message = $11
   gsub(/ContainerCreating|PodInitializing|Completed/, "", error)
@@ -41,7 +45,7 @@ function check_replica() {
 function check_node_program() {
   if (is_down) {
     excuse("is down")
-  } else if (is_deleted || generation != template[owner]) {
+  } else if (is_deleted || hash != newest_hash[owner]) {
     if (is_ready && !is_deleted) outdated[owner]++
   } else if (is_ready) {
     running[owner]++

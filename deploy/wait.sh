@@ -48,17 +48,20 @@ poll() {
 # check_pods KIND FIELDS: checks the pods whose owners have this kind. pods.awk reads the fields.
 check_pods() {
   local ready='{.status.conditions[?(@.type=="Ready")].status}'
+  local hash='{.metadata.labels.controller-revision-hash}' owner='{.metadata.ownerReferences[0].name}'
   local own='.metadata.annotations.sriovnetwork\.openshift\.io'
   local unscheduled='.status.conditions[?(@.reason=="Unschedulable")]'
   local init='.status.initContainerStatuses[*].state.*' main='.status.containerStatuses[*].state.*'
-  local pods='{.metadata.name}|{.metadata.ownerReferences[0].name}|{.spec.nodeName}'
-  pods+='|{.metadata.labels.app\.kubernetes\.io/name}|{.metadata.labels.pod-template-generation}'
-  pods+="|{.metadata.deletionTimestamp}|$ready|{$own/device-plugin-wait-config}"
+  local pods="{.metadata.name}|$owner|{.spec.nodeName}"
+  pods+='|{.metadata.labels.app\.kubernetes\.io/name}'
+  pods+="|$hash|{.metadata.deletionTimestamp}|$ready|{$own/device-plugin-wait-config}"
   pods+="|{$init.reason} {$main.reason}|{$unscheduled.message}{$init.message}{$main.message}"
   # An evicted pod keeps its error, although its owner has replaced it.
   local unfinished=--field-selector=status.phase!=Failed,status.phase!=Succeeded
-  { rows nodes "{.metadata.name}|$ready|{$own/state}" && rows "$1" "$2" && rows pods "$pods" "$unfinished"; } |
-    awk -v kind="$1" -f deploy/pods.awk
+  {
+    rows nodes "{.metadata.name}|$ready|{$own/state}" && rows "$1" "$2" &&
+      rows controllerrevisions "$owner|{.revision}|$hash" && rows pods "$pods" "$unfinished"
+  } | awk -v kind="$1" -f deploy/pods.awk
 }
 
 check_replicas() {
@@ -90,7 +93,6 @@ check_templates() {
 check_node_programs() {
   local pods reason sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
   sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
-  sets+='|{.metadata.annotations.deprecated\.daemonset\.template\.generation}'
   sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}'
   pods=$(check_pods daemonsets "$sets") || return
   # The condition comes first, because the operator also reads the causes that only an Event has.

@@ -81,7 +81,8 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
     ensure!(image.starts_with(&format!("{REPOSITORY}:{}-", env!("CARGO_PKG_VERSION"))));
     let (_, install) = call(&calls, "upgrade --install")?;
     ensure!(install.contains("values-recommended.yaml") && install.ends_with(image));
-    for line in calls.lines().skip(1).filter(|it| !it.starts_with("docker")) {
+    let is_local = |call: &str| call.starts_with("docker") || call.starts_with("sleep");
+    for line in calls.lines().skip(1).filter(|it| !is_local(it)) {
         ensure!(line.contains("context my lab "), "{line}");
     }
 

@@ -23,8 +23,10 @@ fn deploy(variables: &[(&str, &str)]) -> Result<Outcome> {
 fn daemons(desired: u8, pods: &[(&str, u8, &str)]) -> String {
     let mut rows = vec![
         NODES.to_owned(),
-        format!("daemonsets|{DAEMON}|sriov-operator|2|2|{desired}|2|33%"),
-        "daemonsets|of-others|Helm|2|1|3|2|1".to_owned(),
+        format!("daemonsets|{DAEMON}|sriov-operator|2|2|{desired}|33%"),
+        // A revert has given template 2 the newest revision.
+        format!("controllerrevisions|{DAEMON}|10|2\ncontrollerrevisions|{DAEMON}|9|1"),
+        "daemonsets|of-others|Helm|2|1|3|1".to_owned(),
     ];
     for (node, template, state) in pods {
         rows.push(format!("pods|p|{DAEMON}|{node}||{template}|{state}"));

@@ -12,8 +12,6 @@ use super::kinds::{DAEMON_SET, DEPLOYMENT, NODE, POD, text};
 use super::user::User;
 
 const PERIOD: Duration = Duration::from_millis(500);
-/// The annotation in which the API server counts the templates of a DaemonSet.
-const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 /// Gives each DaemonSet of the operator's namespace its pods, until it is dropped.
 pub(crate) struct DaemonSetPods {
@@ -125,9 +123,6 @@ async fn create_pod(
         },
         "spec": template["spec"],
     });
-    if let Some(generation) = owner["metadata"]["annotations"].get(TEMPLATE_GENERATION) {
-        pod["metadata"]["labels"]["pod-template-generation"] = generation.clone();
-    }
     pod["spec"]["nodeName"] = node.into();
     // Without a kubelet, a pod with a grace period would stay terminating.
     pod["spec"]["terminationGracePeriodSeconds"] = 0.into();
