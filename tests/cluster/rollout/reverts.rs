@@ -61,6 +61,16 @@ impl Rollout {
         Ok(count)
     }
 
+    async fn set_daemon_finalizers(&self, finalizers: &[&str]) -> Result<()> {
+        let patch = json!({ "metadata": { "finalizers": finalizers } });
+        for node in names() {
+            self.admin
+                .merge(POD, &format!("{DAEMON}-{node}"), &patch)
+                .await?;
+        }
+        Ok(())
+    }
+
     async fn select(&self, role: &str) -> Result<()> {
         let patch = json!({ "spec": { "nodeSelector": { WORKER: role } } });
         self.admin.merge(POLICY, "fast", &patch).await.map(drop)
@@ -99,10 +109,13 @@ async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_chan
     }
     let is_idle = |state: &Value| annotation(state, DESIRED) == IDLE;
     rollout.until_states(1, is_idle).await?;
+    // With pods that end at once, all cancellations can begin and end between two looks.
+    rollout.set_daemon_finalizers(&["example.com/slow"]).await?;
     rollout.scene.operator.start()?;
     let is_canceling = |state: &Value| !["", "true"].contains(&annotation(state, DOUBT));
     rollout.until_states(1, is_canceling).await?;
     rollout.restart().await?;
+    rollout.set_daemon_finalizers(&[]).await?;
 
     rollout.until_ready().await?;
     ensure!(rollout.daemons.reported() == [4; COUNT]);
