@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The part of deploy.sh that waits until an installation runs. It also works with the bash of macOS.
+# The part of deploy.sh that waits until an installation runs. macOS has only bash 3.2.
 #
 # A check prints a line for each finding, which begins with its kind:
 #
@@ -114,11 +114,11 @@ wait_until_ready() {
   local help="For details, run kubectl sriov status, or kubectl -n $namespace describe pods"
   local deployment config obstacle
   deployment=$(get deployments --selector app.kubernetes.io/name=sriov-operator --output name)
-  say "waiting about 5 minutes at most for the replicas of the operator"
+  say "waiting for the replicas of the operator"
   poll 300 check_replicas || fail "failed to start the replicas: $obstacle. $help"
   config=$(get sriovoperatorconfig default --ignore-not-found --output name)
   [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with -f $recommended"
-  say "waiting about 10 minutes at most for the node programs and the condition Ready"
+  say "waiting for the node programs and the condition Ready"
   # A copy of the templates, or a policy engine, can give the DaemonSets other images on purpose.
   poll 60 check_templates || say "note: $obstacle"
   # The node programs have no readiness probe, so a pod is ready until its program crashes.
