@@ -34,6 +34,17 @@ const LIST_WAIT_WITH_OWNER: Duration = Duration::from_millis(500);
 /// The time in which the operator can create the definition of a network that was applied together
 /// with the pod.
 const CREATION_WAIT: Duration = Duration::from_secs(3);
+/// The time for which a review waits for its turn and its reads of claims. A worker of the
+/// controller that creates the pod waits too.
+const CLAIMS_WAIT: Duration = Duration::from_secs(2);
+
+/// Shortens a wait to two thirds of the time until the deadline, so that the next step has time too.
+/// After a timeout, the API server can admit the pod without its VFs.
+fn shorten(wait: Duration, deadline: Option<Instant>) -> Duration {
+    deadline.map_or(wait, |deadline| {
+        wait.min(deadline.saturating_duration_since(Instant::now()) * 2 / 3)
+    })
+}
 
 /// Injects network resources into new pods.
 pub struct PodWebhook {
@@ -64,7 +75,7 @@ impl PodWebhook {
     ) -> DecisionResult {
         // A decoded pod can take much more memory than its review, so the webhook drops it before
         // the list.
-        let mut injection = self.inject_with_networks(request, None).await?;
+        let mut injection = self.inject_with_networks(request, None, deadline).await?;
         if injection == Injection::UnknownNetwork {
             injection = Box::pin(self.wait_for_unknown_network(request, deadline)).await?;
         }
@@ -83,13 +94,8 @@ impl PodWebhook {
             Some(_) => LIST_WAIT_WITH_OWNER,
             None => LIST_WAIT,
         };
-        let started = Instant::now();
-        let mut wait = limit.min(CREATION_WAIT);
-        if let Some(deadline) = deadline {
-            // After a timeout, the API server can admit the pod without its VFs.
-            wait = wait.min(deadline.saturating_duration_since(started) / 2);
-        }
-        let listed = self.inject_after_list(request, limit).await?;
+        let created_by = Instant::now() + shorten(limit.min(CREATION_WAIT), deadline);
+        let listed = self.inject_after_list(request, limit, deadline).await?;
         if !matches!(listed, Injection::Denied { .. }) {
             return Ok(listed);
         }
@@ -97,11 +103,13 @@ impl PodWebhook {
             return Ok(listed);
         };
         loop {
-            let watched = self.inject_with_networks(request, None).await?;
+            let watched = self.inject_with_networks(request, None, deadline).await?;
             if watched != Injection::UnknownNetwork {
                 return Ok(watched);
             }
-            if timeout_at(started + wait, changes.changed()).await.is_err() {
+            // Constant changes of other definitions must not prolong the wait.
+            let is_over = Instant::now() >= created_by;
+            if is_over || timeout_at(created_by, changes.changed()).await.is_err() {
                 return Ok(listed);
             }
         }
@@ -114,14 +122,19 @@ impl PodWebhook {
         &self,
         request: &AdmissionRequest<'_>,
         limit: Duration,
+        deadline: Option<Instant>,
     ) -> Result<Injection, DecisionError> {
-        let listed = self.stores.list_unwatched(limit);
+        let listed = self.stores.list_unwatched(shorten(limit, deadline));
         let error = match listed.instrument(debug_span!("list networks")).await {
-            Ok(listed) => return self.inject_with_networks(request, Some(&listed)).await,
+            Ok(listed) => {
+                return self
+                    .inject_with_networks(request, Some(&listed), deadline)
+                    .await;
+            }
             Err(error) => error,
         };
         match self
-            .inject_with_networks(request, Some(&Nads::default()))
+            .inject_with_networks(request, Some(&Nads::default()), deadline)
             .await?
         {
             // The network may exist, and another replica may know it.
@@ -137,11 +150,14 @@ impl PodWebhook {
         &self,
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,
+        deadline: Option<Instant>,
     ) -> Result<Injection, DecisionError> {
         match self.decide_from_caches(request, listed, KnownClaims::Unread)? {
             Ok(injection) => Ok(injection),
             // Boxed, so that the future of each other review stays small.
-            Err(needed) => Box::pin(self.inject_after_claims(request, listed, needed)).await,
+            Err(needed) => {
+                Box::pin(self.inject_after_claims(request, listed, needed, deadline)).await
+            }
         }
     }
 
@@ -151,8 +167,10 @@ impl PodWebhook {
         request: &AdmissionRequest<'_>,
         listed: Option<&Nads>,
         needed: NeededClaims,
+        deadline: Option<Instant>,
     ) -> Result<Injection, DecisionError> {
-        let claims = self.stores.read_claims(&needed);
+        let limit = shorten(CLAIMS_WAIT, deadline);
+        let claims = self.stores.read_claims(&needed, limit);
         let claims = claims.instrument(debug_span!("read claims")).await;
         let injection = self.decide_from_caches(request, listed, KnownClaims::Read(&claims))?;
         Ok(injection.unwrap_or_else(Injection::from))

@@ -21,9 +21,6 @@ use crate::{
 
 /// The most classes that are read for one pod.
 const MAX_CLASSES: usize = 16;
-/// The time for which a review waits for its turn and its reads. A worker of the controller that
-/// creates the pod waits too.
-const READ_TIME: Duration = Duration::from_secs(2);
 /// The number of reviews that read at the same time. Each sends one request at a time.
 const MAX_READING: usize = 4;
 /// The number of reviews that can wait. A `ReplicaSet` creates up to 500 pods at once, and the
@@ -47,7 +44,12 @@ impl ClaimReader {
     }
 
     /// Returns the objects that can be read within the limits.
-    pub(super) async fn read(&self, namespace: &str, sources: &[ClaimSource]) -> ClaimObjects {
+    pub(super) async fn read(
+        &self,
+        namespace: &str,
+        sources: &[ClaimSource],
+        limit: Duration,
+    ) -> ClaimObjects {
         let mut objects = ClaimObjects::default();
         let Ok(_place) = self.waiting.try_acquire() else {
             return objects;
@@ -56,7 +58,7 @@ impl ClaimReader {
             let _slot = self.reading.acquire().await;
             read_claims(&self.client, namespace, sources, &mut objects).await
         };
-        if let Ok(Err(error)) = timeout(READ_TIME, read).await {
+        if let Ok(Err(error)) = timeout(limit, read).await {
             debug!(%error, "failed to read the claims of a pod");
         }
         objects
@@ -131,6 +133,8 @@ mod tests {
         rules::node::dra::testing::{request_of, template},
     };
 
+    const READ_TIME: Duration = Duration::from_secs(2);
+
     fn templates(count: usize) -> Vec<ClaimSource> {
         let names = (0..count).map(|index| format!("t{index}"));
         names.map(ClaimSource::Template).collect()
@@ -145,9 +149,9 @@ mod tests {
             api.put(all, template);
         }
         let reader = ClaimReader::new(&api.client());
-        reader.read("../nodes", &templates(1)).await;
+        reader.read("../nodes", &templates(1), READ_TIME).await;
         assert_eq!(api.requests("GET"), [""; 0]);
-        reader.read("default", &templates(100)).await;
+        reader.read("default", &templates(100), READ_TIME).await;
         assert_eq!(api.requests("templates").len(), MAX_POD_CLAIMS);
         assert_eq!(api.requests("deviceclasses").len(), MAX_CLASSES);
     }
@@ -160,7 +164,7 @@ mod tests {
         let sources = templates(1);
         let began = Instant::now();
         let reviews = (0..2 * MAX_WAITING).map(|_| async {
-            reader.read("default", &sources).await;
+            reader.read("default", &sources, READ_TIME).await;
             began.elapsed()
         });
         let requests = async {
@@ -180,7 +184,7 @@ mod tests {
         api.set_unknown("resource.k8s.io", true);
         let reader = ClaimReader::new(&api.client());
         let sources = templates(2);
-        let objects = reader.read("default", &sources).await;
+        let objects = reader.read("default", &sources, READ_TIME).await;
         assert!(objects.devices("default", &sources).gaps.is_empty());
         assert_eq!(api.requests("GET").len(), 1);
     }

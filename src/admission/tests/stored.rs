@@ -144,6 +144,26 @@ async fn a_missing_network_is_denied_within_the_shortest_timeout() {
     assert_eq!(answer.response()["allowed"], false);
 }
 
+#[tokio::test(start_paused = true)]
+async fn slow_lists_and_slow_claims_end_before_the_deadline() {
+    let api = FakeApi::default();
+    api.put(NADS, nad("net"));
+    let webhooks = filled(&api).await;
+    api.set_delay(Duration::from_secs(5));
+    for timeout in [1, 2, 3] {
+        let path = format!("/mutate?timeout={timeout}s");
+        let answer = webhooks.ask(&path, &pod("missing")).await;
+        assert_eq!(answer.response()["allowed"], false);
+        for networks in ["net", "net,missing"] {
+            let mut claiming = pod(networks);
+            claiming["request"]["object"]["spec"]["resourceClaims"] =
+                json!([{"name": "vf", "resourceClaimName": "vf"}]);
+            let answer = webhooks.ask(&path, &claiming).await;
+            assert!(answer.response()["allowed"].is_boolean());
+        }
+    }
+}
+
 /// Checks that a pod is denied because its network does not exist.
 async fn deny_missing(webhooks: &Webhooks, pod: &Value) {
     let answer = webhooks.ask("/mutate", pod).await;

@@ -147,9 +147,11 @@ impl PodStores {
     }
 
     /// Reads the claims of a pod and their classes. The result lacks the objects that cannot be
-    /// read in time.
-    pub(crate) async fn read_claims(&self, needed: &NeededClaims) -> ClaimObjects {
-        self.claims.read(&needed.namespace, &needed.sources).await
+    /// read within `limit`.
+    pub(crate) async fn read_claims(&self, needed: &NeededClaims, limit: Duration) -> ClaimObjects {
+        self.claims
+            .read(&needed.namespace, &needed.sources, limit)
+            .await
     }
 
     /// Returns true if the watch of the NADs works.
