@@ -68,6 +68,27 @@ tests:
           - {value: 1, labels: '{alertname="SriovOperatorWebhookUnreachable",name="dry-run.injector.sriovnetwork.openshift.io"}'}
       - {eval_time: 35m, expr: *firing}
 
+  - name: an API server with the new names of its counters cannot call the webhooks
+    interval: 1m
+    input_series:
+      - *leader
+      - series: apiserver_admission_webhook_rejection_total{name="operator-webhook.sriovnetwork.openshift.io",error_type="calling_webhook_error"}
+        values: 0+2x30 60x30
+      - series: apiserver_admission_webhook_rejection_total{name="required.network-resources-injector-config.k8s.io",error_type="no_error"}
+        values: 0+2x30 60x30
+      - series: apiserver_admission_webhook_fail_open_total{name="network-resources-injector-config.k8s.io"}
+        values: 0+2x30 60x30
+      # One version has both names.
+      - series: apiserver_admission_webhook_fail_open_count{name="network-resources-injector-config.k8s.io"}
+        values: 0+2x30 60x30
+    promql_expr_test:
+      - eval_time: 8m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="SriovOperatorWebhookUnreachable",name="operator-webhook.sriovnetwork.openshift.io"}'}
+          - {value: 1, labels: '{alertname="SriovOperatorWebhookUnreachable",name="network-resources-injector-config.k8s.io"}'}
+      - {eval_time: 35m, expr: *firing}
+
   - name: one webhook is overloaded, and another one has a bug
     interval: 1m
     input_series:

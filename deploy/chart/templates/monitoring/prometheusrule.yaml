@@ -43,10 +43,15 @@ spec:
         - alert: SriovOperatorWebhookUnreachable
           # The API server counts the calls without an answer, for both failure policies. "for" is
           # longer than the range, because some calls can fail while a replica is lost.
+          # Kubernetes 1.38 replaces the counters that end in _count by those that end in _total.
           expr: |-
             sum by (name) (rate(apiserver_admission_webhook_rejection_count{ {{- $webhooks }},error_type="calling_webhook_error"}[5m])) > 0
               or
             sum by (name) (rate(apiserver_admission_webhook_fail_open_count{ {{- $webhooks }}}[5m])) > 0
+              or
+            sum by (name) (rate({__name__=~"apiserver_admission_webhook_rejections?_total", {{- $webhooks }},error_type="calling_webhook_error"}[5m])) > 0
+              or
+            sum by (name) (rate({__name__=~"apiserver_admission_webhook_fail_opens?_total", {{- $webhooks }}}[5m])) > 0
           for: 7m
           labels:
             severity: critical
