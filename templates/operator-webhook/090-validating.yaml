@@ -14,7 +14,7 @@ webhooks:
         path: /validating-custom-resource
         port: 443
     failurePolicy: {{ validating.failure_policy }}
-    matchConditions: {{ match_conditions }}
+    matchConditions: {{ main_conditions }}
     matchPolicy: Equivalent
     namespaceSelector: {}
     objectSelector: {}
@@ -76,6 +76,31 @@ webhooks:
     objectSelector:
       matchLabels:
         sriovnetwork.openshift.io/webhook-test: validating
+    rules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [sriovoperatorconfigs]
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: 5
+  # Reviews the update that turns this webhook off. Without a server, the update continues after the timeout.
+  - name: turn-off.operator-webhook.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ validating.ca_bundle }}
+      service:
+        name: operator-webhook-service
+        namespace: {{ namespace }}
+        path: /validating-custom-resource
+        port: 443
+    failurePolicy: Ignore
+    matchConditions: {{ turn_off_conditions }}
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ namespace }}
+    objectSelector: {}
     rules:
       - apiGroups: [sriovnetwork.openshift.io]
         apiVersions: [v1]

@@ -6,6 +6,8 @@
 
 use serde::Serialize;
 
+use crate::api::DEFAULT_CONFIG_NAME;
+
 /// A condition. The API server calls the webhook only for requests that meet all conditions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct MatchCondition {
@@ -38,4 +40,33 @@ pub(super) fn custom_resources() -> Vec<MatchCondition> {
                     .to_owned(),
         },
     ]
+}
+
+/// Returns the conditions of the entry that denies a request after a failed call, and those of the
+/// entry for the update that turns the webhook off. Each request of [`custom_resources`] meets the
+/// conditions of exactly one of them.
+pub(super) fn around_turning_off(namespace: &str) -> [Vec<MatchCondition>; 2] {
+    let is_on = |object: &str| {
+        format!(
+            "has({object}.spec) && has({object}.spec.enableOperatorWebhook) && \
+             {object}.spec.enableOperatorWebhook == true"
+        )
+    };
+    // Another config turns nothing off, so its owner must not avoid a review with this field.
+    let turns_off = format!(
+        "request.operation == 'UPDATE' && request.resource.resource == 'sriovoperatorconfigs' && \
+         request.namespace == '{namespace}' && request.name == '{DEFAULT_CONFIG_NAME}' && \
+         {} && !({})",
+        is_on("oldObject"),
+        is_on("object"),
+    );
+    [
+        ("leaves-webhook-on", format!("!({turns_off})")),
+        ("turns-webhook-off", turns_off),
+    ]
+    .map(|(name, expression)| {
+        let mut conditions = custom_resources();
+        conditions.push(MatchCondition { name, expression });
+        conditions
+    })
 }

@@ -142,6 +142,8 @@ webhooks:
       request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
       (has(object.spec) && object.spec != oldObject.spec)
     name: spec-changed
+  - expression: "!(request.operation == 'UPDATE' && request.resource.resource == 'sriovoperatorconfigs' && request.namespace == 'sriov' && request.name == 'default' && has(oldObject.spec) && has(oldObject.spec.enableOperatorWebhook) && oldObject.spec.enableOperatorWebhook == true && !(has(object.spec) && has(object.spec.enableOperatorWebhook) && object.spec.enableOperatorWebhook == true))"
+    name: leaves-webhook-on
   matchPolicy: Equivalent
   name: operator-webhook.sriovnetwork.openshift.io
   namespaceSelector: {}
@@ -258,6 +260,49 @@ webhooks:
   objectSelector:
     matchLabels:
       sriovnetwork.openshift.io/webhook-test: validating
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - UPDATE
+    resources:
+    - sriovoperatorconfigs
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 5
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /validating-custom-resource
+      port: 443
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(oldObject.metadata.deletionTimestamp))
+    name: not-under-deletion
+  - expression: >-
+      request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
+      (has(object.spec) && object.spec != oldObject.spec)
+    name: spec-changed
+  - expression: >-
+      request.operation == 'UPDATE' && request.resource.resource ==
+      'sriovoperatorconfigs' && request.namespace == 'sriov' && request.name == 'default' &&
+      has(oldObject.spec) && has(oldObject.spec.enableOperatorWebhook) &&
+      oldObject.spec.enableOperatorWebhook == true && !(has(object.spec) &&
+      has(object.spec.enableOperatorWebhook) && object.spec.enableOperatorWebhook == true)
+    name: turns-webhook-off
+  matchPolicy: Equivalent
+  name: turn-off.operator-webhook.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
+  objectSelector: {}
   rules:
   - apiGroups:
     - sriovnetwork.openshift.io

@@ -55,6 +55,8 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
     };
     let mutating = input.operator_registration;
     let validating = input.validating_registration;
+    let [main_conditions, turn_off_conditions] =
+        conditions::around_turning_off(&input.settings.process.namespace);
     let values = webhook
         .values(input)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?
@@ -67,6 +69,9 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
                 .networks_in_all_namespaces
                 .to_string(),
         )?
-        .with("match_conditions", conditions::custom_resources())?;
+        // Copied templates lack the entry `turn-off`, so their only entry must match that update.
+        .with("match_conditions", conditions::custom_resources())?
+        .with("main_conditions", main_conditions)?
+        .with("turn_off_conditions", turn_off_conditions)?;
     Ok(Some(values))
 }
