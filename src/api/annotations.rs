@@ -54,6 +54,11 @@ pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
 /// Annotation of a pool: what happens after the time limit.
 pub const DRAIN_TIMEOUT_ACTION: &str = "sriovnetwork.openshift.io/drain-timeout-action";
 
+// Leader election
+
+/// Annotation of the Lease: the replica that can repair the certificates, as JSON.
+pub(crate) const SUCCESSOR: &str = "sriovnetwork.openshift.io/successor";
+
 // Node programs
 
 /// The annotation of a node state whose node does not run the config daemon.

@@ -141,6 +141,11 @@ impl CertificateWithKey {
         self.chain.verify(service, bundle, now)
     }
 
+    /// Returns the certificate with its intermediate certificates.
+    pub(crate) fn chain(&self) -> &CertificateChain {
+        &self.chain
+    }
+
     /// The certificate itself, without the chain.
     pub fn certificate(&self) -> &Certificate {
         self.chain.certificate()
@@ -154,6 +159,12 @@ impl CertificateWithKey {
     pub fn certified_key(&self) -> &Arc<CertifiedKey> {
         &self.certified
     }
+}
+
+/// Reads `ca.crt` of a Secret.
+pub(crate) fn cas_of_secret(data: Option<&SecretData>) -> Bundle {
+    let pem = data.and_then(|data| data.get(CA_CRT));
+    pem.map(|pem| Bundle::from_live(&pem.0)).unwrap_or_default()
 }
 
 impl PartialEq for CertificateWithKey {

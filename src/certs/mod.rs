@@ -15,6 +15,7 @@
 pub mod bundle;
 pub mod ca;
 pub mod certificate;
+pub(crate) mod entries;
 pub mod key;
 pub mod lifetimes;
 pub mod names;

@@ -8,12 +8,12 @@ use std::{collections::BTreeMap, fmt, sync::Arc};
 use futures::future::join_all;
 use kube::api::DynamicObject;
 
-use super::bundle::Bundle;
+use super::{bundle::Bundle, entries::WebhookEntries};
 use crate::{
     api::webhook_test::has_test_entry,
-    caches::{Cache, Caches},
+    caches::{Cache, Cached, Caches},
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
-    rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG, REQUIRED_ENTRY},
+    rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
 };
 
 /// A webhook configuration of the operator.
@@ -74,7 +74,7 @@ impl fmt::Display for WebhookConfiguration {
 pub struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObject>>);
 
 impl LiveWebhookConfiguration {
-    /// The CAs that the API server uses. Empty if there is no bundle.
+    /// The CAs of the main entry. Empty if there is no bundle.
     pub fn bundle(&self) -> Bundle {
         self.ca_bundle
             .as_deref()
@@ -113,28 +113,36 @@ impl PublishedWebhooks {
         &self,
         configuration: WebhookConfiguration,
     ) -> Option<Arc<LiveWebhookConfiguration>> {
-        let live = self.0.get(&configuration)?.get("", configuration.name())?;
-        live.as_webhook_configuration().cloned()
+        self.object(configuration)?
+            .as_webhook_configuration()
+            .cloned()
+    }
+
+    /// Returns a configuration with its entries, if it exists.
+    pub(crate) fn object(
+        &self,
+        configuration: WebhookConfiguration,
+    ) -> Option<Arc<Cached<LiveObject>>> {
+        self.0.get(&configuration)?.get("", configuration.name())
     }
 
     /// Returns true if a dry run can test a configuration.
     pub(crate) fn has_test_entry(&self, configuration: WebhookConfiguration) -> bool {
-        self.0
-            .get(&configuration)
-            .and_then(|cache| cache.get("", configuration.name()))
-            .is_some_and(|live| has_test_entry(live.webhooks()))
+        let live = self.object(configuration);
+        live.is_some_and(|live| has_test_entry(live.webhooks()))
     }
 
-    /// Returns true if the injector has the entry of `--require-injector`.
-    pub(crate) fn has_required_entry(&self) -> bool {
-        self.0
-            .get(&WebhookConfiguration::Injector)
-            .and_then(|cache| cache.get("", INJECTOR_WEBHOOK_CONFIG))
-            .is_some_and(|live| {
-                live.webhooks()
-                    .as_array()
-                    .is_some_and(|entries| entries.iter().any(|it| it["name"] == REQUIRED_ENTRY))
-            })
+    /// Returns true if any entry of these configurations has a `caBundle`.
+    pub(crate) fn has_any_bundle(&self, configurations: &[WebhookConfiguration]) -> bool {
+        let mut live = configurations.iter().filter_map(|one| self.object(*one));
+        live.any(|live| WebhookEntries(live.webhooks()).has_any_bundle())
+    }
+
+    /// Returns the bundles that must each verify the certificate of these configurations.
+    pub(crate) fn bundles(&self, configurations: &[WebhookConfiguration]) -> Vec<Bundle> {
+        let live = configurations.iter().filter_map(|one| self.object(*one));
+        let live: Vec<_> = live.collect();
+        WebhookEntries::bundles(live.iter().map(|live| WebhookEntries(live.webhooks())))
     }
 
     /// Records the answer of the API server to a write of this process.
@@ -145,7 +153,8 @@ impl PublishedWebhooks {
     }
 
     /// Returns the certificates that the bundles of all these configurations contain. Returns
-    /// nothing if none of the configurations exists, or if one has no bundle.
+    /// nothing if none of the configurations exists, or if one has no bundle. Only the main entries
+    /// count, so the operator itself uses `bundles`.
     pub fn common_bundle(&self, configurations: &[WebhookConfiguration]) -> Option<Bundle> {
         let mut bundles = configurations
             .iter()

@@ -3,9 +3,12 @@
 use std::{sync::LazyLock, time::Duration};
 
 use jiff::Timestamp;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use time::OffsetDateTime;
 
 use super::{
-    key::CertificateWithKey,
+    bundle::Bundle,
+    key::{CertificateWithKey, PrivateKey},
     names::{ServiceName, TlsEndpoint},
 };
 use crate::base::time::after;
@@ -33,6 +36,26 @@ pub(crate) fn ca() -> CertificateWithKey {
 /// A certificate for [`operator_service`] that is valid for 30 hours.
 pub(crate) fn serving_certificate(ca: &CertificateWithKey) -> CertificateWithKey {
     ca.issue(&operator_service(), now(), 30 * HOUR).unwrap()
+}
+
+/// A CA that is valid for 10 hours, and a certificate of it for [`operator_service`] that is valid
+/// for 30 hours. cert-manager issues such certificates.
+pub(crate) fn outlasting_certificate() -> (Bundle, CertificateWithKey) {
+    let params = |name: &str, hours: i64| {
+        let mut params = CertificateParams::new([operator_service().server_name()]).unwrap();
+        params.distinguished_name.push(DnType::CommonName, name);
+        params.not_before = OffsetDateTime::from_unix_timestamp(now().as_second()).unwrap();
+        params.not_after = params.not_before + time::Duration::hours(hours);
+        params
+    };
+    let mut ca = params("short-lived", 10);
+    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate().unwrap()).unwrap();
+    let key = KeyPair::generate().unwrap();
+    let pem = params("webhook", 30).signed_by(&key, &ca).unwrap().pem();
+    let key = PrivateKey::new(key.serialize_pem());
+    let certificate = CertificateWithKey::load(pem.as_bytes(), &key).unwrap();
+    (Bundle::from_live(ca.pem().as_bytes()), certificate)
 }
 
 pub(crate) fn operator_service() -> ServiceName {

@@ -74,7 +74,7 @@ metrics! {
     pub bugs: Counter[webhook, error], "sriov_operator_admission_errors", "Requests without a decision because of a bug in the operator";
     pub former_bugs: Counter[webhook, fault], "sriov_operator_admission_faults", "Former name of `sriov_operator_admission_errors_total`";
 
-    pub certificate_expiry: Timestamp[certificate], "sriov_operator_certificate_expiry_timestamp_seconds", "End of validity of the certificates in use, in seconds since 1970";
+    pub certificate_expiry: Timestamp[certificate], "sriov_operator_certificate_expiry_timestamp_seconds", "End of validity of the certificates in use, or of the CA that ends their chain earlier, in seconds since 1970";
     pub certificate_renewal: Timestamp[certificate], "sriov_operator_certificate_renewal_deadline_timestamp_seconds", "When the last sixth of the lifetime of the certificates in use begins, in seconds since 1970";
     pub certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads", "Serving certificates that a Secret contained, by result: used (succeeded) or ignored (failed)";
     pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid", "1 while the Secret of an enabled webhook has a certificate that the operator cannot use";
@@ -85,7 +85,7 @@ metrics! {
     pub reconcile_time: Histogram[controller], "controller_runtime_reconcile_time_seconds", "Duration of a reconcile";
     pub applies: Counter[component, result], "sriov_operator_applies", "Objects that a reconcile checked, by result: applied, skipped because nothing differed, or failed";
     pub drift_repairs: Counter[component], "sriov_operator_drift_repairs", "Objects that the operator repaired after others had changed or deleted them";
-    pub component_reconcile_time: Histogram[component, result], "sriov_operator_component_reconcile_seconds", "Duration of the reconcile of one component, by result";
+    pub component_reconcile_time: Histogram[component, result], "sriov_operator_component_reconcile_seconds", "Duration of the reconcile of one component, by result. A wait counts as success";
 
     pub store_objects: Gauge[store], "sriov_operator_store_objects", "Objects in a store";
     pub store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds", "When the API server last sent something to the watch of a store, in seconds since 1970";

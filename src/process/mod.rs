@@ -6,6 +6,7 @@ pub(crate) mod missing;
 mod readiness;
 mod replica_metrics;
 pub(crate) mod serving;
+mod standing;
 mod start;
 pub mod supervisor;
 pub mod telemetry;

@@ -3,13 +3,17 @@
 //!
 //! The freshness of the stores is a metric and no check. If the API server throttles the watches of
 //! all replicas, they would all become unready together, and pods would start without their virtual
-//! functions.
+//! functions. For the same reason, a replica that has been ready stays so while it can serve one
+//! webhook: all replicas read the same Secrets.
 
 use std::{
     future::ready,
     io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -63,6 +67,7 @@ impl Readiness {
     pub(crate) fn checks(&self, leaving: CancellationToken) -> HealthChecks {
         let published = self.published.clone();
         let this = self.clone();
+        let has_been_ready = AtomicBool::new(false);
         let AdmissionStores {
             caches,
             cluster,
@@ -87,7 +92,9 @@ impl Readiness {
                     Err("not read yet".to_owned())
                 })
             })
-            .with("serving", move || ready(this.check_certificates()))
+            .with("serving", move || {
+                ready(this.check_serving(&has_been_ready))
+            })
             .with("shutdown", move || {
                 ready(if leaving.is_cancelled() {
                     Err("the process is stopping".to_owned())
@@ -97,29 +104,62 @@ impl Readiness {
             })
     }
 
-    /// Checks that each enabled webhook has a serving certificate that the API server accepts.
-    fn check_certificates(&self) -> CheckResult {
-        let Some(config) = self.stores.caches.config().current() else {
-            return Ok(());
-        };
-        let now = time::now();
-        for service in &self.services {
-            if !service.is_enabled(&config.spec) {
-                continue;
-            }
-            let endpoint = &service.endpoint;
-            let certificate = self.certificates.certificate(&endpoint.service);
-            let certificate = certificate.ok_or_else(|| {
-                let secret = &endpoint.secret;
-                format!("Secret {secret} contains no usable serving certificate")
-            })?;
-            let bundle = self.published.common_bundle(service.configurations);
-            certificate
-                .verify(&endpoint.service, bundle.as_ref(), now)
-                .map_err(|error| format!("{}: {error}", endpoint.service.server_name()))?;
-        }
+    /// Returns the webhooks that the config enables.
+    pub(super) fn enabled(&self) -> Vec<&ServedWebhook> {
+        let config = self.stores.caches.config().current();
+        let is_enabled =
+            |it: &&ServedWebhook| config.as_ref().is_some_and(|c| it.is_enabled(&c.spec));
+        self.services.iter().filter(is_enabled).collect()
+    }
+
+    /// Checks the certificates of the enabled webhooks, and remembers the first readiness.
+    fn check_serving(&self, has_been_ready: &AtomicBool) -> CheckResult {
+        // Read this first, because a success without the config or the bundles proves nothing.
+        let has_read_all = self.stores.is_filled() && self.published.is_complete();
+        let webhooks = self.enabled().into_iter().map(|webhook| CheckedWebhook {
+            has_bundle: self.published.has_any_bundle(webhook.configurations),
+            certificate: self.check_certificate(webhook),
+        });
+        judge(webhooks, has_been_ready.load(Ordering::Relaxed))?;
+        has_been_ready.fetch_or(has_read_all, Ordering::Relaxed);
         Ok(())
     }
+
+    /// Checks that a webhook has a serving certificate that the API server accepts.
+    fn check_certificate(&self, webhook: &ServedWebhook) -> CheckResult {
+        let TlsEndpoint { service, secret } = &webhook.endpoint;
+        let certificate = self
+            .certificates
+            .certificate(service)
+            .ok_or_else(|| format!("Secret {secret} contains no usable serving certificate"))?;
+        let bundles = self.published.bundles(webhook.configurations);
+        certificate
+            .chain()
+            .verify_with_each(service, &bundles, time::now())
+            .map_err(|error| format!("{}: {error}", service.server_name()))
+    }
+}
+
+/// An enabled webhook with the result of the check of its certificate.
+struct CheckedWebhook {
+    /// True if an entry has a `caBundle`, so that another replica may be serving the webhook.
+    has_bundle: bool,
+    certificate: CheckResult,
+}
+
+/// Decides if a replica is ready. It must serve one of the enabled webhooks. A new replica must also
+/// serve each one with a `caBundle`, so that a rollout never replaces a replica that serves more.
+fn judge(webhooks: impl Iterator<Item = CheckedWebhook>, has_been_ready: bool) -> CheckResult {
+    let mut serves_one = false;
+    let mut first_error = None;
+    for webhook in webhooks {
+        match webhook.certificate {
+            Ok(()) => serves_one = true,
+            Err(error) if webhook.has_bundle && !has_been_ready => return Err(error),
+            Err(error) => first_error = first_error.or(Some(error)),
+        }
+    }
+    first_error.filter(|_| !serves_one).map_or(Ok(()), Err)
 }
 
 /// Checks that the webhook server listens. A slow connection or a lack of resources is no failure,
@@ -150,6 +190,32 @@ mod tests {
         k8s::{fake_api::FakeApi, reflectors::Reflectors},
         rules::inject::ControlSwitches,
     };
+
+    #[test]
+    fn one_webhook_does_not_stop_the_other_but_a_new_replica_must_serve_as_much() {
+        // Each webhook has a bundle or not, and a certificate or not.
+        let [served, broken, unregistered] = [(true, true), (true, false), (false, false)];
+        for (webhooks, is_first_ready, stays_ready) in [
+            (&[][..], true, true),
+            (&[served, served], true, true),
+            (&[served, broken], false, true),
+            (&[broken, served], false, true),
+            (&[served, unregistered], true, true),
+            (&[unregistered, (false, true)], true, true),
+            (&[broken, broken], false, false),
+            (&[unregistered], false, false),
+        ] {
+            let is_ready = |has_been_ready| {
+                let checked = webhooks.iter().map(|&(has_bundle, works)| CheckedWebhook {
+                    has_bundle,
+                    certificate: works.then_some(()).ok_or_else(String::new),
+                });
+                judge(checked, has_been_ready).is_ok()
+            };
+            let found = (is_ready(false), is_ready(true));
+            assert_eq!(found, (is_first_ready, stays_ready), "{webhooks:?}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_replica_stays_ready_without_the_api_server() {

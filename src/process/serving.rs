@@ -27,6 +27,7 @@ use crate::{
         published::{PublishedWebhooks, WebhookConfiguration},
         serving::ServingStore,
     },
+    k8s::lease::Standing,
     observe::{
         health::{self, HealthChecks},
         metrics::{self, Metrics},
@@ -37,7 +38,7 @@ use crate::{
         self, ListenerMetrics, ServerOptions, ServerShutdown,
         tls::{self, SharedTlsConfig},
     },
-    settings::{AdmissionSettings, BindAddress, FailurePolicy, tls::TlsOptions},
+    settings::{AdmissionSettings, BindAddress, CertificateMode, FailurePolicy, tls::TlsOptions},
 };
 
 /// The admission part of a process.
@@ -50,6 +51,8 @@ pub(crate) struct AdmissionServer {
     pub(crate) tls: SharedTlsConfig,
     /// The checks of `/readyz`.
     pub(crate) readiness: Arc<HealthChecks>,
+    /// The state that these checks read.
+    state: Readiness,
 }
 
 impl AdmissionServer {
@@ -82,7 +85,17 @@ impl AdmissionServer {
             metrics,
             tls,
             readiness: checks,
+            state: readiness,
         })
+    }
+
+    /// Returns the function with which the election compares this replica with others.
+    pub(crate) fn standing(
+        &self,
+        mode: CertificateMode,
+    ) -> impl Fn() -> Option<Standing> + Send + Sync + use<> {
+        let state = self.state.clone();
+        move || state.standing(&mode)
     }
 }
 
@@ -257,9 +270,9 @@ async fn follow_bundles(
 ) {
     let update = || {
         for service in &services {
-            let bundle = published.common_bundle(service.configurations);
+            let bundles = published.bundles(service.configurations);
             let service = &service.endpoint.service;
-            serving_certificates.update_live_bundle(service, bundle.as_ref(), time::now());
+            serving_certificates.update_live_bundles(service, &bundles, time::now());
         }
     };
     published.follow(update).await;

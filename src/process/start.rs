@@ -43,6 +43,16 @@ pub(crate) struct AdmissionStores {
     pub(crate) pods: Option<Arc<PodStores>>,
 }
 
+impl AdmissionStores {
+    /// Returns true if each store has its first list.
+    pub(super) fn is_filled(&self) -> bool {
+        let Self { cluster, pods, .. } = self;
+        self.caches.config().check_filled().is_ok()
+            && cluster.as_ref().is_none_or(|it| it.check_filled().is_ok())
+            && pods.as_ref().is_none_or(|it| it.check_filled().is_ok())
+    }
+}
+
 impl Process {
     /// Starts the logs and the watches.
     pub(crate) async fn start(

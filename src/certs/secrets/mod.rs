@@ -8,6 +8,7 @@
 
 mod new_issuer;
 mod object;
+pub(crate) mod prospect;
 pub mod removal;
 mod report;
 
@@ -33,7 +34,6 @@ use tracing::info;
 use super::{
     bundle::Bundle,
     certificate::Certificate,
-    key::CertificateWithKey,
     names::TlsEndpoint,
     rotation::{
         CaChange, RotationInput, RotationPlan, plan,
@@ -389,22 +389,9 @@ impl ServingView<'_> {
     /// The CAs that verify a certificate of cert-manager. Replicas serve it, so that a Secret that
     /// cert-manager has left behind, or has adopted too early, does not stop the webhook.
     fn cas_of_cert_manager(&self, now: Timestamp) -> Vec<Certificate> {
-        let secret = self.secret.as_deref();
-        let Some(secret) = secret.filter(|secret| object::is_of_cert_manager(secret)) else {
-            return Vec::new();
-        };
-        let data = object::data(Some(secret));
-        let bundle = data
-            .get(CA_CRT)
-            .map(|value| Bundle::from_live(&value.0))
-            .unwrap_or_default();
-        let accepted = CertificateWithKey::from_secret(Some(&data))
-            .and_then(|certificate| certificate.verify(&self.endpoint.service, Some(&bundle), now));
-        if accepted.is_ok() {
-            bundle.certificates().to_vec()
-        } else {
-            Vec::new()
-        }
+        let cas = |secret| object::cas_of_cert_manager(secret, &self.endpoint.service, now);
+        let cas = self.secret.as_ref().map(|secret| cas(secret));
+        cas.unwrap_or_default().certificates().to_vec()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use k8s_openapi::{
     api::core::v1::Secret,
     apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
@@ -12,8 +13,10 @@ use crate::{
     api::{CA_SECRET, MANAGED_BY, MANAGED_BY_LABEL, annotations::CERT_MANAGER_CERTIFICATE},
     certs::{
         SecretData,
+        bundle::Bundle,
         ca::CA_NAME,
-        key::CertificateWithKey,
+        key::{CertificateWithKey, cas_of_secret},
+        names::ServiceName,
         rotation::state::ALL_KEYS,
         serving_certificate::{CA_CRT, TLS_CRT, TLS_KEY},
     },
@@ -65,6 +68,20 @@ pub(super) fn has_certificate_of_others(secret: &Secret) -> bool {
 /// certificate.
 pub(super) fn is_of_cert_manager(secret: &Secret) -> bool {
     is_annotated_by_cert_manager(secret) && has_certificate_of_others(secret)
+}
+
+/// Returns `ca.crt` of a Secret of cert-manager, if it verifies the certificate for this Service.
+pub(super) fn cas_of_cert_manager(
+    secret: &Secret,
+    service: &ServiceName,
+    now: Timestamp,
+) -> Bundle {
+    let data = secret.data.as_ref();
+    let cas = cas_of_secret(data);
+    let is_usable = is_of_cert_manager(secret)
+        && CertificateWithKey::from_secret(data)
+            .is_ok_and(|certificate| certificate.verify(service, Some(&cas), now).is_ok());
+    if is_usable { cas } else { Bundle::default() }
 }
 
 /// Returns whether cert-manager has written a Secret.

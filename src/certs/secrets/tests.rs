@@ -9,6 +9,7 @@ use proptest::prelude::*;
 use tokio::{task::yield_now, time::sleep};
 
 use super::*;
+use crate::certs::key::CertificateWithKey;
 use crate::{
     certs::{
         SecretData,

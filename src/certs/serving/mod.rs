@@ -72,11 +72,28 @@ impl ServingStore {
     /// Sets the CAs that every live configuration of `service` contains. `None` means that there is
     /// no configuration, or that one has no `caBundle`.
     pub fn update_live_bundle(&self, service: &ServiceName, live: Option<&Bundle>, now: Timestamp) {
+        self.update_live_bundles(service, live.cloned().as_slice(), now);
+    }
+
+    /// Sets the bundles that must each verify the certificate of `service`.
+    pub(crate) fn update_live_bundles(
+        &self,
+        service: &ServiceName,
+        live: &[Bundle],
+        now: Timestamp,
+    ) {
         self.change(now, |slot| {
             if slot.endpoint().service == *service {
-                slot.set_live(live.cloned());
+                slot.set_live_bundles(live.to_vec());
             }
         });
+    }
+
+    /// Returns true if the certificate of `service` is missing or unusable.
+    pub(crate) fn is_broken(&self, service: &ServiceName) -> bool {
+        let slots = self.slots.lock();
+        let mut slots = slots.iter();
+        slots.any(|slot| slot.endpoint().service == *service && slot.is_broken())
     }
 
     /// Follows the serving Secrets until dropped. If the API server does not answer, the

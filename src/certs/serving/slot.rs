@@ -10,8 +10,12 @@ use jiff::Timestamp;
 use crate::{
     base::time::span,
     certs::{
-        SecretData, bundle::Bundle, key::CertificateWithKey, lifetimes::Validity,
-        names::TlsEndpoint, serving_certificate::UnusableCertificate,
+        SecretData,
+        bundle::Bundle,
+        key::{CertificateWithKey, cas_of_secret},
+        lifetimes::Validity,
+        names::TlsEndpoint,
+        serving_certificate::UnusableCertificate,
     },
 };
 
@@ -24,7 +28,7 @@ pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
 pub struct ServingStatus {
     /// The Service and its Secret.
     pub endpoint: TlsEndpoint,
-    /// The validity period of the certificate in use.
+    /// The validity period of the certificate in use, or of the CA that ends its chain earlier.
     pub validity: Option<Validity>,
     /// The reason why the Secret's certificate is not used. An error that ends within some seconds
     /// does not count.
@@ -46,8 +50,12 @@ pub struct ReloadCounts {
 #[derive(Debug)]
 pub struct CertificateSlot {
     endpoint: TlsEndpoint,
-    /// The CAs that every live configuration of the Service contains.
-    live: Option<Bundle>,
+    /// The bundles of the entries that call the Service.
+    live: Vec<Bundle>,
+    /// `ca.crt` of the Secret.
+    of_secret: Bundle,
+    /// The time of the last choice.
+    checked: Timestamp,
     /// The content of the Secret. `None` before the Secret was read.
     offered: Option<Result<CertificateWithKey, UnusableCertificate>>,
     current: Option<CertificateWithKey>,
@@ -69,7 +77,9 @@ impl CertificateSlot {
     pub fn new(endpoint: TlsEndpoint) -> Self {
         Self {
             endpoint,
-            live: None,
+            live: Vec::new(),
+            of_secret: Bundle::default(),
+            checked: Timestamp::MIN,
             offered: None,
             current: None,
             unusable: None,
@@ -94,12 +104,15 @@ impl CertificateSlot {
 
     /// The certificate in use, and why the Secret's certificate is not in use.
     pub fn status(&self) -> ServingStatus {
+        // The CA injector removes an expired CA, which must not make the certificate last longer.
+        let bundles = match self.live.as_slice() {
+            [] => std::slice::from_ref(&self.of_secret),
+            live => live,
+        };
+        let current = self.current.as_ref();
         ServingStatus {
             endpoint: self.endpoint.clone(),
-            validity: self
-                .current
-                .as_ref()
-                .map(|current| current.certificate().validity()),
+            validity: current.map(|current| current.chain().end(bundles, self.checked).validity()),
             unusable: self.unusable().cloned(),
             reloads: self.reloads,
         }
@@ -108,16 +121,29 @@ impl CertificateSlot {
     /// Sets the data of the Secret. `None` means that there is no Secret.
     pub fn set_secret(&mut self, data: Option<&SecretData>) {
         self.offered = Some(CertificateWithKey::from_secret(data));
+        self.of_secret = cas_of_secret(data);
     }
 
     /// Sets the CAs that every live configuration contains. An empty bundle counts as no bundle.
     pub fn set_live(&mut self, live: Option<Bundle>) {
-        self.live = live.filter(|bundle| !bundle.is_empty());
+        self.set_live_bundles(Vec::from_iter(live));
+    }
+
+    /// Sets the bundles that must each verify the certificate. An empty one does not count.
+    pub(super) fn set_live_bundles(&mut self, mut live: Vec<Bundle>) {
+        live.retain(|bundle| !bundle.is_empty());
+        self.live = live;
+    }
+
+    /// Returns true if there is no certificate, or if that of the Secret has stayed unusable.
+    pub(super) fn is_broken(&self) -> bool {
+        self.is_filled() && (self.current.is_none() || self.unusable().is_some())
     }
 
     /// Chooses the certificate again. Returns true if the certificate in use or the error has
     /// changed.
     pub fn choose_again(&mut self, now: Timestamp) -> bool {
+        self.checked = now;
         let Some(offered) = &self.offered else {
             return false;
         };
@@ -162,17 +188,20 @@ impl CertificateSlot {
         now: Timestamp,
     ) -> Result<CertificateWithKey, UnusableCertificate> {
         let offered = offered.clone()?;
-        let verify = |certificate: &CertificateWithKey, bundle| {
-            certificate.verify(&self.endpoint.service, bundle, now)
+        let verify = |certificate: &CertificateWithKey, bundles| {
+            let service = &self.endpoint.service;
+            certificate.chain().verify_with_each(service, bundles, now)
         };
-        let live = self.live.as_ref();
-        if let Err(error) = verify(&offered, live) {
-            let is_better = |current| verify(current, live).is_ok();
+        if let Err(error) = verify(&offered, &self.live) {
+            let is_better = |current| verify(current, &self.live).is_ok();
             if self.is_current(&offered) || self.current.as_ref().is_some_and(is_better) {
                 return Err(error);
             }
             // No certificate works now, but this one works as soon as the bundles contain its CA.
-            verify(&offered, None)?;
+            verify(&offered, &[])?;
+        } else if self.live.is_empty() && self.is_current(&offered) {
+            let of_secret = std::slice::from_ref(&self.of_secret);
+            offered.chain().check_end(of_secret, now)?;
         }
         Ok(offered)
     }

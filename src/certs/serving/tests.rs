@@ -7,7 +7,7 @@ use crate::{
         serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
         testing::{
             HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service,
-            serving_certificate,
+            outlasting_certificate, serving_certificate,
         },
     },
 };
@@ -270,4 +270,26 @@ fn another_chain_of_the_same_certificate_is_served() {
     chain.extend(ca.certificate().to_pem().bytes());
     store.update_secret(OPERATOR, Some(&secret), now());
     assert_eq!(store.pick(None).unwrap().cert.len(), 2);
+}
+
+#[test]
+fn a_certificate_that_outlasts_its_ca_ends_with_the_ca_also_without_a_bundle() {
+    let (ca, certificate) = outlasting_certificate();
+    let end = ca.certificates()[0].validity();
+    for live in [Some(&ca), None] {
+        let store = store();
+        store.update_live_bundle(&operator_service(), live, now());
+        store.update_secret(OPERATOR, Some(&certificate.to_secret(&ca)), now());
+        assert_eq!(store.status()[0].validity, Some(end));
+        assert!(!store.is_broken(&operator_service()));
+
+        let expired = after(end.not_after, HOUR);
+        store.recheck(expired);
+        store.recheck(after(expired, UNUSABLE_GRACE));
+        let status = store.status().remove(0);
+        assert_eq!(status.validity, Some(end));
+        let error = status.unusable.unwrap().to_string();
+        assert!(error.ends_with(&format!("expired at {}", end.not_after)));
+        assert!(store.is_broken(&operator_service()));
+    }
 }

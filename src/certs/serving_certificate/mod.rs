@@ -130,7 +130,78 @@ impl CertificateChain {
         if !self.certificate.can_serve_tls() {
             return Err(UnusableCertificate::NotForServing);
         }
-        bundle.map_or(Ok(()), |bundle| self.check_trust(bundle, now))
+        let Some(bundle) = bundle else {
+            return Ok(());
+        };
+        self.check_trust(bundle, now).map_err(|error| {
+            // The verifier reports an expired CA like an unknown one.
+            let expired = self.check_end(std::slice::from_ref(bundle), now);
+            expired.err().unwrap_or(error)
+        })
+    }
+
+    /// Checks the certificate with each of these bundles. Without a bundle, this checks only the
+    /// name and the dates.
+    pub(crate) fn verify_with_each(
+        &self,
+        service: &ServiceName,
+        bundles: &[Bundle],
+        now: Timestamp,
+    ) -> Result<(), UnusableCertificate> {
+        if bundles.is_empty() {
+            return self.verify(service, None, now);
+        }
+        let mut bundles = bundles.iter();
+        bundles.try_for_each(|bundle| self.verify(service, Some(bundle), now))
+    }
+
+    /// Fails if a CA has ended the chain.
+    pub(crate) fn check_end(
+        &self,
+        bundles: &[Bundle],
+        now: Timestamp,
+    ) -> Result<(), UnusableCertificate> {
+        let last = self.end(bundles, now);
+        let end = last.validity().not_after;
+        if now <= end || *last == self.certificate {
+            return Ok(());
+        }
+        let name = quote(last.common_name());
+        Err(self.not_trusted(&format!("the CA {name} expired at {end}")))
+    }
+
+    /// Returns the certificate whose expiry ends the chain: the serving certificate, an
+    /// intermediate one or a CA. Each bundle must verify the certificate, so the one that ends first
+    /// counts. A bundle without a path to the certificate says nothing about its end.
+    pub(crate) fn end<'a>(&'a self, bundles: &'a [Bundle], now: Timestamp) -> &'a Certificate {
+        let ends = bundles
+            .iter()
+            .filter_map(|bundle| self.end_above(&self.certificate, bundle, now, MAX_PATH));
+        ends.fold(&self.certificate, first_to_expire)
+    }
+
+    /// Returns the certificate that ends the longest-lasting path from `from` to the bundle.
+    fn end_above<'a>(
+        &'a self,
+        from: &'a Certificate,
+        bundle: &'a Bundle,
+        now: Timestamp,
+        steps: usize,
+    ) -> Option<&'a Certificate> {
+        if bundle.has_certificate(from) {
+            return Some(from);
+        }
+        let is_issuer = |ca: &&Certificate| {
+            ca.can_sign() && ca.validity().not_before <= now && *ca != from && from.is_signed_by(ca)
+        };
+        let roots = bundle.certificates().iter().filter(is_issuer);
+        let intermediates = self.intermediates.iter().filter(is_issuer);
+        let above = intermediates
+            .filter_map(|next| self.end_above(next, bundle, now, steps.checked_sub(1)?));
+        let longest = roots
+            .chain(above)
+            .max_by_key(|ca| ca.validity().not_after)?;
+        Some(first_to_expire(from, longest))
     }
 
     fn check_name(&self, name: &str) -> Result<(), UnusableCertificate> {
@@ -226,6 +297,11 @@ impl CertificateChain {
             reason: reason.to_owned(),
         }
     }
+}
+
+/// Returns `one`, unless `other` expires earlier.
+fn first_to_expire<'a>(one: &'a Certificate, other: &'a Certificate) -> &'a Certificate {
+    std::cmp::min_by_key(one, other, |it| it.validity().not_after)
 }
 
 #[cfg(test)]

@@ -142,17 +142,17 @@ fn an_anchor_must_be_in_date_and_be_allowed_to_sign() {
     old.not_after = OffsetDateTime::from_unix_timestamp(now().as_second() - 1).unwrap();
     let mut plain = params("no CA bit");
     plain.is_ca = IsCa::NoCa;
-    for anchor in [old, plain] {
+    for (anchor, reason) in [
+        (old, "the CA \"old\" expired at"),
+        (plain, "valid now and can sign"),
+    ] {
         let anchor = CertifiedIssuer::self_signed(anchor, KeyPair::generate().unwrap()).unwrap();
         let key = KeyPair::generate().unwrap();
         let leaf = params("leaf").signed_by(&key, &anchor).unwrap().pem();
         let bundle = Bundle::from_pem(anchor.pem().as_bytes()).unwrap();
         let key = PrivateKey::new(key.serialize_pem());
         let error = check(&leaf, &key, &bundle).unwrap_err();
-        assert!(
-            error.to_string().contains("valid now and can sign"),
-            "{error}"
-        );
+        assert!(error.to_string().contains(reason), "{error}");
     }
 }
 
@@ -237,4 +237,71 @@ fn a_certificate_expires_right_after_its_last_second() {
     assert_eq!(verify(end), Ok(()));
     let past = after(end, Duration::from_millis(1));
     assert_eq!(verify(past), Err(UnusableCertificate::Expired(end)));
+}
+
+/// Returns the parameters of a CA that is valid between these hours from now.
+fn ca_between(name: &str, first: i64, last: i64) -> CertificateParams {
+    let hour = |hours: i64| OffsetDateTime::from_unix_timestamp(now().as_second() + hours * 3600);
+    let mut params = ca_params(name);
+    params.not_before = hour(first).unwrap();
+    params.not_after = hour(last).unwrap();
+    params
+}
+
+#[test]
+fn a_certificate_ends_with_the_chain_that_lasts_longest() {
+    let root_key = KeyPair::generate().unwrap();
+    // A renewed CA has the name and the key of the old one.
+    let root = |first, last| ca_between("root", first, last).self_signed(&root_key);
+    let bundle = |hours: &[(i64, i64)]| {
+        let cas = hours.iter().map(|(first, last)| root(*first, *last));
+        let pem: String = cas.map(|ca| ca.unwrap().pem()).collect();
+        Bundle::from_live(pem.as_bytes())
+    };
+    let root_params = ca_between("root", -1, 5);
+    let issuer = rcgen::Issuer::from_params(&root_params, &root_key);
+    let middle_key = KeyPair::generate().unwrap();
+    let chain = |middle_end, own_end| {
+        let middle = ca_between("middle", -1, middle_end);
+        let mut own = ca_between("own", -1, own_end);
+        own.is_ca = IsCa::NoCa;
+        let key = KeyPair::generate().unwrap();
+        let own = own.signed_by(&key, &rcgen::Issuer::from_params(&middle, &middle_key));
+        let pem = own.unwrap().pem() + &middle.signed_by(&middle_key, &issuer).unwrap().pem();
+        CertificateChain::new(Bundle::from_live(pem.as_bytes()).certificates().to_vec()).unwrap()
+    };
+    let unrelated: Bundle = [ca().certificate().clone()].into_iter().collect();
+    for (chain, bundles, name, hours) in [
+        (chain(20, 10), vec![bundle(&[(-1, 5)])], "root", 5),
+        (chain(3, 10), vec![bundle(&[(-1, 5)])], "middle", 3),
+        (chain(20, 5), vec![bundle(&[(-1, 5)])], "own", 5),
+        (chain(20, 10), vec![bundle(&[(-1, 5), (-1, 8)])], "root", 8),
+        (chain(20, 10), vec![bundle(&[(-1, 50), (-1, 5)])], "own", 10),
+        // This CA does not verify the certificate yet.
+        (chain(20, 10), vec![bundle(&[(-1, 5), (7, 50)])], "root", 5),
+        // One entry of the webhook configuration lacks the renewed CA.
+        (
+            chain(20, 10),
+            vec![bundle(&[(-1, 50)]), bundle(&[(-1, 5)])],
+            "root",
+            5,
+        ),
+        (chain(20, 10), vec![unrelated], "own", 10),
+        (chain(20, 10), Vec::new(), "own", 10),
+    ] {
+        let last = chain.end(&bundles, now());
+        let end = after(now(), hours * HOUR);
+        assert_eq!((last.common_name(), last.validity().not_after), (name, end));
+        if name != "own" {
+            let service = operator_service();
+            assert_eq!(
+                chain.verify_with_each(&service, &bundles[..1], now()),
+                Ok(())
+            );
+            let later = after(end, Duration::from_secs(1));
+            let error = chain.verify_with_each(&service, &bundles, later);
+            let error = error.unwrap_err().to_string();
+            assert!(error.ends_with(&format!("expired at {end}")), "{error}");
+        }
+    }
 }

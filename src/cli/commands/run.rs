@@ -75,7 +75,9 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         let namespace = &settings.process.namespace;
         let durations = settings.leader_election;
         let account = lease::service_account(client.clone(), namespace).await;
-        Elector::new(client.clone(), namespace, identity.clone(), durations).owned_by(account)
+        Elector::new(client.clone(), namespace, identity.clone(), durations)
+            .owned_by(account)
+            .with_standing(serving.standing(settings.certificate_mode()))
     } else {
         Elector::without_election()
     };
@@ -88,6 +90,7 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         metrics,
         tls,
         readiness,
+        ..
     } = serving;
     let caches = process.stores.caches.clone();
     if settings.components.cluster_type == ClusterType::OpenShift {

@@ -12,6 +12,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use super::report::KeyReport;
 use crate::{
     api::{SriovOperatorConfigSpec, condition_message::invalid_secret},
+    base::time,
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
@@ -232,10 +233,10 @@ impl CertificateReconciler {
                 continue;
             };
             let meanwhile = match status.validity {
-                Some(Validity { not_after, .. }) => {
+                Some(Validity { not_after, .. }) if time::now() <= not_after => {
                     format!("the previous certificate stays in use until {not_after}")
                 }
-                None => "no other certificate exists".to_owned(),
+                _ => "no other certificate exists".to_owned(),
             };
             report.add_warning(invalid_secret(
                 &status.endpoint.secret,

@@ -85,10 +85,10 @@ impl ComponentDeployer {
             self.events
                 .record_component(config, component, is_enabled, has_changed);
         }
-        let result = if report.is_ready() {
-            "success"
-        } else {
+        let result = if report.has_failed() {
             "error"
+        } else {
+            "success"
         };
         let metrics = &self.context.metrics;
         let time = metrics
@@ -143,10 +143,10 @@ impl ComponentDeployer {
         {
             extend_plugin_volume(&mut rendered.objects);
         }
-        if let DesiredComponent::On(rendered) = &mut desired
-            && !self.context.published.has_required_entry()
-        {
-            rendered.introduce_required_entry();
+        if let DesiredComponent::On(rendered) = &mut desired {
+            rendered.ignore_entries_without_bundle(|configuration, entry| {
+                self.webhooks.has_live_bundle(configuration, entry)
+            });
         }
         Ok(desired)
     }
@@ -183,7 +183,7 @@ impl ComponentDeployer {
         if let Some(pause) = webhook.requeue_after {
             report.requeue_within(pause);
         }
-        if let Some(error) = &webhook.removal_error {
+        if let Some(error) = &webhook.bundle_error {
             report.add_warning(format!("{component}: {error}"));
         }
         if let Some(note) = &webhook.unreachable {

@@ -27,6 +27,8 @@ pub(crate) struct KeyReport {
     errors: Vec<String>,
     /// Those of the errors that are planned waits for a CA bundle.
     settling: Vec<String>,
+    /// True if one of the errors is no wait.
+    has_failure: bool,
     unsupported: Option<String>,
     warnings: Vec<String>,
     conflicts: Vec<String>,
@@ -43,12 +45,14 @@ impl KeyReport {
 
     /// Adds an error that lasts until somebody changes something. A watch shows the change.
     pub(crate) fn add_lasting_error(&mut self, subject: impl Display, error: impl Display) {
+        self.has_failure = true;
         push(&mut self.errors, condition_message::entry(subject, error));
     }
 
     /// Adds something that is missing and that a watch will show.
     pub(crate) fn wait_for(&mut self, subject: impl Display, missing: impl Display) {
-        self.add_lasting_error(subject, format!("waiting for {missing}"));
+        let text = condition_message::entry(subject, format!("waiting for {missing}"));
+        push(&mut self.errors, text);
     }
 
     /// Adds the planned wait until every API server knows a CA bundle.
@@ -115,7 +119,13 @@ impl KeyReport {
         if let Some(pause) = other.requeue_after {
             self.requeue_within(pause);
         }
+        self.has_failure |= other.has_failure;
         self.has_to_retry |= other.has_to_retry;
+    }
+
+    /// Returns whether something has failed. A wait is no failure.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failure || self.unsupported.is_some()
     }
 
     /// Returns whether there is no error.
@@ -252,5 +262,10 @@ mod tests {
             report.readiness(),
             ConfigReadiness::Failed("a: waiting for x; b: waiting for y".into())
         );
+        assert!(!report.has_failed());
+        let mut failed = KeyReport::default();
+        failed.add_lasting_error("c", "z");
+        report.merge(failed);
+        assert!(report.has_failed());
     }
 }

@@ -11,7 +11,7 @@ use crate::api::{annotations::INJECT_SERVICE_CA, webhook_test::is_test_entry};
 /// A live webhook configuration. Its test entry does not count, because it admits no object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveWebhookConfiguration {
-    /// The `caBundle` of its webhooks. `None` if one of them has no bundle.
+    /// The `caBundle` of its first webhook, which is the main entry.
     pub ca_bundle: Option<Vec<u8>>,
     /// True if the operator has written every bundle, and nobody has changed one since.
     pub is_own: bool,
@@ -43,9 +43,8 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
             .ok()
             .filter(|bundle| !bundle.is_empty())
     };
-    let bundles: Option<Vec<Vec<u8>>> = webhooks.iter().copied().map(bundle).collect();
     LiveWebhookConfiguration {
-        ca_bundle: bundles.and_then(|bundles| bundles.into_iter().next()),
+        ca_bundle: webhooks.first().copied().and_then(bundle),
         is_own: webhooks
             .iter()
             .all(|webhook| has_own_bundle(object, &webhook["name"])),
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_without_a_bundle_on_every_webhook_has_none() {
+    fn a_configuration_has_the_bundle_of_its_main_entry() {
         let with =
             json!({"name": "a", "failurePolicy": "Ignore", "clientConfig": {"caBundle": "YQ=="}});
         let without = json!({"name": "b", "clientConfig": {"caBundle": ""}});
@@ -145,7 +144,8 @@ mod tests {
         let annotations = asking.metadata.annotations.get_or_insert_default();
         annotations.insert(INJECT_SERVICE_CA.into(), "true".into());
         assert!(decode(&asking).asks_service_ca);
-        assert_eq!(read(json!([with, without])).ca_bundle, None);
+        assert_eq!(read(json!([with, without])).ca_bundle, Some(b"a".to_vec()));
+        assert_eq!(read(json!([without, with])).ca_bundle, None);
         assert!(!read(json!([without, with])).ignores_failures);
         // After an upgrade, another issuer has not filled the new test entry yet.
         let test_entry = json!({"name": "dry-run.a", "failurePolicy": "Fail"});

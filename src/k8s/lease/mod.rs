@@ -8,6 +8,7 @@
 //! expires.
 
 mod election;
+mod succession;
 #[cfg(test)]
 mod tests;
 
@@ -30,7 +31,11 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-use self::election::{Election, ElectionStep};
+pub(crate) use self::succession::Standing;
+use self::{
+    election::{Election, ElectionStep},
+    succession::Successor,
+};
 use super::{
     cache::{Cache, from_json},
     call::{CallError, call, call_within},
@@ -78,6 +83,7 @@ impl Elector {
             cache,
             election: Election::new(identity, durations),
             account: None,
+            standing: Box::new(|| None),
             has_failed: false,
             has_written: false,
         };
@@ -93,6 +99,19 @@ impl Elector {
     pub fn owned_by(mut self, account: Option<OwnerReference>) -> Self {
         if let Some((candidate, _)) = &mut self.candidate {
             candidate.account = account;
+        }
+        self
+    }
+
+    /// Lets a leader with a fault pass the Lease to a replica of a higher rank. `standing` returns
+    /// `None` while this replica has no fault.
+    #[must_use]
+    pub(crate) fn with_standing(
+        mut self,
+        standing: impl Fn() -> Option<Standing> + Send + Sync + 'static,
+    ) -> Self {
+        if let Some((candidate, _)) = &mut self.candidate {
+            candidate.standing = Box::new(standing);
         }
         self
     }
@@ -134,6 +153,7 @@ struct LeaseCandidate {
     cache: Cache<Lease>,
     election: Election,
     account: Option<OwnerReference>,
+    standing: Box<dyn Fn() -> Option<Standing> + Send + Sync>,
     /// The last request has failed. Only the first failure in a row is a warning.
     has_failed: bool,
     /// This replica has written the Lease, and may hold it.
@@ -146,6 +166,8 @@ impl LeaseCandidate {
         let patience = self.election.retry_period();
         let mut release_by = None;
         while release_by.is_none() {
+            // Each renewal wakes each replica, so the standing needs no timer.
+            self.election.record_standing((self.standing)());
             match self.election.next(Instant::now().into_std()) {
                 ElectionStep::Wait(until) => tokio::select! {
                     () = shutdown.cancelled() => release_by = Some(Instant::now() + patience),
@@ -208,6 +230,8 @@ impl LeaseCandidate {
                 Ok(())
             }
             ElectionStep::Read => self.read().await,
+            ElectionStep::HandOver => self.replace(self.election.hand_over(time::now())).await,
+            ElectionStep::Offer => self.replace(self.election.offer()).await,
             ElectionStep::Create | ElectionStep::Take | ElectionStep::Renew => {
                 self.write(step, asked).await
             }
@@ -233,6 +257,30 @@ impl LeaseCandidate {
         Ok(())
     }
 
+    /// Writes a Lease that does not make this replica the leader.
+    async fn replace(&mut self, lease: Option<Lease>) -> Result<(), CallError> {
+        let Some(lease) = lease else {
+            return Ok(());
+        };
+        let params = PostParams::default();
+        let written = self.api.replace(LEASE_NAME, &params, &lease);
+        match call_within(self.time_limit(), "write", LEASE, written).await {
+            Ok(lease) => {
+                let successor = Successor::read(&lease).map(|it| it.identity);
+                self.cache.record_write(&lease);
+                self.election
+                    .record_lease(Some(lease), Instant::now().into_std());
+                let holder = self.election.holder();
+                info!(holder, successor, "changed the succession of the Lease");
+            }
+            Err(error) if error.is_outdated() => self.read().await?,
+            Err(error) => return Err(error),
+        }
+        // If something reverts the write, the next attempt must not follow at once.
+        self.election.fail(Instant::now().into_std());
+        Ok(())
+    }
+
     /// Makes this replica the holder, or renews the Lease.
     async fn write(&mut self, step: ElectionStep, asked: Instant) -> Result<(), CallError> {
         self.has_written = true;
@@ -243,6 +291,10 @@ impl LeaseCandidate {
         };
         let mut lease = known.cloned().unwrap_or_default();
         lease.spec = Some(self.election.claim(time::now()));
+        if step == ElectionStep::Take {
+            // The named replica may be this one, or gone. Another one repeats its offer.
+            Successor::write(None, &mut lease);
+        }
         if let Some(account) = &self.account {
             lease.metadata.owner_references = Some(vec![account.clone()]);
         }

@@ -23,7 +23,18 @@ struct Replica {
 
 impl Replica {
     fn start(api: &FakeApi, identity: &str) -> Self {
-        let elector = Elector::new(api.client(), "ns", identity.to_owned(), DURATIONS);
+        Self::with_standing(api, identity, None)
+    }
+
+    /// Starts a replica with a fault.
+    fn with_rank(api: &FakeApi, identity: &str, rank: usize) -> Self {
+        let can_repair = rank > 0;
+        Self::with_standing(api, identity, Some(Standing { rank, can_repair }))
+    }
+
+    fn with_standing(api: &FakeApi, identity: &str, standing: Option<Standing>) -> Self {
+        let elector = Elector::new(api.client(), "ns", identity.to_owned(), DURATIONS)
+            .with_standing(move || standing);
         let leadership = elector.leadership();
         let shutdown = CancellationToken::new();
         let task = tokio::spawn(elector.run(shutdown.clone()));
@@ -253,4 +264,56 @@ fn a_lease_is_held_until_it_expires() {
         assert_eq!(found.as_deref(), expected, "{holder} {renewed}");
     }
     assert_eq!(current_holder(&Lease::default(), now), None);
+}
+
+fn transitions(api: &FakeApi) -> serde_json::Value {
+    api.get(LEASES, LEASE_NAME).expect("a Lease")["spec"]["leaseTransitions"].clone()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_with_a_fault_passes_the_lease_only_to_a_higher_rank() {
+    for rank in [0, 2] {
+        let api = FakeApi::default();
+        let mut old = Replica::with_rank(&api, "old", rank);
+        old.until(Leadership::Leading).await;
+        let equal = Replica::with_rank(&api, "equal", rank);
+        sleep(Duration::from_secs(600)).await;
+        assert!(old.is_leader());
+        assert_eq!(transitions(&api), 0);
+
+        let mut new = Replica::with_rank(&api, "new", 4);
+        let took = new.until(Leadership::Leading).await;
+        assert!(!old.is_leader() && !equal.is_leader());
+        assert!(took < DURATIONS.renew_deadline, "{took:?}");
+        sleep(Duration::from_secs(600)).await;
+        assert!(new.is_leader());
+        assert_eq!(transitions(&api), 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_without_a_fault_keeps_the_lease() {
+    let api = FakeApi::default();
+    let mut old = Replica::start(&api, "old");
+    old.until(Leadership::Leading).await;
+    let new = Replica::with_rank(&api, "new", 4);
+    sleep(Duration::from_secs(600)).await;
+    assert!(old.is_leader() && !new.is_leader());
+    assert_eq!(transitions(&api), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_lease_returns_from_a_successor_that_is_gone() {
+    let api = FakeApi::default();
+    let mut old = Replica::with_rank(&api, "old", 0);
+    old.until(Leadership::Leading).await;
+    let mut lease = api.get(LEASES, LEASE_NAME).expect("a Lease");
+    let gone = json!({"identity": "gone", "rank": 4}).to_string();
+    lease["metadata"]["annotations"] = json!({crate::api::annotations::SUCCESSOR: gone});
+    api.put(LEASES, lease);
+    old.until(Leadership::Following).await;
+    old.until(Leadership::Leading).await;
+    sleep(Duration::from_secs(600)).await;
+    assert!(old.is_leader());
+    assert_eq!(transitions(&api), 2);
 }

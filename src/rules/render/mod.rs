@@ -27,7 +27,7 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::model::NamespaceSummary;
-use crate::api::RESERVED_CPUS;
+use crate::api::{RESERVED_CPUS, webhook_test::is_test_entry};
 pub use catalog::{
     CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
     INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
@@ -61,17 +61,23 @@ pub struct RenderedComponent {
 }
 
 impl RenderedComponent {
-    /// Prepares the first apply of the entry of `--require-injector`. If another issuer writes its
-    /// `caBundle`, each call fails until then, so the entry begins with `Ignore`.
-    pub(crate) fn introduce_required_entry(&mut self) {
+    /// Makes the API server ignore each entry that will have no `caBundle` after the apply, because
+    /// each of its calls fails. `has_live_bundle` gets the configuration and the name of the entry.
+    /// The test entry keeps its policy, so that it reports the failure.
+    pub(crate) fn ignore_entries_without_bundle(
+        &mut self,
+        has_live_bundle: impl Fn(&Value, &Value) -> bool,
+    ) {
         for object in &mut self.objects {
-            let Some(Value::Array(entries)) = object.get_mut("webhooks") else {
-                continue;
+            let entries = object["webhooks"].as_array().into_iter().flatten();
+            let lacks_bundle = |entry: &Value| {
+                entry["clientConfig"]["caBundle"].is_null()
+                    && !is_test_entry(entry)
+                    && !has_live_bundle(object, &entry["name"])
             };
-            for entry in entries {
-                if entry["name"] == REQUIRED_ENTRY && entry["clientConfig"]["caBundle"].is_null() {
-                    entry["failurePolicy"] = json!("Ignore");
-                }
+            let ignored: Vec<bool> = entries.map(lacks_bundle).collect();
+            for (index, _) in ignored.iter().enumerate().filter(|(_, it)| **it) {
+                object["webhooks"][index]["failurePolicy"] = json!("Ignore");
             }
         }
     }

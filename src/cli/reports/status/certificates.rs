@@ -4,16 +4,13 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
 use serde::Serialize;
 
-use super::{
-    components::is_enabled,
-    gather::StatusObjects,
-    webhooks::{ca_bundle, common_name},
-};
+use super::{components::is_enabled, gather::StatusObjects, webhooks::common_name};
 use crate::{
     api::CA_SECRET,
     certs::{
         bundle::Bundle,
-        key::CertificateWithKey,
+        entries::WebhookEntries,
+        key::{CertificateWithKey, cas_of_secret},
         names::{TlsEndpoint, endpoints},
         published::WebhookConfiguration,
         serving_certificate::{CA_CRT, TLS_CRT},
@@ -35,7 +32,11 @@ pub(crate) struct CertificateStatus {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct CertificateDetails {
     pub(super) issuer: String,
+    /// The end of the certificate, or that of a CA of its chain if it is earlier.
     pub(crate) expires: Option<Timestamp>,
+    /// The name of the CA, if it ends the chain.
+    #[serde(skip)]
+    pub(crate) expiring_ca: Option<String>,
     /// The time when the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,
     /// The reason why the API server does not accept the certificate.
@@ -85,20 +86,9 @@ pub(crate) fn mode(gathered: &StatusObjects) -> &'static str {
 pub(crate) fn all(gathered: &StatusObjects) -> Vec<CertificateStatus> {
     let names = &gathered.secret_names;
     let [operator, injector] = endpoints(&gathered.namespace, &names.operator, &names.injector);
-    let operator_webhook = WebhookConfiguration::OperatorValidating;
     let mut certificates = vec![
-        serving(
-            gathered,
-            &operator,
-            Component::OperatorWebhook,
-            operator_webhook,
-        ),
-        serving(
-            gathered,
-            &injector,
-            Component::Injector,
-            WebhookConfiguration::Injector,
-        ),
+        serving(gathered, &operator, Component::OperatorWebhook),
+        serving(gathered, &injector, Component::Injector),
     ];
     let ca = gathered.secrets.get(CA_SECRET).and_then(Readable::read);
     if let Some(Some(ca)) = ca {
@@ -115,14 +105,19 @@ fn serving(
     gathered: &StatusObjects,
     endpoint: &TlsEndpoint,
     component: Component,
-    configuration: WebhookConfiguration,
 ) -> CertificateStatus {
-    let live = gathered
-        .configurations
-        .get(&configuration)
-        .and_then(|live| live.read()?.as_ref());
-    let bundle = live.map(ca_bundle);
-    let details = |secret: &Secret| details(secret, endpoint, bundle.as_ref(), gathered.now);
+    let live: Vec<WebhookEntries<'_>> = WebhookConfiguration::ALL
+        .iter()
+        .filter(|configuration| configuration.component() == component)
+        .filter_map(|configuration| gathered.configurations.get(configuration)?.read()?.as_ref())
+        .map(|live| WebhookEntries(&live["webhooks"]))
+        .collect();
+    let mut bundles = WebhookEntries::bundles(live.iter().copied());
+    if bundles.is_empty() && !live.is_empty() {
+        // The API server accepts no certificate.
+        bundles.push(Bundle::default());
+    }
+    let details = |secret: &Secret| details(secret, endpoint, &bundles, gathered.now);
     let secret = find(&gathered.secrets, &endpoint.secret);
     CertificateStatus {
         secret: endpoint.secret.clone(),
@@ -140,6 +135,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
     Some(CertificateDetails {
         issuer: common_name(ca.common_name()),
         expires: Some(validity.not_after),
+        expiring_ca: None,
         renewal: Some(validity.renew_at()),
         error: is_expired.then(|| "the CA certificate is out of date".to_owned()),
         shared_issuer: None,
@@ -150,7 +146,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
 fn details(
     secret: &Secret,
     endpoint: &TlsEndpoint,
-    bundle: Option<&Bundle>,
+    bundles: &[Bundle],
     now: Timestamp,
 ) -> CertificateDetails {
     let data = secret.data.clone().unwrap_or_default();
@@ -164,11 +160,19 @@ fn details(
         }
     };
     let certificate = serving.certificate();
-    let verified = serving.verify(&endpoint.service, bundle, now);
+    let chain = serving.chain();
+    let of_secret = [cas_of_secret(Some(&data))];
+    let has_cas = bundles.iter().any(|bundle| !bundle.is_empty());
+    let cas = if has_cas { bundles } else { &of_secret };
+    let last = chain.end(cas, now);
+    let verified = chain
+        .check_end(cas, now)
+        .and_then(|()| chain.verify_with_each(&endpoint.service, bundles, now));
     CertificateDetails {
         issuer: common_name(certificate.issuer_common_name()),
-        expires: Some(certificate.validity().not_after),
-        renewal: Some(certificate.validity().renew_at()),
+        expires: Some(last.validity().not_after),
+        expiring_ca: (last != certificate).then(|| common_name(last.common_name())),
+        renewal: Some(last.validity().renew_at()),
         error: verified.err().map(|error| error.to_string()),
         shared_issuer: find_shared_issuer(secret),
     }
@@ -189,6 +193,30 @@ fn find_shared_issuer(secret: &Secret) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        base::time::after,
+        certs::testing::{self, HOUR, now, outlasting_certificate},
+    };
+
+    #[test]
+    fn a_certificate_expires_with_its_ca() {
+        let (ca, certificate) = outlasting_certificate();
+        let secret = Secret {
+            data: Some(certificate.to_secret(&ca)),
+            ..Secret::default()
+        };
+        let endpoint = &testing::endpoints()[0];
+        let end = ca.certificates()[0].validity();
+        for bundles in [vec![ca.clone()], Vec::new()] {
+            let before = details(&secret, endpoint, &bundles, now());
+            assert_eq!(before.expires, Some(end.not_after));
+            assert_eq!(before.renewal, Some(end.renew_at()));
+            assert_eq!(before.expiring_ca.as_deref(), Some("short-lived"));
+            assert_eq!(before.error, None);
+            let later = details(&secret, endpoint, &bundles, after(end.not_after, HOUR));
+            assert!(later.error.unwrap().contains("expired at"));
+        }
+    }
 
     #[test]
     fn the_error_also_has_its_former_name() {

@@ -4,6 +4,7 @@
 //! - A webhook configuration is created after a call through the Service has succeeded.
 //! - `caBundle` contains every CA that a certificate in use may need, see [`registration`]. This
 //!   covers a change of the issuer.
+//! - An entry without a `caBundle` gets one at once, see [`bundle_patches`].
 //! - The Service changes when the new backend can answer, see [`backend`]. This covers a change of
 //!   the backend and of the port.
 //! - A dry run proves that the API server reaches a registered webhook, see [`tester`].
@@ -11,8 +12,8 @@
 //! Caches show the live objects. So if nothing changes, this sends no request.
 
 mod backend;
+mod bundle_patches;
 mod creation;
-mod old_cas;
 mod plan;
 mod registration;
 mod state;
@@ -21,12 +22,13 @@ mod tester;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use serde_json::Value;
 use tokio::time::Instant;
-use tracing::{info, warn};
+use tracing::info;
 
 use self::{
     backend::{Backends, LiveService},
-    plan::BackendStep,
+    plan::{BackendStep, find_configuration},
     registration::DeployedWebhook,
     state::WebhookState,
     tester::TestSubject,
@@ -40,11 +42,13 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     certs::{
         bundle::Bundle,
+        entries::WebhookEntries,
         names::{self, TlsEndpoint},
         published::WebhookConfiguration,
         webhook_test::WebhookTest,
     },
     controllers::{ControllerContext, ControllerInputs},
+    k8s::apply::ObjectRef,
     rules::render::Component,
     settings::CertificateMode,
 };
@@ -52,8 +56,6 @@ use crate::{
 /// The pause between two calls through the Service, and between two checks if this process is
 /// ready.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
-/// The pause after a failed attempt to remove a CA from the bundle of another issuer.
-const REMOVAL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct WebhookPlanner {
@@ -113,6 +115,10 @@ impl WebhookPlanner {
                 WebhookConfiguration::OF_OPERATOR,
             ),
         };
+        let mut plan = WebhookPlan::default();
+        if let CaBundle::Others(of_issuer) = ca_bundle {
+            self.fill_bundles(component, of_issuer, &mut plan).await;
+        }
         let published = &self.context.published;
         let live: Vec<_> = configurations
             .iter()
@@ -126,14 +132,23 @@ impl WebhookPlanner {
             live: live
                 .map(|(configuration, live)| (*configuration, live.as_deref()))
                 .collect(),
+            live_bundles: published.bundles(configurations),
             certificate: self.context.serving.certificate(&endpoint.service),
             now: time::now(),
         };
         let state = self.states.lock().remove(&component);
         let mut state = state.unwrap_or_else(|| WebhookState::new(&webhook));
-        let plan = self.plan_webhook(&webhook, &mut state).await;
+        self.plan_webhook(&webhook, &mut state, &mut plan).await;
         self.states.lock().insert(component, state);
         Some(plan)
+    }
+
+    /// Returns true if an entry of a rendered webhook configuration has a live `caBundle`.
+    pub(crate) fn has_live_bundle(&self, rendered: &Value, entry: &Value) -> bool {
+        ObjectRef::of(rendered)
+            .ok()
+            .and_then(|object| self.context.published.object(find_configuration(&object)?))
+            .is_some_and(|live| WebhookEntries(live.webhooks()).has_bundle(entry))
     }
 
     /// Forgets a webhook, because the config disables it or is deleted.
@@ -183,8 +198,8 @@ impl WebhookPlanner {
         &self,
         webhook: &DeployedWebhook<'_>,
         state: &mut WebhookState,
-    ) -> WebhookPlan {
-        let mut plan = WebhookPlan::default();
+        plan: &mut WebhookPlan,
+    ) {
         if self.backends.has_no_node(webhook.component) {
             plan.wait_for("a node for its DaemonSet, whose tolerations --daemon-sets can extend");
         }
@@ -206,45 +221,15 @@ impl WebhookPlanner {
                 &certificate_check,
                 settles_in,
                 state,
-                &mut plan,
+                plan,
             )
             .await;
         } else {
-            let moved_for = state.moved_at.map(|at| at.elapsed());
-            let remaining =
-                |time: Duration| moved_for.map_or(Duration::ZERO, |past| time.saturating_sub(past));
-            // Other replicas can still serve a certificate of the earlier issuer.
-            let rest = settles_in.map(|rest| rest.max(remaining(settle_time)));
-            let mut old_backend_ends_in = remaining(self.context.settings.process.shutdown_delay);
-            if let Some(rest) = rest
-                && !inherited.is_empty()
-            {
-                if !rest.is_zero() {
-                    plan.requeue_within(rest);
-                } else if let Err(error) = self.remove_cas(webhook, &inherited).await {
-                    warn!(%error, "failed to remove an old CA from caBundle");
-                    plan.requeue_within(REMOVAL_INTERVAL);
-                    if !error.is_outdated() {
-                        plan.removal_error = Some(error.to_string());
-                    }
-                } else {
-                    inherited = Bundle::default();
-                    state.published = Bundle::default();
-                    // An API server keeps its connections to the old backend until the bundle
-                    // changes.
-                    state.moved_at = Some(Instant::now());
-                    old_backend_ends_in = self.context.settings.process.shutdown_delay;
-                }
-            }
-            if !old_backend_ends_in.is_zero() {
-                plan.requeue_within(old_backend_ends_in);
-            }
-            if !(old_backend_ends_in.is_zero() && inherited.is_empty()) {
-                plan.step = BackendStep::Moved;
-            }
+            self.plan_end_of_migration(webhook, &mut inherited, settles_in, state, plan)
+                .await;
         }
 
-        self.plan_creation(webhook, service, &certificate_check, state, &mut plan)
+        self.plan_creation(webhook, service, &certificate_check, state, plan)
             .await;
         let is_working = certificate_check.is_ok() && state.is_reachable;
         for (configuration, _) in &webhook.live {
@@ -267,7 +252,46 @@ impl WebhookPlanner {
         if let Err(missing) = certificate_check {
             plan.wait_for(missing);
         }
-        plan
+    }
+
+    /// Plans the last steps of a change, once the wanted backend answers. Removes the `inherited`
+    /// CAs when no replica needs them, and keeps an old backend for its last calls.
+    async fn plan_end_of_migration(
+        &self,
+        webhook: &DeployedWebhook<'_>,
+        inherited: &mut Bundle,
+        settles_in: Option<Duration>,
+        state: &mut WebhookState,
+        plan: &mut WebhookPlan,
+    ) {
+        let settings = &self.context.settings;
+        let moved_for = state.moved_at.map(|at| at.elapsed());
+        let remaining =
+            |time: Duration| moved_for.map_or(Duration::ZERO, |past| time.saturating_sub(past));
+        // Other replicas can still serve a certificate of the earlier issuer.
+        let rest = settles_in.map(|rest| rest.max(remaining(settings.lifetimes.settle_time)));
+        let mut old_backend_ends_in = remaining(settings.process.shutdown_delay);
+        if let Some(rest) = rest
+            && !inherited.is_empty()
+        {
+            // If the operator writes the bundles, the next apply removes the CAs.
+            let is_own = webhook.ca_bundle.is_own();
+            if !rest.is_zero() {
+                plan.requeue_within(rest);
+            } else if is_own || self.remove_cas(webhook.component, inherited, plan).await {
+                *inherited = Bundle::default();
+                state.published = Bundle::default();
+                // An API server keeps its connections to the old backend until the bundle changes.
+                state.moved_at = Some(Instant::now());
+                old_backend_ends_in = settings.process.shutdown_delay;
+            }
+        }
+        if !old_backend_ends_in.is_zero() {
+            plan.requeue_within(old_backend_ends_in);
+        }
+        if !(old_backend_ends_in.is_zero() && inherited.is_empty()) {
+            plan.step = BackendStep::Moved;
+        }
     }
 
     /// Plans the change from another backend to the wanted one.

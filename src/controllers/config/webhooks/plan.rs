@@ -26,8 +26,9 @@ pub(crate) struct WebhookPlan {
     pub(crate) requeue_after: Option<Duration>,
     /// A warning if the operator could not call the webhook and registers it anyway.
     pub(crate) unreachable: Option<String>,
-    /// The error of the removal of an old CA, for the condition `Degraded`.
-    pub(crate) removal_error: Option<String>,
+    /// The error of a patch of the bundles that another issuer writes, for the condition
+    /// `Degraded`.
+    pub(crate) bundle_error: Option<String>,
 }
 
 /// The step of a change to another backend.
@@ -82,7 +83,7 @@ impl WebhookPlan {
     }
 }
 
-fn find_configuration(object: &ObjectRef) -> Option<WebhookConfiguration> {
+pub(super) fn find_configuration(object: &ObjectRef) -> Option<WebhookConfiguration> {
     WebhookConfiguration::ALL
         .into_iter()
         .find(|one| one.name() == object.name && one.kind() == object.kind)

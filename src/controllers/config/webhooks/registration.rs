@@ -26,6 +26,8 @@ pub(super) struct DeployedWebhook<'a> {
     pub(super) endpoint: &'a TlsEndpoint,
     pub(super) ca_bundle: &'a CaBundle,
     pub(super) live: Vec<(WebhookConfiguration, Option<&'a LiveWebhookConfiguration>)>,
+    /// The bundles of the entries of the live configurations.
+    pub(super) live_bundles: Vec<Bundle>,
     pub(super) certificate: Option<CertificateWithKey>,
     pub(super) now: Timestamp,
 }
@@ -67,7 +69,17 @@ impl<'a> DeployedWebhook<'a> {
     pub(super) fn inherited_cas(&self, published: &Bundle) -> Bundle {
         match self.ca_bundle {
             CaBundle::Own(bundle) => published.without(bundle).unexpired(self.now),
-            CaBundle::Others(_) => published.clone(),
+            // The CA injector can write a removed CA again from its cache, also into one entry.
+            CaBundle::Others(_) => {
+                let live = self.live_bundles.iter().flat_map(Bundle::certificates);
+                let own = live.filter(|ca| ca.common_name() == CA_NAME);
+                published
+                    .certificates()
+                    .iter()
+                    .chain(own)
+                    .cloned()
+                    .collect()
+            }
         }
     }
 
@@ -77,9 +89,7 @@ impl<'a> DeployedWebhook<'a> {
         let is_valid = match self.ca_bundle {
             CaBundle::Own(bundle) => self.is_verified_by(Some(bundle)),
             CaBundle::Others(_) if self.registered().next().is_none() => self.is_verified_by(None),
-            CaBundle::Others(_) => self
-                .registered()
-                .all(|(_, live)| self.is_verified_by(Some(&live.bundle().without(inherited)))),
+            CaBundle::Others(_) => self.is_accepted_without(inherited),
         };
         let secret = &self.endpoint.secret;
         if is_valid {
@@ -92,8 +102,14 @@ impl<'a> DeployedWebhook<'a> {
 
     /// Returns whether the API server accepts the certificate with every live configuration.
     pub(super) fn is_accepted(&self) -> bool {
-        let mut live = self.registered();
-        live.all(|(_, live)| self.is_verified_by(Some(&live.bundle())))
+        self.is_accepted_without(&Bundle::default())
+    }
+
+    /// Like [`Self::is_accepted`], as if no bundle contained these CAs.
+    fn is_accepted_without(&self, cas: &Bundle) -> bool {
+        let mut bundles = self.live_bundles.iter();
+        self.registered().all(|(_, live)| live.ca_bundle.is_some())
+            && bundles.all(|bundle| self.is_verified_by(Some(&bundle.without(cas))))
     }
 
     fn is_verified_by(&self, bundle: Option<&Bundle>) -> bool {
@@ -147,7 +163,7 @@ impl<'a> DeployedWebhook<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::{ca, endpoints, now, serving_certificate};
+    use crate::certs::testing::{ca, endpoints, now, outlasting_certificate, serving_certificate};
 
     fn bundle<'a>(cas: impl IntoIterator<Item = &'a CertificateWithKey>) -> Bundle {
         cas.into_iter().map(|ca| ca.certificate().clone()).collect()
@@ -174,6 +190,7 @@ mod tests {
             endpoint,
             ca_bundle,
             live: vec![(WebhookConfiguration::OperatorValidating, live)],
+            live_bundles: live.iter().map(|live| live.bundle()).collect(),
             certificate: Some(serving_certificate(issuer)),
             now: now(),
         }
@@ -242,6 +259,23 @@ mod tests {
         let published = view.published_cas();
         assert_eq!(published, bundle([&provided, &own]));
         assert_eq!(view.check_certificate(&published), Ok(()));
+    }
+
+    #[test]
+    fn the_bundle_of_each_entry_must_verify_the_certificate() {
+        let own = ca();
+        let (issuer, certificate) = outlasting_certificate();
+        let endpoint = &endpoints()[0];
+        let others = CaBundle::Others(issuer.clone());
+        let main = live(&issuer, false, false);
+        let mut view = webhook(endpoint, &others, &own, Some(&main));
+        view.certificate = Some(certificate);
+        assert_eq!(view.check_certificate(&Bundle::default()), Ok(()));
+        view.live_bundles.push(bundle([&own]));
+        assert!(view.check_certificate(&Bundle::default()).is_err());
+        assert_eq!(view.inherited_cas(&Bundle::default()), bundle([&own]));
+        let registration = view.registration(Some(&main), &Bundle::default(), false);
+        assert_eq!(registration, WebhookRegistration::default());
     }
 
     #[test]

@@ -12,6 +12,7 @@ use k8s_openapi::{
     apimachinery::pkg::apis::meta::v1::MicroTime,
 };
 
+use super::succession::{Standing, Successor};
 use crate::settings::LeaderElection;
 
 /// The next thing to do.
@@ -25,8 +26,13 @@ pub(super) enum ElectionStep {
     Take,
     /// Renew the Lease of this replica.
     Renew,
-    /// Stop leading, because another replica holds the Lease or no renewal has succeeded in time.
+    /// Stop leading, because another replica holds the Lease or is to get it, or because no renewal
+    /// has succeeded in time.
     Resign,
+    /// Make the successor the holder. This replica has stopped leading before.
+    HandOver,
+    /// Name this replica as the successor, or withdraw that offer.
+    Offer,
     /// Do nothing until then, unless the Lease changes.
     Wait(Instant),
 }
@@ -53,6 +59,8 @@ pub(super) struct Election {
     renewed: Option<Instant>,
     /// The time when this replica sent the last request, if that has failed.
     failed: Option<Instant>,
+    /// `None` if this replica has no fault.
+    standing: Option<Standing>,
 }
 
 impl Election {
@@ -63,6 +71,7 @@ impl Election {
             known: KnownLease::Unknown,
             renewed: None,
             failed: None,
+            standing: None,
         }
     }
 
@@ -130,6 +139,10 @@ impl Election {
         self.failed = None;
     }
 
+    pub(super) fn record_standing(&mut self, standing: Option<Standing>) {
+        self.standing = standing;
+    }
+
     /// Records a failed request. The next one waits for the retry period.
     pub(super) fn fail(&mut self, asked: Instant) {
         self.failed = Some(asked);
@@ -165,6 +178,7 @@ impl Election {
         match &self.known {
             _ if now >= renewed + self.durations.renew_deadline => ElectionStep::Resign,
             KnownLease::Present { .. } if !self.is_holder() => ElectionStep::Resign,
+            KnownLease::Present { .. } if self.successor().is_some() => ElectionStep::Resign,
             KnownLease::Absent => ElectionStep::Create,
             _ if now < due => ElectionStep::Wait(due),
             KnownLease::Unknown | KnownLease::Present { .. } => ElectionStep::Renew,
@@ -177,8 +191,12 @@ impl Election {
             KnownLease::Absent => ElectionStep::Create,
             KnownLease::Present { lease, changed } => {
                 let expires = *changed + self.duration_of(lease);
-                if self.holder().is_none() || self.is_holder() || now >= expires {
+                if self.is_holder() && self.successor().is_some() {
+                    ElectionStep::HandOver
+                } else if self.holder().is_none() || self.is_holder() || now >= expires {
                     ElectionStep::Take
+                } else if self.offer().is_some() {
+                    ElectionStep::Offer
                 } else {
                     ElectionStep::Wait(expires)
                 }
@@ -221,6 +239,34 @@ impl Election {
             lease_transitions: transitions,
             ..before
         }
+    }
+
+    /// Returns the replica to which this one must pass the Lease.
+    fn successor(&self) -> Option<Successor> {
+        Successor::read(self.lease()?)
+            .filter(|it| it.identity != self.identity && it.outranks(self.standing))
+    }
+
+    /// Returns the Lease with the successor as its holder.
+    pub(super) fn hand_over(&self, now: Timestamp) -> Option<Lease> {
+        let successor = self.successor()?;
+        let mut lease = self.lease()?.clone();
+        Successor::write(None, &mut lease);
+        let spec = lease.spec.get_or_insert_default();
+        spec.holder_identity = Some(successor.identity);
+        spec.acquire_time = Some(MicroTime(now));
+        spec.renew_time = Some(MicroTime(now));
+        spec.lease_transitions = Some(spec.lease_transitions.unwrap_or(0).saturating_add(1));
+        Some(lease)
+    }
+
+    /// Returns the Lease with the successor that this follower wants, if it names another one.
+    pub(super) fn offer(&self) -> Option<Lease> {
+        let named = Successor::read(self.lease()?);
+        let wanted = Successor::wanted(named.clone(), &self.identity, self.standing);
+        let mut lease = self.lease().filter(|_| wanted != named)?.clone();
+        Successor::write(wanted.as_ref(), &mut lease);
+        Some(lease)
     }
 
     /// Returns the Lease without a holder. `None` if this replica does not hold it.

@@ -167,18 +167,19 @@ fn the_config_map_nri_control_switches_is_created_once() {
 }
 
 #[test]
-fn a_new_required_entry_denies_no_pod_without_its_bundle() {
+fn an_entry_denies_nothing_without_its_bundle() {
     for (name, client, expected) in [
         (REQUIRED_ENTRY, json!({}), "Ignore"),
         (REQUIRED_ENTRY, json!({"caBundle": "YQ=="}), "Fail"),
-        ("other", json!({}), "Fail"),
+        ("filled", json!({}), "Fail"),
+        ("dry-run.injector", json!({}), "Fail"),
     ] {
         let entry = json!({"name": name, "clientConfig": client, "failurePolicy": "Fail"});
         let mut rendered = RenderedComponent {
             objects: vec![json!({"webhooks": [entry]})],
             ..RenderedComponent::default()
         };
-        rendered.introduce_required_entry();
+        rendered.ignore_entries_without_bundle(|_, name| name == "filled");
         assert_eq!(
             rendered.objects[0]["webhooks"][0]["failurePolicy"],
             expected

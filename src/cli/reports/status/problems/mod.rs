@@ -422,7 +422,16 @@ impl Problems<'_> {
         };
         // Half of the time for the renewal is over.
         let now = self.report.observed_at;
-        if now.duration_since(renewal) > expires.duration_since(now) {
+        let is_late = now.duration_since(renewal) > expires.duration_since(now);
+        if is_late && let Some(ca) = &details.expiring_ca {
+            self.add(
+                format!(
+                    "the certificate in the Secret {secret} expires at {expires} with its CA {}",
+                    crate::base::text::quote(ca)
+                ),
+                "renew the CA, and then the certificate",
+            );
+        } else if is_late {
             let remedy = match mode {
                 "provided" => "renew it, because the operator does not",
                 "cert-manager" | "service-ca" => "check the issuer of the certificate",
