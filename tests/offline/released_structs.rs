@@ -1,6 +1,6 @@
 //! Builds each released struct of `api` from all its fields, as a caller of the library can. With a
 //! new field, this file does not compile, and neither would that caller. "Add a field" in
-//! `docs/develop/architecture.md` says where the field belongs instead.
+//! `docs/develop/changes.md` says where the field belongs instead.
 
 use std::collections::BTreeSet;
 

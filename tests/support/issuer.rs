@@ -1,6 +1,9 @@
 //! Certificates of other issuers, and stand-ins for cert-manager and the service CA of OpenShift.
-//! The stand-ins write the same fields as the real components, with their own field managers.
+//! The stand-ins write the same fields as the real components, with their own field managers. That
+//! of cert-manager knows no Certificates and renews nothing, so `make test-cert-manager` runs the
+//! real one.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -12,6 +15,7 @@ use rcgen::{
     KeyPair, KeyUsagePurpose,
 };
 use serde_json::{Value, json};
+use sriov_operator::certs::bundle::Bundle;
 use time::OffsetDateTime;
 use tokio::task::JoinSet;
 
@@ -50,11 +54,20 @@ pub(crate) struct IssuedCertificate {
 impl Issuer {
     /// Creates a new CA.
     pub(crate) fn new(name: &str) -> Result<Self> {
+        Self::with_dates(name, in_date)
+    }
+
+    /// Creates a CA that has expired. Its certificates outlast it.
+    pub(crate) fn expired(name: &str) -> Result<Self> {
+        Self::with_dates(name, out_of_date)
+    }
+
+    fn with_dates(name: &str, dates: fn(&mut CertificateParams)) -> Result<Self> {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-        in_date(&mut params);
+        dates(&mut params);
         let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
         Ok(Self { ca })
     }
@@ -71,6 +84,15 @@ impl Issuer {
 
     /// Issues a certificate for any name.
     pub(crate) fn issue_for(&self, name: &str) -> Result<IssuedCertificate> {
+        self.sign(name, in_date)
+    }
+
+    /// Issues a certificate for a Service that has expired.
+    pub(crate) fn issue_expired(&self, service: &str) -> Result<IssuedCertificate> {
+        self.sign(&format!("{service}.{NAMESPACE}.svc"), out_of_date)
+    }
+
+    fn sign(&self, name: &str, dates: fn(&mut CertificateParams)) -> Result<IssuedCertificate> {
         let mut params = CertificateParams::new(vec![name.to_owned()])?;
         params
             .distinguished_name
@@ -79,7 +101,7 @@ impl Issuer {
             ExtendedKeyUsagePurpose::ServerAuth,
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
-        in_date(&mut params);
+        dates(&mut params);
         let key = KeyPair::generate()?;
         Ok(IssuedCertificate {
             certificate: params.signed_by(&key, &self.ca)?.pem(),
@@ -92,6 +114,11 @@ fn in_date(params: &mut CertificateParams) {
     let now = OffsetDateTime::now_utc();
     params.not_before = now - time::Duration::hours(1);
     params.not_after = now + time::Duration::days(1);
+}
+
+fn out_of_date(params: &mut CertificateParams) {
+    in_date(params);
+    params.not_after = params.not_before + time::Duration::minutes(30);
 }
 
 /// Creates a Secret with a serving certificate.
@@ -120,8 +147,15 @@ pub(crate) async fn live_bundle(admin: &User, kind: Kind, name: &str) -> Result<
 pub(crate) async fn trust_only(admin: &User, ca: &str, patience: Duration) -> Result<()> {
     eventually(patience, "the CA of the new mode alone", async || {
         for (kind, name) in CONFIGURATIONS {
-            let bundle = live_bundle(admin, kind, name).await?;
-            ensure!(bundle == ca, "{name} has another CA bundle");
+            let live = admin.must_get(kind, name).await?;
+            for entry in live["webhooks"].as_array().into_iter().flatten() {
+                let bundle = STANDARD.decode(text(entry, "/clientConfig/caBundle"))?;
+                ensure!(
+                    bundle == ca.as_bytes(),
+                    "{} has another CA bundle",
+                    entry["name"]
+                );
+            }
         }
         Ok(())
     })
@@ -132,8 +166,10 @@ pub(crate) async fn trust_only(admin: &User, ca: &str, patience: Duration) -> Re
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     /// cert-manager with Certificates for the two Secrets. The CA injector follows the annotation
-    /// of the webhook configurations, and preserves the CAs in a `caBundle`.
+    /// of the webhook configurations, and adds `ca.crt` to the unexpired CAs of each entry.
     CertManager,
+    /// The same without the CA injector.
+    CertManagerWithoutInjector,
     /// cert-manager before version 1.19, whose CA injector replaces a `caBundle`.
     OldCertManager,
     /// The service CA, which follows the annotations of Services and webhook configurations.
@@ -147,8 +183,9 @@ pub(crate) struct StandIn {
 
 impl StandIn {
     /// Starts the stand-in, which reads all objects ten times per second.
-    pub(crate) fn start(admin: &User, role: Role, issuer: Issuer) -> Self {
+    pub(crate) fn start(admin: &User, role: Role, issuer: impl Into<Arc<Issuer>>) -> Self {
         let admin = admin.clone();
+        let issuer = issuer.into();
         let mut tasks = JoinSet::new();
         tasks.spawn(async move {
             loop {
@@ -185,20 +222,20 @@ async fn issue_into(
             && !text(live, "/data/tls.key").is_empty()
     });
     let wanted = match role {
-        Role::CertManager | Role::OldCertManager => !is_mine,
         // The component writes only into Secrets that it has created.
         Role::ServiceCa => {
             let annotation = "service.alpha.openshift.io/serving-cert-secret-name";
             let service = admin.get(SERVICE, service).await?.unwrap_or_default();
             live.is_none() && service["metadata"]["annotations"][annotation] == secret_name
         }
+        _ => !is_mine,
     };
     if !wanted {
         return Ok(());
     }
     let manager = match role {
-        Role::CertManager | Role::OldCertManager => "cert-manager-certificates-issuing",
         Role::ServiceCa => "service-ca-operator",
+        _ => "cert-manager-certificates-issuing",
     };
     let mut content = secret(
         secret_name,
@@ -207,13 +244,11 @@ async fn issue_into(
         &issuer.bundle(),
     );
     let (mark, of) = match role {
-        Role::CertManager | Role::OldCertManager => {
-            ("cert-manager.io/certificate-name", secret_name)
-        }
         Role::ServiceCa => (
             "service.beta.openshift.io/originating-service-name",
             service,
         ),
+        _ => ("cert-manager.io/certificate-name", secret_name),
     };
     content["metadata"]["annotations"] = json!({ mark: of });
     let path = format!(
@@ -228,51 +263,71 @@ async fn issue_into(
     Ok(())
 }
 
+/// Returns the CA that a component writes into a webhook configuration.
+async fn wanted_ca(
+    admin: &User,
+    role: Role,
+    issuer: &Issuer,
+    live: &Value,
+) -> Result<Option<Bundle>> {
+    let annotations = &live["metadata"]["annotations"];
+    if role == Role::ServiceCa {
+        let is_asked = annotations["service.beta.openshift.io/inject-cabundle"] == "true";
+        return Ok(is_asked.then(|| Bundle::from_live(issuer.bundle().as_bytes())));
+    }
+    let from = text(annotations, "/cert-manager.io~1inject-ca-from");
+    let name = from.strip_prefix(&format!("{NAMESPACE}/"));
+    let Some(name) = name.filter(|_| role != Role::CertManagerWithoutInjector) else {
+        return Ok(None);
+    };
+    let secret = admin.get(SECRET, name).await?.unwrap_or_default();
+    let ca = STANDARD.decode(text(&secret, "/data/ca.crt"))?;
+    let is_issued = secret["metadata"]["annotations"]["cert-manager.io/certificate-name"] == name;
+    Ok(is_issued.then(|| Bundle::from_live(&ca)))
+}
+
 async fn inject(admin: &User, role: Role, issuer: &Issuer, kind: Kind, name: &str) -> Result<()> {
     let Some(live) = admin.get(kind, name).await? else {
         return Ok(());
     };
-    let annotations = &live["metadata"]["annotations"];
-    let (wanted, manager) = match role {
-        Role::CertManager | Role::OldCertManager => {
-            let from = text(annotations, "/cert-manager.io~1inject-ca-from");
-            let known = ENDPOINTS
-                .iter()
-                .any(|(_, secret)| from == format!("{NAMESPACE}/{secret}"));
-            (known, "cert-manager-cainjector")
-        }
-        Role::ServiceCa => (
-            annotations["service.beta.openshift.io/inject-cabundle"] == "true",
-            "service-ca-operator",
-        ),
+    let Some(ca) = wanted_ca(admin, role, issuer, &live).await? else {
+        return Ok(());
     };
-    let current = STANDARD.decode(text(&live, "/webhooks/0/clientConfig/caBundle"))?;
-    let mut bundle = String::from_utf8(current)?;
-    let is_injected = live["webhooks"]
+    let manager = match role {
+        Role::ServiceCa => "service-ca-operator",
+        _ => "cert-manager-cainjector",
+    };
+    // Even without a change, the component becomes an owner of the field beside the operator.
+    let mut managers = live["metadata"]["managedFields"]
         .as_array()
         .into_iter()
-        .flatten()
-        .all(|webhook| webhook["clientConfig"]["caBundle"] == STANDARD.encode(issuer.bundle()));
-    if !wanted || (is_injected && role != Role::CertManager) {
+        .flatten();
+    let mut is_injected = managers.any(|entry| entry["manager"] == manager);
+    let mut webhooks = Vec::new();
+    for webhook in live["webhooks"].as_array().into_iter().flatten() {
+        let before = text(webhook, "/clientConfig/caBundle");
+        let mut bundle = Bundle::default();
+        if role == Role::CertManager {
+            bundle = Bundle::from_live(&STANDARD.decode(before)?);
+        }
+        bundle.extend(ca.certificates().iter().cloned());
+        let after = STANDARD.encode(bundle.unexpired(jiff::Timestamp::now()).to_pem());
+        is_injected &= after == before;
+        webhooks.push(json!({ "name": webhook["name"], "clientConfig": { "caBundle": after } }));
+    }
+    if is_injected {
         return Ok(());
     }
-    if role != Role::CertManager {
-        bundle.clear();
-    }
-    if !bundle.contains(&issuer.bundle()) {
-        bundle += &issuer.bundle();
-    }
-    let webhooks = live["webhooks"].as_array().into_iter().flatten();
-    let webhooks = webhooks.map(|webhook| {
-        json!({ "name": webhook["name"], "clientConfig": { "caBundle": STANDARD.encode(&bundle) } })
-    });
-    // If nothing else changes, the component becomes an owner of the field beside the operator.
-    let injected = json!({
+    let mut injected = json!({
         "apiVersion": live["apiVersion"],
         "kind": live["kind"],
-        "metadata": { "name": name, "resourceVersion": live["metadata"]["resourceVersion"] },
-        "webhooks": webhooks.collect::<Vec<_>>(),
+        "metadata": { "name": name },
+        "webhooks": webhooks,
     });
+    // The CA injector does not notice a change since its read.
+    if role != Role::CertManager {
+        injected["metadata"]["resourceVersion"] = live["metadata"]["resourceVersion"].clone();
+    }
     let path = format!(
         "{}/{name}?fieldManager={manager}&force=true",
         kind.collection(None)

@@ -24,6 +24,14 @@ const AT_A_TIME: usize = 24;
 /// The time limit until the API server calls the webhooks.
 const LED_WITHIN: Duration = Duration::from_secs(30);
 
+/// The webhooks that a load calls.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Called {
+    Both,
+    OperatorWebhook,
+    Injector,
+}
+
 /// A running load. It stops when it is dropped.
 pub(crate) struct Load {
     shared: Arc<Shared>,
@@ -41,8 +49,8 @@ struct Shared {
 /// moment.
 pub(crate) async fn is_answered(admin: &User) -> Result<()> {
     eventually(LED_WITHIN, "the webhooks to be called", async || {
-        call(admin, 1).await?;
-        call(admin, 2).await
+        create_pod(admin).await?;
+        create_policy(admin).await
     })
     .await
 }
@@ -59,10 +67,15 @@ pub(crate) struct Tally {
 impl Load {
     /// Starts `rate` calls per second after the webhooks respond.
     pub(crate) async fn start(admin: &User, rate: u32) -> Result<Self> {
+        Self::start_for(admin, rate, Called::Both).await
+    }
+
+    /// Does the same with calls of only these webhooks.
+    pub(crate) async fn start_for(admin: &User, rate: u32, called: Called) -> Result<Self> {
         is_answered(admin).await?;
         let shared = Arc::new(Shared::default());
         let mut tasks = JoinSet::new();
-        tasks.spawn(run(admin.clone(), rate, Arc::clone(&shared)));
+        tasks.spawn(run(admin.clone(), rate, called, Arc::clone(&shared)));
         Ok(Self { shared, tasks })
     }
 
@@ -104,7 +117,7 @@ impl Tally {
     }
 }
 
-async fn run(admin: User, rate: u32, shared: Arc<Shared>) {
+async fn run(admin: User, rate: u32, called: Called, shared: Arc<Shared>) {
     let start = Instant::now();
     let permits = Arc::new(Semaphore::new(AT_A_TIME));
     let mut ticks = interval(Duration::from_secs(1) / rate);
@@ -120,7 +133,12 @@ async fn run(admin: User, rate: u32, shared: Arc<Shared>) {
         let (admin, shared) = (admin.clone(), Arc::clone(&shared));
         calls.spawn(async move {
             let _place = permit;
-            match call(&admin, number).await {
+            let result = match called {
+                Called::Both if number.is_multiple_of(2) => create_policy(&admin).await,
+                Called::OperatorWebhook => create_policy(&admin).await,
+                Called::Both | Called::Injector => create_pod(&admin).await,
+            };
+            match result {
                 Ok(()) => drop(shared.answered.fetch_add(1, Ordering::Relaxed)),
                 Err(error) => {
                     let at = start.elapsed().as_secs_f32();
@@ -133,23 +151,25 @@ async fn run(admin: User, rate: u32, shared: Arc<Shared>) {
     while calls.join_next().await.is_some() {}
 }
 
-async fn call(admin: &User, number: u32) -> Result<()> {
-    if number.is_multiple_of(2) {
-        let spec = json!({
-            "resourceName": "fast_nics",
-            "nodeSelector": { "node-role.kubernetes.io/worker": "" },
-            "numVfs": 8,
-            "nicSelector": { "pfNames": ["ens1f0"] },
-        });
-        let policy = world::custom(POLICY, "under-load", &spec);
-        let answered = admin.ask_create(&policy).await?.object()?;
-        ensure!(answered["spec"]["priority"] == 99, "not defaulted");
-    } else {
-        let pod = world::pod("under-load", "fast");
-        let answered = admin.ask_create(&pod).await?.object()?;
-        let limits = &answered["spec"]["containers"][0]["resources"]["limits"];
-        ensure!(limits["openshift.io/fast_nics"] == "1", "not injected");
-    }
+async fn create_policy(admin: &User) -> Result<()> {
+    let spec = json!({
+        "resourceName": "fast_nics",
+        "nodeSelector": { "node-role.kubernetes.io/worker": "" },
+        "numVfs": 8,
+        "nicSelector": { "pfNames": ["ens1f0"] },
+    });
+    let policy = world::custom(POLICY, "under-load", &spec);
+    let answered = admin.ask_create(&policy).await?.object()?;
+    ensure!(answered["spec"]["priority"] == 99, "not defaulted");
+    Ok(())
+}
+
+/// Fails unless the injector gives a pod its VF.
+pub(crate) async fn create_pod(admin: &User) -> Result<()> {
+    let pod = world::pod("under-load", "fast");
+    let answered = admin.ask_create(&pod).await?.object()?;
+    let limits = &answered["spec"]["containers"][0]["resources"]["limits"];
+    ensure!(limits["openshift.io/fast_nics"] == "1", "not injected");
     Ok(())
 }
 

@@ -212,6 +212,15 @@ impl Scene {
         self.proxy.remove(pod.ip);
     }
 
+    /// Waits until the Services no longer lead to the first replica.
+    pub(crate) async fn has_no_endpoint(&self) -> Result<()> {
+        eventually(PATIENCE, "the proxy to forget the replica", async || {
+            ensure!(!self.proxy.is_ready(self.operator.pod().ip), "it is ready");
+            Ok(())
+        })
+        .await
+    }
+
     /// Creates the config.
     pub(crate) async fn configure(&self, spec: &Value) -> Result<()> {
         self.admin().create(&world::config(spec)).await.map(drop)

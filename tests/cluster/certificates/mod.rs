@@ -1,4 +1,8 @@
 //! The issuers of the serving certificates, and their rotation.
 
+mod bundles;
+mod handover;
+mod installation;
 pub(crate) mod modes;
+mod repairs;
 mod rotation;

@@ -26,7 +26,7 @@ const CA_CRT: [&str; 2] = [
     "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_CA_CRT",
 ];
 
-fn policy() -> Value {
+pub(super) fn policy() -> Value {
     let spec = json!({
         "resourceName": "fast_nics",
         "nodeSelector": { "node-role.kubernetes.io/worker": "" },
@@ -37,7 +37,7 @@ fn policy() -> Value {
 }
 
 /// Waits until both webhooks respond with certificates that their bundles verify.
-async fn both_answer(scene: &Scene) -> Result<()> {
+pub(super) async fn both_answer(scene: &Scene) -> Result<()> {
     eventually(PATIENCE, "both webhooks to answer", async || {
         let stored = scene.admin().ask_create(&policy()).await?.object()?;
         ensure!(stored["spec"]["priority"] == 99, "not defaulted: {stored}");
@@ -103,7 +103,7 @@ fn conditions(config: &Value, kind: &str) -> String {
 }
 
 /// Waits until a condition contains all these texts.
-async fn says(scene: &Scene, kind: &str, parts: &[&str]) -> Result<()> {
+pub(super) async fn says(scene: &Scene, kind: &str, parts: &[&str]) -> Result<()> {
     eventually(PATIENCE, &format!("condition {kind}"), async || {
         let config = scene.admin().must_get(CONFIG, "default").await?;
         let condition = conditions(&config, kind);
@@ -553,7 +553,7 @@ async fn provided_certificates_are_used_if_the_given_bundles_verify_them() -> Re
 
 /// The issuer of the certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Mode {
+pub(super) enum Mode {
     SelfSigned,
     CertManager,
     ServiceCa,
@@ -571,7 +571,7 @@ impl Mode {
     }
 
     /// Sets the variables of the mode, and removes those of the other modes.
-    fn set(self, operator: &mut Operator, bundle: &str) {
+    pub(super) fn set(self, operator: &mut Operator, bundle: &str) {
         let (platform, cert_manager, given) = match self {
             Self::SelfSigned => ("kubernetes", "", ""),
             Self::CertManager => ("kubernetes", "true", ""),
@@ -586,7 +586,7 @@ impl Mode {
     }
 
     /// Creates the roles of the platform that the mode needs.
-    async fn grant(self, scene: &Scene) -> Result<()> {
+    pub(super) async fn grant(self, scene: &Scene) -> Result<()> {
         let platform = match self {
             Self::ServiceCa => "openshift",
             _ => "kubernetes",
@@ -680,12 +680,12 @@ async fn change_to(scene: &mut Scene, from: Mode, to: Mode) -> Result<Option<Sta
 }
 
 /// Fails unless the webhook allows a policy now.
-async fn answers(scene: &Scene) -> Result<()> {
+pub(super) async fn answers(scene: &Scene) -> Result<()> {
     let answer = scene.admin().ask_create(&policy()).await?;
     answer.object().map(drop)
 }
 
-async fn delete_serving_secrets(scene: &Scene) -> Result<()> {
+pub(super) async fn delete_serving_secrets(scene: &Scene) -> Result<()> {
     for (_, name) in ENDPOINTS {
         scene.admin().delete(SECRET, name).await?;
     }

@@ -16,7 +16,7 @@ use crate::support::user::User;
 use crate::support::wait::{PATIENCE, eventually};
 
 /// Several reconciles follow each other, with the waits of a real cluster between them.
-const MODE_PATIENCE: Duration = PATIENCE.saturating_mul(4);
+pub(super) const MODE_PATIENCE: Duration = PATIENCE.saturating_mul(4);
 
 async fn create_crds_of_cert_manager(admin: &User) -> Result<()> {
     let crds = [("Issuer", "issuers"), ("Certificate", "certificates")]
@@ -25,11 +25,11 @@ async fn create_crds_of_cert_manager(admin: &User) -> Result<()> {
 }
 
 /// Returns to the self-signed mode. The stand-in of cert-manager ends with the Certificates.
-async fn leave_mode(release: &mut Release, cert_manager: Option<StandIn>) -> Result<()> {
+pub(super) async fn leave_mode(release: &mut Release, cert_manager: Option<StandIn>) -> Result<()> {
     release.follow(&["test:use-self-signed"]).await?;
     drop(cert_manager);
     release
-        .follow(&["e2e:renew-certificates", "e2e:wait"])
+        .follow(&["test:delete-old-secrets", "e2e:wait"])
         .await?;
     let admin = release.admin();
     let ca = eventually(PATIENCE, "the CA of the operator", async || {

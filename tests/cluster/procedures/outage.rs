@@ -1,18 +1,15 @@
 //! The repair while the operator webhook does not answer: `docs/troubleshooting/operator.md`.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use serde_json::json;
 
-use super::release::Release;
+use super::release::{RESTART, Release};
 use crate::offline::docs::pages::commands;
 use crate::support::helm::{Helm, RELEASE};
-use crate::support::kinds::{DEPLOYMENT, MUTATING, POLICY, VALIDATING};
+use crate::support::kinds::{MUTATING, POLICY, VALIDATING};
 use crate::support::load::is_answered;
+use crate::support::user::User;
 use crate::support::world;
-
-const RESTART: &str = "kubectl -n sriov-network-operator rollout restart deployment
-kubectl -n sriov-network-operator rollout status deployment/sriov-network-operator
-";
 
 #[tokio::test]
 async fn a_webhook_that_does_not_answer_is_turned_off_and_later_on() -> Result<()> {
@@ -20,34 +17,48 @@ async fn a_webhook_that_does_not_answer_is_turned_off_and_later_on() -> Result<(
     let admin = &release.admin().clone();
     release.is_reachable = false;
     release.run(RESTART).await?;
-    let blocked = release.follow(&["e2e:turn-off-operator-webhook"]).await;
-    let error = blocked.err().context("the webhook has answered")?;
-    ensure!(
-        error.to_string().contains("failed calling webhook"),
-        "{error}"
-    );
-
-    release
-        .follow(&["e2e:remove-operator-webhook", "e2e:wait"])
-        .await?;
-    let replicas = &admin.must_get(DEPLOYMENT, RELEASE).await?["spec"]["replicas"];
-    ensure!(*replicas == 2, "the Deployment has {replicas} replicas");
-    for kind in [MUTATING, VALIDATING] {
-        let live = admin.get(kind, "sriov-operator-webhook-config").await?;
-        ensure!(live.is_none(), "the {} is back", kind.name);
-    }
     let spec = json!({
         "resourceName": "fast", "numVfs": 4,
         "nodeSelector": { "rack": "a" }, "nicSelector": { "pfNames": ["ens1f0"] },
     });
     let policy = world::custom(POLICY, "fast", &spec);
-    admin.ask_create(&policy).await?.object()?;
+    let blocked = admin.ask_create(&policy).await?;
+    ensure!(
+        blocked.message().contains("failed calling webhook"),
+        "{blocked:?}"
+    );
+    let is_removed = async |admin: &User| {
+        for kind in [MUTATING, VALIDATING] {
+            let live = admin.get(kind, "sriov-operator-webhook-config").await?;
+            ensure!(live.is_none(), "the {} exists", kind.name);
+        }
+        admin.ask_create(&policy).await?.object().map(drop)
+    };
+    release
+        .follow(&["e2e:turn-off-operator-webhook", "e2e:wait"])
+        .await?;
+    release.until("the removal", is_removed).await?;
 
     release.is_reachable = true;
     release.run(RESTART).await?;
     let turn_on = commands("e2e:turn-off-operator-webhook")?.replace("false", "true");
     release.run(&turn_on).await?;
+    is_answered(admin).await?;
+
+    // Without a replica, nobody deletes the webhook configurations.
+    release.run(&scale(0)).await?;
+    release.follow(&["e2e:remove-operator-webhook"]).await?;
+    release.until("the removal", is_removed).await?;
+    release.run(&scale(2)).await?;
+    release.follow(&["e2e:wait"]).await?;
+    is_removed(admin).await?;
+
+    release.run(&turn_on).await?;
     // The repair leaves no field that the next upgrade would report as a conflict.
     release.follow(&["e2e:upgrade", "e2e:wait"]).await?;
     is_answered(admin).await
+}
+
+fn scale(replicas: u8) -> String {
+    format!("kubectl -n sriov-network-operator scale deployment {RELEASE} --replicas={replicas}\n")
 }

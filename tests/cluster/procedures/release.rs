@@ -10,22 +10,31 @@ use crate::offline::docs::pages::commands;
 use crate::support::cluster::Cluster;
 use crate::support::config_daemons::{ConfigDaemons, set_ready};
 use crate::support::helm::{Helm, RELEASE};
-use crate::support::kinds::{CONFIG_MAP, DEPLOYMENT, Kind, NODE, NODE_STATE, text};
+use crate::support::kinds::{CONFIG_MAP, DAEMON_SET, DEPLOYMENT, Kind, NODE, NODE_STATE, text};
 use crate::support::load::is_answered;
-use crate::support::operator::Operator;
+use crate::support::operator::{Operator, binary};
 use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
 use crate::support::ready_pods::{DaemonSetPods, finish_rollout};
 use crate::support::shell::Shell;
 use crate::support::user::User;
 use crate::support::wait::{PATIENCE, Wait, eventually};
+use crate::support::workload::Workload;
 use crate::support::world;
 
 const TURN: Duration = Duration::from_millis(500);
+/// Replaces the replicas.
+pub(super) const RESTART: &str = "kubectl -n sriov-network-operator rollout restart deployment
+kubectl -n sriov-network-operator rollout status deployment/sriov-network-operator
+";
+/// The DaemonSets of dedicated serving.
+const SERVERS: [&str; 2] = ["operator-webhook", "network-resources-injector"];
 
 /// A cluster with two nodes. One process stands for all replicas of the Deployment.
 pub(super) struct Release {
     // The fields are dropped in this order.
     replica: Option<Operator>,
+    /// One pod for each of [`SERVERS`], with the uid of its DaemonSet.
+    servers: [Option<(Value, Workload)>; 2],
     proxy: ServiceProxy,
     _pods: DaemonSetPods,
     pub(super) cluster: Cluster,
@@ -50,6 +59,7 @@ impl Release {
         }
         Ok(Self {
             replica: None,
+            servers: [None, None],
             proxy: ServiceProxy::start(admin.client(), PROBED_OFTEN),
             _pods: DaemonSetPods::start(admin),
             shell: Shell::new(&cluster, helm)?,
@@ -131,9 +141,27 @@ impl Release {
             }
             _ => self.replace_replica(None).await?,
         }
+        self.follow_servers().await?;
         // Only the operator deploys the config daemons.
         if self.started > 0 {
             self.daemons.turn(self.cluster.admin()).await?;
+        }
+        Ok(())
+    }
+
+    /// Runs a webhook server while its DaemonSet exists.
+    async fn follow_servers(&mut self) -> Result<()> {
+        for ((name, server), number) in SERVERS.into_iter().zip(&mut self.servers).zip(200..) {
+            let live = self.cluster.admin().get(DAEMON_SET, name).await?;
+            let uid = live.as_ref().map(|live| &live["metadata"]["uid"]);
+            if let Some((_, old)) = server.take_if(|(known, _)| Some(&*known) != uid) {
+                self.proxy.remove(old.pod().ip);
+            }
+            if let (None, Some(live)) = (&server, &live) {
+                let pod = self.cluster.pod_of(live, number).await?;
+                self.proxy.add(pod.pod());
+                *server = Some((live["metadata"]["uid"].clone(), pod));
+            }
         }
         Ok(())
     }
@@ -161,7 +189,12 @@ impl Release {
         let mut replica = self.cluster.operator(self.started).await?;
         replica.set_environment_of(deployment)?;
         replica.argument("--rotation-settle-time=3s");
-        replica.start()?;
+        // With `PREVIOUS_OPERATOR`, the first rollout is an upgrade.
+        if self.started == 1 {
+            replica.start()?;
+        } else {
+            replica.start_program(&binary()?)?;
+        }
         replica.ready().await?;
         if self.is_reachable {
             self.proxy.add(replica.pod());
