@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts test-argocd e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # The first of these programs that is installed.
@@ -53,6 +53,11 @@ test-argocd: tools ## test renames, a revert and a pause with the real Argo CD (
 	@tests/argocd/provide.sh >/dev/null; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
 	exec $(CARGO) test --test suite -- --ignored procedures::gitops::commits
+
+test-cert-manager: tools ## count the lost calls through renewals, toggles and changes of the mode with the real cert-manager (needs Go)
+	@tests/cert-manager/build.sh >/dev/null; \
+	$(call set_up,$(all_programs),test --test suite --no-run); \
+	exec $(CARGO) test --test suite -- --ignored --test-threads 2 procedures::cert_manager
 
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead

@@ -17,7 +17,7 @@ updates:
     directories: [/tests/e2e/node]
     schedule: { interval: weekly }
   - package-ecosystem: gomod
-    directories: [/tests/control-plane, /tests/helm]
+    directories: [/tests/cert-manager, /tests/control-plane, /tests/helm]
     schedule: { interval: monthly }
     groups:
       tools: { patterns: ["*"] }

@@ -1,12 +1,14 @@
 //! The procedures whose failure hurts. Each test runs the commands of the pages with the real Helm,
-//! kubectl and Argo CD.
+//! kubectl, Argo CD and cert-manager.
 
 mod argocd;
 mod by_hand;
+mod cert_manager;
 mod certificates;
 mod deploy;
 mod gitops;
 mod outage;
+mod real_cert_manager;
 mod release;
 mod restore;
 mod upgrade;
