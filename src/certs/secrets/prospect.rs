@@ -14,7 +14,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Prospect {
     None = 0,
-    /// The leader asks another issuer, which may not exist.
+    /// The leader asks another issuer, which may not run.
     Uncertain = 1,
     /// The leader issues the certificate, or publishes its CA.
     Certain = 2,
@@ -42,9 +42,10 @@ impl WebhookSecret<'_> {
         let has_ca = || secret.is_some_and(|it| !cas_of_cert_manager(it, service, now).is_empty());
         let is_certain = match mode {
             CertificateMode::ServiceCa if may_write => return Prospect::Uncertain,
-            CertificateMode::ServiceCa => false,
+            // Only the CA injector adds a CA to a bundle that is not empty.
+            CertificateMode::CertManager if has_ca() => return Prospect::Uncertain,
+            CertificateMode::ServiceCa | CertificateMode::CertManager => false,
             CertificateMode::SelfSigned => may_write || has_ca(),
-            CertificateMode::CertManager => has_ca(),
             CertificateMode::Provided(bundles) => {
                 let pem = match self.component {
                     Component::Injector => &bundles.injector,
@@ -110,7 +111,7 @@ mod tests {
             (
                 Some(&of_cert_manager),
                 now(),
-                [Certain, Certain, No, Certain, No],
+                [Certain, Uncertain, No, Certain, No],
             ),
             (Some(&of_cert_manager), after_ca, [No; 5]),
         ] {

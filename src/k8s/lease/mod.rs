@@ -227,6 +227,11 @@ impl LeaseCandidate {
                 let holder = self.election.holder();
                 warn!(holder, "this replica is no longer the leader");
                 self.election.resign();
+                if let Some(Successor { identity, .. }) = self.election.successor() {
+                    info!(identity, "passing the Lease to a replica that repairs more");
+                    // The controllers need a moment to stop.
+                    self.election.fail(asked.into_std());
+                }
                 Ok(())
             }
             ElectionStep::Read => self.read().await,
@@ -266,17 +271,14 @@ impl LeaseCandidate {
         let written = self.api.replace(LEASE_NAME, &params, &lease);
         match call_within(self.time_limit(), "write", LEASE, written).await {
             Ok(lease) => {
-                let successor = Successor::read(&lease).map(|it| it.identity);
                 self.cache.record_write(&lease);
                 self.election
                     .record_lease(Some(lease), Instant::now().into_std());
-                let holder = self.election.holder();
-                info!(holder, successor, "changed the succession of the Lease");
             }
             Err(error) if error.is_outdated() => self.read().await?,
             Err(error) => return Err(error),
         }
-        // If something reverts the write, the next attempt must not follow at once.
+        // The next write waits for the retry period, even if this one had no effect.
         self.election.fail(Instant::now().into_std());
         Ok(())
     }
@@ -291,10 +293,7 @@ impl LeaseCandidate {
         };
         let mut lease = known.cloned().unwrap_or_default();
         lease.spec = Some(self.election.claim(time::now()));
-        if step == ElectionStep::Take {
-            // The named replica may be this one, or gone. Another one repeats its offer.
-            Successor::write(None, &mut lease);
-        }
+        Successor::write(None, &mut lease);
         if let Some(account) = &self.account {
             lease.metadata.owner_references = Some(vec![account.clone()]);
         }

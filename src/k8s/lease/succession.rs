@@ -2,7 +2,8 @@
 //!
 //! The replica offers itself in an annotation of the Lease, and the leader writes it into
 //! `holderIdentity`. So nobody takes an unexpired Lease. The Lease moves only to a higher rank, so
-//! it does not wander between equal replicas.
+//! it does not wander between equal replicas. Each renewal removes the offer, and a replica that
+//! still wants the Lease repeats it. So an offer does not outlast its replica.
 
 use k8s_openapi::api::coordination::v1::Lease;
 use serde::{Deserialize, Serialize};
@@ -45,19 +46,11 @@ impl Successor {
         leader.is_some_and(|leader| self.rank > leader.rank)
     }
 
-    /// Returns the successor that the Lease should name, in the view of a follower.
-    pub(super) fn wanted(
-        named: Option<Self>,
-        identity: &str,
-        standing: Option<Standing>,
-    ) -> Option<Self> {
-        let other = named.filter(|named| named.identity != identity);
-        match standing.filter(|own| own.can_repair) {
-            Some(Standing { rank, .. }) if other.as_ref().is_none_or(|it| it.rank < rank) => {
-                let identity = identity.to_owned();
-                Some(Self { identity, rank })
-            }
-            _ => other,
-        }
+    /// Returns the offer of a follower, unless the Lease has one that is as good.
+    pub(super) fn offer(lease: &Lease, identity: &str, standing: Standing) -> Option<Self> {
+        let Standing { rank, can_repair } = standing;
+        let is_best = Self::read(lease).is_none_or(|named| named.rank < rank);
+        let identity = identity.to_owned();
+        (can_repair && is_best).then_some(Self { identity, rank })
     }
 }

@@ -300,6 +300,12 @@ async fn a_leader_without_a_fault_keeps_the_lease() {
     sleep(Duration::from_secs(600)).await;
     assert!(old.is_leader() && !new.is_leader());
     assert_eq!(transitions(&api), 0);
+
+    // A later fault of the leader must not pass the Lease to a replica that is gone.
+    new.task.abort();
+    sleep(2 * DURATIONS.retry_period).await;
+    let lease = api.get(LEASES, LEASE_NAME).expect("a Lease");
+    assert!(!lease.to_string().contains("successor"), "{lease}");
 }
 
 #[tokio::test(start_paused = true)]

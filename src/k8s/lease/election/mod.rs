@@ -31,7 +31,7 @@ pub(super) enum ElectionStep {
     Resign,
     /// Make the successor the holder. This replica has stopped leading before.
     HandOver,
-    /// Name this replica as the successor, or withdraw that offer.
+    /// Name this replica as the successor.
     Offer,
     /// Do nothing until then, unless the Lease changes.
     Wait(Instant),
@@ -242,7 +242,7 @@ impl Election {
     }
 
     /// Returns the replica to which this one must pass the Lease.
-    fn successor(&self) -> Option<Successor> {
+    pub(super) fn successor(&self) -> Option<Successor> {
         Successor::read(self.lease()?)
             .filter(|it| it.identity != self.identity && it.outranks(self.standing))
     }
@@ -260,12 +260,11 @@ impl Election {
         Some(lease)
     }
 
-    /// Returns the Lease with the successor that this follower wants, if it names another one.
+    /// Returns the Lease with this follower as the successor, if it wants that.
     pub(super) fn offer(&self) -> Option<Lease> {
-        let named = Successor::read(self.lease()?);
-        let wanted = Successor::wanted(named.clone(), &self.identity, self.standing);
-        let mut lease = self.lease().filter(|_| wanted != named)?.clone();
-        Successor::write(wanted.as_ref(), &mut lease);
+        let successor = Successor::offer(self.lease()?, &self.identity, self.standing?)?;
+        let mut lease = self.lease()?.clone();
+        Successor::write(Some(&successor), &mut lease);
         Some(lease)
     }
 
