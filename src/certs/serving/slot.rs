@@ -12,6 +12,7 @@ use crate::{
     certs::{
         SecretData,
         bundle::Bundle,
+        certificate::Certificate,
         key::{CertificateWithKey, cas_of_secret},
         lifetimes::Validity,
         names::TlsEndpoint,
@@ -104,15 +105,13 @@ impl CertificateSlot {
 
     /// The certificate in use, and why the Secret's certificate is not in use.
     pub fn status(&self) -> ServingStatus {
-        // The CA injector removes an expired CA, which must not make the certificate last longer.
-        let bundles = match self.live.as_slice() {
-            [] => std::slice::from_ref(&self.of_secret),
-            live => live,
-        };
-        let current = self.current.as_ref();
+        let last = self.current.as_ref().map(|current| {
+            let chain = current.chain();
+            chain.end(&self.live, &self.of_secret, self.checked)
+        });
         ServingStatus {
             endpoint: self.endpoint.clone(),
-            validity: current.map(|current| current.chain().end(bundles, self.checked).validity()),
+            validity: last.map(Certificate::validity),
             unusable: self.unusable().cloned(),
             reloads: self.reloads,
         }
@@ -192,16 +191,19 @@ impl CertificateSlot {
             let service = &self.endpoint.service;
             certificate.chain().verify_with_each(service, bundles, now)
         };
-        if let Err(error) = verify(&offered, &self.live) {
+        let verified = verify(&offered, &self.live);
+        // A path to a live bundle that verifies the certificate has not ended.
+        if self.is_current(&offered) && (verified.is_err() || self.live.is_empty()) {
+            let chain = offered.chain();
+            chain.check_end(&self.live, &self.of_secret, now)?;
+        }
+        if let Err(error) = verified {
             let is_better = |current| verify(current, &self.live).is_ok();
             if self.is_current(&offered) || self.current.as_ref().is_some_and(is_better) {
                 return Err(error);
             }
             // No certificate works now, but this one works as soon as the bundles contain its CA.
             verify(&offered, &[])?;
-        } else if self.live.is_empty() && self.is_current(&offered) {
-            let of_secret = std::slice::from_ref(&self.of_secret);
-            offered.chain().check_end(of_secret, now)?;
         }
         Ok(offered)
     }

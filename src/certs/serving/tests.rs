@@ -273,10 +273,11 @@ fn another_chain_of_the_same_certificate_is_served() {
 }
 
 #[test]
-fn a_certificate_that_outlasts_its_ca_ends_with_the_ca_also_without_a_bundle() {
+fn a_certificate_that_outlasts_its_ca_ends_with_it_also_if_the_bundle_lacks_it() {
+    let unrelated = bundle_of([&ca()]);
     let (ca, certificate) = outlasting_certificate();
     let end = ca.certificates()[0].validity();
-    for live in [Some(&ca), None] {
+    for live in [Some(&ca), None, Some(&unrelated)] {
         let store = store();
         store.update_live_bundle(&operator_service(), live, now());
         store.update_secret(OPERATOR, Some(&certificate.to_secret(&ca)), now());

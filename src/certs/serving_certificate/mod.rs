@@ -135,7 +135,7 @@ impl CertificateChain {
         };
         self.check_trust(bundle, now).map_err(|error| {
             // The verifier reports an expired CA like an unknown one.
-            let expired = self.check_end(std::slice::from_ref(bundle), now);
+            let expired = self.check_end(&[], bundle, now);
             expired.err().unwrap_or(error)
         })
     }
@@ -155,13 +155,14 @@ impl CertificateChain {
         bundles.try_for_each(|bundle| self.verify(service, Some(bundle), now))
     }
 
-    /// Fails if a CA has ended the chain.
+    /// Fails if a CA has ended the chain. See [`Self::end`].
     pub(crate) fn check_end(
         &self,
         bundles: &[Bundle],
+        fallback: &Bundle,
         now: Timestamp,
     ) -> Result<(), UnusableCertificate> {
-        let last = self.end(bundles, now);
+        let last = self.end(bundles, fallback, now);
         let end = last.validity().not_after;
         if now <= end || *last == self.certificate {
             return Ok(());
@@ -171,13 +172,22 @@ impl CertificateChain {
     }
 
     /// Returns the certificate whose expiry ends the chain: the serving certificate, an
-    /// intermediate one or a CA. Each bundle must verify the certificate, so the one that ends first
-    /// counts. A bundle without a path to the certificate says nothing about its end.
-    pub(crate) fn end<'a>(&'a self, bundles: &'a [Bundle], now: Timestamp) -> &'a Certificate {
-        let ends = bundles
-            .iter()
-            .filter_map(|bundle| self.end_above(&self.certificate, bundle, now, MAX_PATH));
-        ends.fold(&self.certificate, first_to_expire)
+    /// intermediate one or a CA. Each bundle must verify the certificate, so the earliest end
+    /// counts.
+    ///
+    /// If no bundle has a path to the certificate, `fallback` decides. The CA injector removes an
+    /// expired CA from the bundles, which must not make the certificate last longer.
+    pub(crate) fn end<'a>(
+        &'a self,
+        bundles: &'a [Bundle],
+        fallback: &'a Bundle,
+        now: Timestamp,
+    ) -> &'a Certificate {
+        let end = |bundle| self.end_above(&self.certificate, bundle, now, MAX_PATH);
+        let earliest = bundles.iter().filter_map(end).reduce(first_to_expire);
+        earliest
+            .or_else(|| end(fallback))
+            .unwrap_or(&self.certificate)
     }
 
     /// Returns the certificate that ends the longest-lasting path from `from` to the bundle.

@@ -289,7 +289,8 @@ fn a_certificate_ends_with_the_chain_that_lasts_longest() {
         (chain(20, 10), vec![unrelated], "own", 10),
         (chain(20, 10), Vec::new(), "own", 10),
     ] {
-        let last = chain.end(&bundles, now());
+        let none = Bundle::default();
+        let last = chain.end(&bundles, &none, now());
         let end = after(now(), hours * HOUR);
         assert_eq!((last.common_name(), last.validity().not_after), (name, end));
         if name != "own" {

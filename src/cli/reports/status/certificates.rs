@@ -161,12 +161,10 @@ fn details(
     };
     let certificate = serving.certificate();
     let chain = serving.chain();
-    let of_secret = [cas_of_secret(Some(&data))];
-    let has_cas = bundles.iter().any(|bundle| !bundle.is_empty());
-    let cas = if has_cas { bundles } else { &of_secret };
-    let last = chain.end(cas, now);
+    let of_secret = cas_of_secret(Some(&data));
+    let last = chain.end(bundles, &of_secret, now);
     let verified = chain
-        .check_end(cas, now)
+        .check_end(bundles, &of_secret, now)
         .and_then(|()| chain.verify_with_each(&endpoint.service, bundles, now));
     CertificateDetails {
         issuer: common_name(certificate.issuer_common_name()),
