@@ -117,7 +117,8 @@ pub fn all() -> Vec<Value> {
             &NODE_STATE_COLUMNS,
         ),
         crd::<SriovNetworkPoolConfig, SriovNetworkPoolConfigSpec, MatchedNodesStatus>(
-            "Settings for a pool of nodes: the number of concurrent drains, the RDMA mode and the OVS hardware offload.",
+            "Settings for a pool of nodes: the number of concurrent drains, the RDMA mode and the \
+             OVS hardware offload.",
             &["sriovpool"],
             &MATCHED_NODES_COLUMNS,
         ),
@@ -127,7 +128,8 @@ pub fn all() -> Vec<Value> {
             &ETHERNET_NETWORK_COLUMNS,
         ),
         crd::<SriovOperatorConfig, SriovOperatorConfigSpec, SriovOperatorConfigStatus>(
-            "Configures the components that the operator deploys. The operator reads only the object named default in its namespace.",
+            "Configures the components that the operator deploys. The operator reads only the \
+             object named default in its namespace.",
             &["sriovconfig"],
             &[READY, AGE],
         ),

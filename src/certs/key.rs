@@ -106,7 +106,9 @@ impl CertificateWithKey {
                 return UnusableCertificate::Mismatch { key, crt };
             }
             let reason = if chain.first().is_some_and(Certificate::is_before_version_3) {
-                "the certificate is older than X.509 version 3, so it has no subject alternative names. Issue it with this extension".to_owned()
+                "the certificate is older than X.509 version 3, so it has no subject alternative \
+                 names. Issue it with this extension"
+                    .to_owned()
             } else {
                 error.to_string()
             };

@@ -26,7 +26,8 @@ const GRACE: Duration = Duration::from_secs(60);
 /// The init container of the device plugin, which runs the image of the config daemon.
 const GATE_CONTAINER: &str = "sriov-device-plugin-init";
 /// The advice if this container fails.
-const GATE_ADVICE: &str = "The init container fails. If the config daemon lacks the command wait-for-config, turn off the feature gate blockDevicePluginUntilConfigured";
+const GATE_ADVICE: &str = "The init container fails. If the config daemon lacks the command \
+    wait-for-config, turn off the feature gate blockDevicePluginUntilConfigured";
 
 /// Returns the shared cache of the pods of all components.
 pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {

@@ -23,7 +23,8 @@ const AT_ONCE: usize = 16;
 /// An installation in another namespace.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{object} belongs to the operator in namespace {namespace}: a cluster can have one installation, so delete the other one first"
+    "{object} belongs to the operator in namespace {namespace}: a cluster can have one \
+     installation, so delete the other one first"
 )]
 pub(crate) struct OtherInstallation {
     /// The object that shows the installation.

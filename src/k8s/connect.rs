@@ -239,7 +239,8 @@ pub(crate) async fn check_version(client: &Client) -> Result<Option<u32>> {
         && (major, minor) < OLDEST
     {
         bail!(
-            "the API server is Kubernetes {major}.{minor}, but must be {}.{} or newer, because older ones do not support the match \
+            "the API server is Kubernetes {major}.{minor}, but must be {}.{} or newer, because \
+             older ones do not support the match \
              conditions of webhooks",
             OLDEST.0,
             OLDEST.1

@@ -108,7 +108,8 @@ impl Settings {
             && self.admission.client_ca().is_some()
         {
             return Err(SettingsError(
-                "--client-ca-file (CLIENT_CA_FILE) requires ADMISSION_SERVING=in-process, because dedicated servers do not have the file"
+                "--client-ca-file (CLIENT_CA_FILE) requires ADMISSION_SERVING=in-process, because \
+                 dedicated servers do not have the file"
                     .to_owned(),
             ));
         }

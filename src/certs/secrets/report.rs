@@ -93,7 +93,9 @@ impl fmt::Display for CertificateChange {
 pub enum SecretError {
     /// Others manage a serving Secret.
     #[error(
-        "Secret {namespace}/{name} exists, and the operator did not create it. To let the operator issue a certificate, delete it. To keep the Secret, set {OPERATOR_CA_CRT} and {INJECTOR_CA_CRT} to the CA bundles that verify your certificates"
+        "Secret {namespace}/{name} exists, and the operator did not create it. To let the \
+         operator issue a certificate, delete it. To keep the Secret, set {OPERATOR_CA_CRT} and \
+         {INJECTOR_CA_CRT} to the CA bundles that verify your certificates"
     )]
     OfOthers {
         /// Namespace of the Secret.
@@ -103,7 +105,9 @@ pub enum SecretError {
     },
     /// cert-manager has issued the certificate of a serving Secret.
     #[error(
-        "Secret {namespace}/{name} contains a certificate of cert-manager, so this operator does not renew it. To use cert-manager, set {CERT_MANAGER}=true. To let this operator issue a certificate, delete the Secret. If there is a Certificate for the Secret, delete it first"
+        "Secret {namespace}/{name} contains a certificate of cert-manager, so this operator does \
+         not renew it. To use cert-manager, set {CERT_MANAGER}=true. To let this operator issue a \
+         certificate, delete the Secret. If there is a Certificate for the Secret, delete it first"
     )]
     OfCertManager {
         /// Namespace of the Secret.
@@ -113,7 +117,8 @@ pub enum SecretError {
     },
     /// Others manage the CA Secret.
     #[error(
-        "Secret {namespace}/{CA_SECRET} exists, and the operator did not create it. To let the operator create a CA, delete or rename the Secret"
+        "Secret {namespace}/{CA_SECRET} exists, and the operator did not create it. To let the \
+         operator create a CA, delete or rename the Secret"
     )]
     CaOfOthers {
         /// Namespace of the Secret.
@@ -121,7 +126,9 @@ pub enum SecretError {
     },
     /// OpenShift's service CA has not created a serving Secret.
     #[error(
-        "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that it has created. To let the service CA create a new one, delete it. Until then, the operator serves the certificate in it"
+        "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that \
+         it has created. To let the service CA create a new one, delete it. Until then, the \
+         operator serves the certificate in it"
     )]
     NotOfServiceCa {
         /// Namespace of the Secret.
@@ -137,7 +144,8 @@ pub enum SecretError {
     Ca(#[from] CaError),
     /// Another client keeps changing the Secrets.
     #[error(
-        "failed to update the certificate Secrets in namespace {namespace}, because others changed them {ATTEMPTS} times in a row"
+        "failed to update the certificate Secrets in namespace {namespace}, because others \
+         changed them {ATTEMPTS} times in a row"
     )]
     Contended {
         /// Namespace of the Secrets.

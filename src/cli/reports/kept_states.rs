@@ -35,7 +35,8 @@ impl KeptStates {
 
     /// Returns the sentence that introduces [`Self::command`].
     pub(crate) fn advice() -> &'static str {
-        "To start without these settings, delete the node states. After the next installation, nodes with VFs then drain."
+        "To start without these settings, delete the node states. After the next installation, \
+         nodes with VFs then drain."
     }
 
     pub(crate) fn command(&self) -> String {

@@ -24,7 +24,9 @@ use crate::{
 /// The interval at which the operator checks if the config daemons of drained nodes have stopped.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The advice for a config that an earlier installation has left. Applying it again had no effect.
-const LEFT_TERMINATING: &str = "the SriovOperatorConfig was already terminating when this operator started, and is now deleted; to use the operator, create the config again: apply your manifests again, or run helm upgrade";
+const LEFT_TERMINATING: &str = "the SriovOperatorConfig was already terminating when this \
+    operator started, and is now deleted; to use the operator, create the config again: apply \
+    your manifests again, or run helm upgrade";
 
 impl ConfigController {
     /// Deletes what a key has created. Returns `None` if it has to wait for another key, which

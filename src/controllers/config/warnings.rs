@@ -223,7 +223,8 @@ impl ClusterWarnings {
         let (_, cause) = held.first()?;
         let names: ShortList = held.iter().map(|(node, _)| node).collect();
         Some(format!(
-            "the SriovNetworkNodeState of {} is missing, so a reboot leaves the node without VFs; the node state returns when this hold ends: {cause}",
+            "the SriovNetworkNodeState of {} is missing, so a reboot leaves the node without VFs; \
+             the node state returns when this hold ends: {cause}",
             names.join(", ")
         ))
     }

@@ -34,7 +34,12 @@ impl DraController {
             return Ok(ReconcileOutcome::Done);
         };
         if !self.drivers.has(DRIVER_DAEMON_SET) && !self.has_features(config).await? {
-            self.report(config, "the API server drops spec.extendedResourceName of a DeviceClass; DRA pools need the Kubernetes feature DRAExtendedResource, which is on by default from version 1.36");
+            self.report(
+                config,
+                "the API server drops spec.extendedResourceName of a DeviceClass; \
+                DRA pools need the Kubernetes feature DRAExtendedResource, which is on by default \
+                from version 1.36",
+            );
             return Ok(ReconcileOutcome::RequeueAfter(FEATURE_CHECK));
         }
         let image = &self.settings.components.dra_driver_image;

@@ -172,7 +172,8 @@ impl DrainController {
             }
         }
         self.writer.reset_request(name, node, state).await?;
-        let note = "the operator has reset the drain request, and the config daemon repeats it unless the NICs have the settings of the spec or can get them without a drain";
+        let note = "the operator has reset the drain request, and the config daemon repeats it \
+            unless the NICs have the settings of the spec or can get them without a drain";
         self.events
             .record_step(name, state, Reason::DrainCanceled, note);
         Ok(None)
@@ -201,7 +202,8 @@ impl DrainController {
     ) -> Result<(), Error> {
         found(self.pod_calls.delete_pod(&self.namespace, pod, uid).await)?;
         let note = format!(
-            "the config daemon keeps a drain request that it may no longer need, so the operator has deleted its pod {pod}"
+            "the config daemon keeps a drain request that it may no longer need, so the operator \
+             has deleted its pod {pod}"
         );
         self.events
             .record_step(name, state, Reason::ConfigDaemonRestarted, &note);

@@ -119,7 +119,8 @@ impl DrainController {
                 .unwrap_or_default();
             if let Some(difference) = find_unusable_vfs(&reported, &read.spec) {
                 let note = format!(
-                    "the node offers no VFs until it is drained, because the device plugin {pod} would offer VFs of another type: {difference}"
+                    "the node offers no VFs until it is drained, because the device plugin {pod} \
+                     would offer VFs of another type: {difference}"
                 );
                 if let Some(state) = self.caches.states.get(&self.namespace, node) {
                     self.events

@@ -246,7 +246,8 @@ impl PolicyController {
         for waiting in &plan.waiting {
             if let Some(about) = self.policy_reference(&waiting.policy) {
                 let note = format!(
-                    "node {name}: {waiting}; the NIC is externally managed, so the operator uses them as soon as they exist"
+                    "node {name}: {waiting}; the NIC is externally managed, so the operator uses \
+                     them as soon as they exist"
                 );
                 self.events
                     .publish_once(&about, Reason::VirtualFunctionsMissing, &note);

@@ -19,7 +19,8 @@ pub enum Error {
     OfOthers(ObjectRef),
     /// A cluster-scoped object belongs to an installation in another namespace.
     #[error(
-        "{object} belongs to the operator in namespace {namespace}: a cluster can have one installation, so delete the other one first"
+        "{object} belongs to the operator in namespace {namespace}: a cluster can have one \
+         installation, so delete the other one first"
     )]
     OtherInstallation {
         object: ObjectRef,

@@ -15,7 +15,8 @@ use crate::base::{
 };
 
 /// Ends the error about a missing default network without a namespace.
-const MULTUS_NAMESPACE_HINT: &str = " (without a namespace, Multus searches the default network only in the namespace that --multus-namespace sets)";
+const MULTUS_NAMESPACE_HINT: &str = " (without a namespace, Multus searches the default network \
+    only in the namespace that --multus-namespace sets)";
 
 /// The most bytes of the resource names and node selectors of all attachments. Without a limit, a
 /// small pod could cost much time.
@@ -178,7 +179,8 @@ impl<'v> NetworkSearch<'v> {
     fn finish(self) -> Result<Attachments<'v>, NoPatch> {
         if self.attached_bytes > MAX_ATTACHED_BYTES {
             let detail = format!(
-                "the resource names and node selectors of the networks must have at most {MAX_ATTACHED_BYTES} bytes together"
+                "the resource names and node selectors of the networks must have at most \
+                 {MAX_ATTACHED_BYTES} bytes together"
             );
             Err(FieldError::forbidden(annotation_path(NETWORKS), detail).into())
         } else if self.is_unknown {

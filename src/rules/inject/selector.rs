@@ -62,7 +62,8 @@ impl<'v> RequiredNodeLabels<'v> {
             self.items += 1;
             if self.items > MAX_ITEMS {
                 errors.push(format!(
-                    "annotation {NODE_SELECTOR} of network attachment definition {nad}: the networks of a pod can have at most {MAX_ITEMS} items together"
+                    "annotation {NODE_SELECTOR} of network attachment definition {nad}: the \
+                     networks of a pod can have at most {MAX_ITEMS} items together"
                 ));
                 break;
             }
@@ -83,7 +84,8 @@ impl<'v> RequiredNodeLabels<'v> {
                     let (other, other_nad) = earlier.get();
                     if *other != value {
                         errors.push(format!(
-                            "network attachment definitions {other_nad} and {nad} require different values of the node label {key}: {} and {}",
+                            "network attachment definitions {other_nad} and {nad} require \
+                             different values of the node label {key}: {} and {}",
                             quote(other),
                             quote(value)
                         ));

@@ -14,7 +14,8 @@ const MAX_ALT_NAMES: usize = 16;
 const MAX_NIC_TEXT: usize = 127;
 
 /// The rules of [`retain_usable`], for messages.
-pub(crate) const USABLE_NICS: &str = "a node can have 256 NICs with texts of 127 bytes, and a name or PCI address can contain only \
+pub(crate) const USABLE_NICS: &str = "a node can have 256 NICs with texts of 127 bytes, and a \
+    name or PCI address can contain only \
      letters, digits and _ . : @ + -, and cannot start with . or -";
 
 /// Removes the reported NICs that the operator ignores, and returns their number.

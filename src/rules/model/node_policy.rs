@@ -18,7 +18,8 @@ use crate::{
 };
 
 /// The text that follows the error of a stored policy in Events, conditions and `status`.
-pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual functions keep their settings until you correct or delete it";
+pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual \
+    functions keep their settings until you correct or delete it";
 
 /// A policy whose selectors and ranges are parsed.
 #[derive(Clone, Debug, PartialEq)]
@@ -191,7 +192,8 @@ pub fn bridge_errors(spec: &SriovNetworkNodePolicySpec) -> Vec<FieldError> {
         errors.push(FieldError::invalid("spec.linkType", link, detail));
     }
     if spec.externally_managed == Some(true) {
-        let detail = "must not be set with externallyManaged, because the operator cannot attach a PF that it does not manage";
+        let detail = "must not be set with externallyManaged, because the operator cannot attach \
+            a PF that it does not manage";
         errors.push(FieldError::forbidden("spec.bridge.ovs", detail));
     }
     errors

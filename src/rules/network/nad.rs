@@ -189,7 +189,8 @@ pub fn check_spec(
         let field = "spec.networkNamespace";
         if network.namespace != operator_namespace {
             let detail = format!(
-                "networkNamespace cannot be set outside namespace {operator_namespace:?}; other networks are for their own namespace"
+                "networkNamespace cannot be set outside namespace {operator_namespace:?}; other \
+                 networks are for their own namespace"
             );
             errors.push(FieldError::forbidden(field, detail));
         } else if let Err(detail) = check_dns_label(target) {

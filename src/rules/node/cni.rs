@@ -103,7 +103,8 @@ pub(crate) fn ovs_errors(spec: &OVSNetworkSpec) -> Vec<FieldError> {
     let mut errors: Vec<FieldError> = reversed.collect();
     let has_vlan = |vlans: &Trunk| vlans.id.is_some() || has_range(vlans);
     if errors.is_empty() && !trunk.is_empty() && !trunk.iter().any(has_vlan) {
-        let detail = "must contain an id, or a range with minID and maxID from 1, because the CNI plugin rejects a trunk without VLANs";
+        let detail = "must contain an id, or a range with minID and maxID from 1, because the CNI \
+            plugin rejects a trunk without VLANs";
         errors.push(FieldError::invalid("spec.trunk", trunk, detail));
     }
     errors

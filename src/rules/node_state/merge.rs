@@ -81,7 +81,8 @@ fn groups<'a>(
                     problems.push(PolicyProblem {
                         policy: policy.name().into(),
                         error: FieldError::forbidden(claim.entry.path(), format!(
-                            "the entry has no effect, because an earlier entry contains some of the VFs {} of interface {}",
+                            "the entry has no effect, because an earlier entry contains some of \
+                             the VFs {} of interface {}",
                             claim.range,
                             nic.label()
                         )),

@@ -43,7 +43,8 @@ pub(crate) fn validate<S: NetworkSpec + DeserializeOwned>(
     };
     if !subject.name.is_empty() && check_dns_label(subject.name).is_err() {
         validation.add_warning(format!(
-            "metadata.name: pods can select {} only in the JSON form of the networks annotation, because Multus accepts no dots and at most 63 characters in the short form",
+            "metadata.name: pods can select {} only in the JSON form of the networks annotation, \
+             because Multus accepts no dots and at most 63 characters in the short form",
             quote(subject.name)
         ));
     }
@@ -77,9 +78,13 @@ fn warn_about_missing_resource(name: &str, view: ClusterView<'_>, validation: &m
     let mut policies = view.policies_except(DEFAULT_POLICY_NAME);
     let is_created = policies.any(|policy| policy.spec().resource_name == name);
     if !is_created && !name.is_empty() && !view.cluster.nodes().is_empty() {
-        validation.add_warning_of(WarningKind::MissingResource(name.to_owned()), format!(
-            "spec.resourceName: no policy creates the resource {}, so that the pods of this network stay Pending until one does",
-            quote(name)
-        ));
+        validation.add_warning_of(
+            WarningKind::MissingResource(name.to_owned()),
+            format!(
+                "spec.resourceName: no policy creates the resource {}, so that the pods of this \
+             network stay Pending until one does",
+                quote(name)
+            ),
+        );
     }
 }

@@ -36,7 +36,10 @@ pub(crate) fn validate(
         return;
     };
     if spec.disable_drain == Some(true) {
-        validation.add_warning("spec.disableDrain: the config daemon changes NICs without a drain, which can interrupt pods that use virtual functions");
+        validation.add_warning(
+            "spec.disableDrain: the config daemon changes NICs without a \
+            drain, which can interrupt pods that use virtual functions",
+        );
         check_no_drain_in_progress(subject, view, validation);
     }
     warn_about_nodes(subject, &spec, view, validation);
@@ -60,9 +63,16 @@ pub(crate) fn validate(
 
 /// Warns about the components and the settings that are deleted with the config.
 pub(super) fn warn_about_deletion(settings: DaemonSettings, validation: &mut Validation) {
-    validation.add_warning("deleting the SriovOperatorConfig stops the config daemons, the device plugins and the webhooks, and deletes the ConfigMap nri-control-switches; the nodes keep their VFs, but new pods get none until you create the config again");
+    validation.add_warning(
+        "deleting the SriovOperatorConfig stops the config daemons, the device \
+        plugins and the webhooks, and deletes the ConfigMap nri-control-switches; the nodes keep \
+        their VFs, but new pods get none until you create the config again",
+    );
     if settings.is_openshift && settings.uses_systemd {
-        validation.add_warning("the nodes will reboot, because the MachineConfig for configurationMode systemd is deleted too");
+        validation.add_warning(
+            "the nodes will reboot, because the MachineConfig for \
+            configurationMode systemd is deleted too",
+        );
     }
 }
 
@@ -143,7 +153,9 @@ fn warn_about_missing_units(
         .collect();
     if !without_units.is_empty() {
         validation.add_warning(format!(
-            "spec.configurationMode: use daemon, or copy the MachineConfig sriov-config-service for the role master. Without its systemd units, these control plane nodes reboot in a loop: {}",
+            "spec.configurationMode: use daemon, or copy the MachineConfig sriov-config-service \
+             for the role master. Without its systemd units, these control plane nodes reboot in \
+             a loop: {}",
             without_units.join(", ")
         ));
     }
@@ -197,7 +209,8 @@ fn check_variable(name: &str, validation: &mut Validation) {
         validation.add_error(FieldError::invalid(
             path(),
             name,
-            "the name of an environment variable must not be empty, and consists of printable ASCII characters without '='",
+            "the name of an environment variable must not be empty, and consists of printable \
+             ASCII characters without '='",
         ));
     } else if RESERVED_VARIABLES.contains(&name) {
         validation.add_error(FieldError::forbidden(
@@ -206,7 +219,8 @@ fn check_variable(name: &str, validation: &mut Validation) {
         ));
     } else if !is_always_accepted(name) {
         validation.add_warning(format!(
-            "spec.configDaemonEnvVars: only newer API servers accept the name {}; older ones deny the pods of the config daemon",
+            "spec.configDaemonEnvVars: only newer API servers accept the name {}; older ones deny \
+             the pods of the config daemon",
             quote(name)
         ));
     }

@@ -187,7 +187,8 @@ impl ResourceSettings {
                     || name.starts_with("hugepages-")
                     || name.contains('/') && check_label_key(name).is_ok();
                 if !is_known {
-                    let detail = "must be cpu, memory, ephemeral-storage, hugepages-<size>, or a name with a domain such as example.com/nic";
+                    let detail = "must be cpu, memory, ephemeral-storage, hugepages-<size>, or a \
+                        name with a domain such as example.com/nic";
                     return Err(FieldError::invalid(path, name, detail));
                 }
                 if amount.value().is_none() {

@@ -38,7 +38,8 @@ use crate::{
 };
 
 /// The help of `--namespace`, which has a second meaning in this command.
-const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace of the operator, which the command finds by default";
+const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace \
+    of the operator, which the command finds by default";
 
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///

@@ -52,7 +52,10 @@ impl Ipam {
                 Some(false) => "Install Whereabouts and run this command again",
                 _ => "Use --ipam whereabouts",
             };
-            warnings.push(format!("host-local gives pods on two nodes the same addresses. {fix}, or choose one node with --node"));
+            warnings.push(format!(
+                "host-local gives pods on two nodes the same addresses. {fix}, \
+                or choose one node with --node"
+            ));
         }
         if plugin == IpamPlugin::Whereabouts && known.has_whereabouts != Some(true) {
             warnings

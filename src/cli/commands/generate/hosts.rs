@@ -44,7 +44,8 @@ impl TrafficSign {
                 "probably carries the node's own traffic, because the node's interface has its MAC address"
             }
             Self::Bond => {
-                "probably carries the node's own traffic, because it shares its MAC address with another NIC, as in a bond"
+                "probably carries the node's own traffic, because it shares its MAC address with \
+                 another NIC, as in a bond"
             }
             Self::OnlyLink => {
                 "may carry the node's own traffic, because no other reported NIC has a link"

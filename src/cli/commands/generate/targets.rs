@@ -181,7 +181,8 @@ fn find_nics<'a>(
                 listed.join(", ")
             };
             bail!(
-                "--nic: no selected node reports {name}. They report {listed}: see `kubectl sriov nics`. A node reports only \
+                "--nic: no selected node reports {name}. They report {listed}: see `kubectl sriov \
+                 nics`. A node reports only \
                  supported NICs. {ALLOW_NIC}"
             );
         }

@@ -129,7 +129,8 @@ fn device(
             return Ok(VfDevice::ConnectxDpdk);
         }
         warnings.push(
-            "vfio-pci needs the IOMMU: enable it before you apply the policy. Otherwise the node reboots, on Debian and Ubuntu again \
+            "vfio-pci needs the IOMMU: enable it before you apply the policy. Otherwise the node \
+             reboots, on Debian and Ubuntu again \
              and again"
                 .to_owned(),
         );
@@ -185,7 +186,8 @@ fn free_range(
     if i64::from(end) >= limit {
         let left = (limit - i64::from(start)).max(0);
         bail!(
-            "--vfs: other policies ({policies}) use {places}, and leave {left} of {limit} VFs. To replace a policy, give its name \
+            "--vfs: other policies ({policies}) use {places}, and leave {left} of {limit} VFs. To \
+             replace a policy, give its name \
              with --name"
         );
     }
@@ -265,7 +267,8 @@ pub(super) fn warn_about_other_uses(
     };
     if let Some(places) = targets.places(is_foreign) {
         warnings.push(format!(
-            "the policy takes over the VFs that something else has created on {places}. To leave their number to that tool, set \
+            "the policy takes over the VFs that something else has created on {places}. To leave \
+             their number to that tool, set \
              externallyManaged: true"
         ));
     }

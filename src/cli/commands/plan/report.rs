@@ -26,7 +26,9 @@ use crate::{
     },
 };
 
-const TWO_STEPS: &str = "the files are valid only after the deletion, and the nodes act between both steps. To prevent this: kubectl sriov rollout pause, delete, apply, kubectl sriov rollout resume";
+const TWO_STEPS: &str = "the files are valid only after the deletion, and the nodes act between \
+    both steps. To prevent this: kubectl sriov rollout pause, delete, apply, kubectl sriov \
+    rollout resume";
 
 /// The effects of a change on the nodes.
 #[derive(Debug, Serialize)]
@@ -115,7 +117,8 @@ impl PlanReport {
         let moved = nodes.iter().flat_map(|node| &node.moved_resources);
         for resource in moved.collect::<BTreeSet<_>>() {
             notes.push(format!(
-                "VFs move from the resource {resource} to another one. Delete the pods of {resource} after the change, or a new pod gets a used VF and does not start"
+                "VFs move from the resource {resource} to another one. Delete the pods of \
+                 {resource} after the change, or a new pod gets a used VF and does not start"
             ));
         }
         notes.append(&mut effects.notes);

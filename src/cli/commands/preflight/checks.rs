@@ -213,7 +213,10 @@ fn multus_pods(facts: &ClusterFacts) -> Finding {
     Finding::of(&facts.daemon_sets, |daemon_sets| {
         let Some(multus) = daemon_sets.multus.iter().max_by_key(|it| it.ready) else {
             return Warning
-                .because("the CRD exists, but no DaemonSet runs Multus. Ignore this if your nodes get Multus in another way")
+                .because(
+                    "the CRD exists, but no DaemonSet runs Multus. Ignore this if your nodes \
+                    get Multus in another way",
+                )
                 .with_fix(INSTALL);
         };
         let FoundDaemonSet {
@@ -243,8 +246,13 @@ fn ipam(facts: &ClusterFacts) -> Finding {
         return Passed.because("the CRDs of Whereabouts exist");
     }
     Warning
-        .because("Whereabouts is missing, and host-local gives pods on two nodes the same addresses")
-        .with_fix("For a network on several nodes, use DHCP, or install https://github.com/k8snetworkplumbingwg/whereabouts")
+        .because(
+            "Whereabouts is missing, and host-local gives pods on two nodes the same addresses",
+        )
+        .with_fix(
+            "For a network on several nodes, use DHCP, or install \
+            https://github.com/k8snetworkplumbingwg/whereabouts",
+        )
 }
 
 fn pod_security(facts: &ClusterFacts) -> Finding {
@@ -260,10 +268,16 @@ fn pod_security(facts: &ClusterFacts) -> Finding {
         match labels.get(ENFORCE_LABEL).map(String::as_str) {
             Some("privileged") => Passed.because("the namespace allows privileged pods"),
             Some(level) => Failed
-                .because(format!("the namespace enforces the level {level}, which denies the pods of the config daemon"))
+                .because(format!(
+                    "the namespace enforces the level {level}, which denies the pods \
+                    of the config daemon"
+                ))
                 .with_fix(label),
             None => Warning
-                .because("the namespace has no level, and the default of the cluster may deny the pods of the config daemon")
+                .because(
+                    "the namespace has no level, and the default of the cluster may deny the \
+                    pods of the config daemon",
+                )
                 .with_fix(label),
         }
     })
@@ -302,7 +316,8 @@ fn other_operator(facts: &ClusterFacts) -> Finding {
             } else {
                 Failed
                     .because(format!("{place} runs another SR-IOV network operator, and a cluster can have only one"))
-                    .with_fix("Migrate in place as docs/install/migrate.md describes, or uninstall that operator first.")
+                    .with_fix("Migrate in place as docs/install/migrate.md describes, or \
+                        uninstall that operator first.")
             };
         }
         Finding::of(&facts.webhooks, |webhooks| {

@@ -161,7 +161,8 @@ impl RenderCommand {
             && *namespace != settings.process.namespace
         {
             notes.warnings.push(format!(
-                "metadata.namespace is {}, but the operator uses only the SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in \
+                "metadata.namespace is {}, but the operator uses only the SriovOperatorConfig \
+                 {DEFAULT_CONFIG_NAME:?} in \
                  namespace {:?}",
                 quote(namespace),
                 settings.process.namespace

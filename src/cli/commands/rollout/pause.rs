@@ -61,7 +61,8 @@ impl PauseArgs {
             let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
             if paused && pool.spec.offload_pool().is_some() {
                 bail!(
-                    "the pool {name} has OVS hardware offload, so it cannot pause its nodes. Omit --pool to pause all nodes"
+                    "the pool {name} has OVS hardware offload, so it cannot pause its nodes. Omit \
+                     --pool to pause all nodes"
                 );
             }
             let changed = annotate(&cluster, &pool, paused).await?;

@@ -148,7 +148,10 @@ impl RolloutStatusCommand {
             .get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
             .await;
         let config = config.required()?.with_context(|| {
-            format!("there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace {namespace}. Name the namespace of the operator with --namespace")
+            format!(
+                "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace \
+                {namespace}. Name the namespace of the operator with --namespace"
+            )
         })?;
         let policies = reader
             .list_own::<SriovNetworkNodePolicy>()

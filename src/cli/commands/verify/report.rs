@@ -122,24 +122,31 @@ impl VerifyReport {
                 (Some(a), Some(b)) if a != b => format!(
                     "other nodes and their switch ports, because both pods ran on one node, with VFs of {a} and {b}"
                 ),
-                _ => "the cable, the switch with its VLANs and its MTU, and other nodes. Both pods ran on one node, and two VFs of one \
+                _ => "the cable, the switch with its VLANs and its MTU, and other nodes. Both \
+                    pods ran on one node, and two VFs of one \
                       NIC exchange packets inside the NIC"
                     .to_owned(),
             });
             if network.is_carrier_forced && sender.nics(network).is_empty() {
                 self.not_covered.push(
-                    "the link of the NIC, because the VFs of this network always have a carrier, and no node state shows the NIC".to_owned(),
+                    "the link of the NIC, because the VFs of this network always have a carrier, \
+                     and no node state shows the NIC"
+                        .to_owned(),
                 );
             }
         }
         if is_unbound {
             self.not_covered.push(
-                "the interface that the packets left through, because Linux before 5.7 does not let a pod choose it".to_owned(),
+                "the interface that the packets left through, because Linux before 5.7 does not \
+                 let a pod choose it"
+                    .to_owned(),
             );
         }
         if network.ipam.as_deref() == Some("host-local") && responder.node() != sender.node() {
             self.warnings.push(
-                "host-local assigns the same range on each node, so pods on two nodes can get the same address".to_owned(),
+                "host-local assigns the same range on each node, so pods on two nodes can get the \
+                 same address"
+                    .to_owned(),
             );
         }
     }

@@ -63,7 +63,11 @@ fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFa
             )
         } else {
             FailureCause::ProbeFailed.with(
-                format!("the test pod on node {node} ended with the exit code {} and without a result: {reason} {message}", ended.exit_code),
+                format!(
+                    "the test pod on node {node} ended with the exit code {} and without a \
+                    result: {reason} {message}",
+                    ended.exit_code
+                ),
                 "fix the problem in the message. The image must be that of the operator",
             )
         });
@@ -77,7 +81,10 @@ fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFa
     if let Some(report) = report {
         if report.interface.is_none() {
             return Some(FailureCause::UserspaceDriver.with(
-                format!("the test pod on node {node} has no interface {INTERFACE}, so its VF is probably bound to vfio-pci"),
+                format!(
+                    "the test pod on node {node} has no interface {INTERFACE}, so its VF is \
+                    probably bound to vfio-pci"
+                ),
                 USERSPACE_REMEDY,
             ));
         }
@@ -94,7 +101,8 @@ fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFa
     pod.addresses().is_empty().then(|| match &network.ipam {
         None => FailureCause::NoAddress.with(
             format!("the pod on node {node} has its VF, but no IP address, because the network has no IPAM"),
-            "set spec.ipam of the network. If your pods set their addresses themselves, verify a second network with IPAM on the same resource",
+            "set spec.ipam of the network. If your pods set their addresses themselves, verify a \
+             second network with IPAM on the same resource",
         ),
         Some(ipam) => FailureCause::NoAddress.with(
             format!("the pod on node {node} has its VF, but the IPAM plugin {ipam} gave it no IP address"),
@@ -134,7 +142,8 @@ fn find_duplicate(network: &TestedNetwork, pods: &[ObservedPod]) -> Option<TestF
         ),
         Some("static") => (
             ", because the network has a static address",
-            "remove the address from spec.ipam, set spec.capabilities to {\"ips\": true}, and give each pod an address with --ips",
+            "remove the address from spec.ipam, set spec.capabilities to {\"ips\": true}, and \
+             give each pod an address with --ips",
         ),
         _ => ("", "correct spec.ipam of the network"),
     };
@@ -215,7 +224,9 @@ fn explain_silence(
         Some(vlan) => format!(
             "check that the switch ports of both NICs carry VLAN {vlan} with tags, and allow several MAC addresses"
         ),
-        None => "check that the switch ports of both NICs are in the same VLAN, and allow several MAC addresses".to_owned(),
+        None => "check that the switch ports of both NICs are in the same VLAN, and allow several \
+            MAC addresses"
+            .to_owned(),
     };
     FailureCause::NoAnswer.with(what, remedy)
 }

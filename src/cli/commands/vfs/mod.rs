@@ -173,7 +173,8 @@ impl VfQuery {
             Ok(settings) => settings.components.resource_prefix,
             Err(error) => {
                 reader.record(format!(
-                    "the prefix of the resources, which --resource-prefix sets. Assuming {DEFAULT_RESOURCE_PREFIX}: {error:#}"
+                    "the prefix of the resources, which --resource-prefix sets. Assuming \
+                     {DEFAULT_RESOURCE_PREFIX}: {error:#}"
                 ));
                 DEFAULT_RESOURCE_PREFIX.to_owned()
             }

@@ -143,7 +143,8 @@ pub(crate) fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Docu
         && of_context != cluster.namespace
     {
         print_warning(format_args!(
-            "{} has an object without metadata.namespace. This result is for `kubectl apply -n {}`. Without -n, kubectl uses {}",
+            "{} has an object without metadata.namespace. This result is for `kubectl apply -n \
+             {}`. Without -n, kubectl uses {}",
             quote(&document.source),
             cluster.namespace,
             quote(of_context)

@@ -62,7 +62,8 @@ pub(super) fn check_among(found: &BTreeSet<String>, given: &str, source: &str) -
     if !found.is_empty() && !found.contains(given) {
         let found = found.iter().collect::<ShortList>().join(" or ");
         bail!(
-            "the operator is in namespace {found}, but {source} names {given}. Omit {source}, or use --namespace {found}"
+            "the operator is in namespace {found}, but {source} names {given}. Omit {source}, or \
+             use --namespace {found}"
         );
     }
     Ok(())
@@ -83,7 +84,8 @@ pub(crate) async fn ensure_installed(reader: &FactReader<'_>) -> Result<()> {
         && has_any(reader, operators(Some(namespace))).await != Readable::Read(true)
     {
         bail!(
-            "the operator is not installed in namespace {namespace}. Install it, or choose another --namespace or --context"
+            "the operator is not installed in namespace {namespace}. Install it, or choose \
+             another --namespace or --context"
         );
     }
     Ok(())
@@ -112,14 +114,16 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
             for other in found.iter().filter(|other| *other != namespace) {
                 if is_true(has_any(&reader, node_states(other)).await) {
                     bail!(
-                        "the nodes belong to the operator in namespace {other}, and not to {namespace}. Nothing was changed"
+                        "the nodes belong to the operator in namespace {other}, and not to \
+                         {namespace}. Nothing was changed"
                     );
                 }
             }
         }
         Readable::Unreadable { unreadable, .. } if !is_true(has_config(&reader).await) => {
             bail!(
-                "found no operator in namespace {namespace}, and it can be in another one: {unreadable}. Nothing was changed"
+                "found no operator in namespace {namespace}, and it can be in another one: \
+                 {unreadable}. Nothing was changed"
             );
         }
         Readable::Unreadable { .. } => {}

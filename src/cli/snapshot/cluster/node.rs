@@ -39,7 +39,8 @@ impl TryFrom<Value> for NameAndNode {
 }
 
 /// The steps for a NIC that is not in the list of supported NICs.
-pub(crate) const ALLOW_NIC: &str = "To allow a NIC, add its PCI IDs to the chart value supportedExtraNICs, such as 'MyNIC: \"8086 1521 1520\"' for \
+pub(crate) const ALLOW_NIC: &str = "To allow a NIC, add its PCI IDs to the chart value \
+    supportedExtraNICs, such as 'MyNIC: \"8086 1521 1520\"' for \
      vendor, PF and VF, and delete the pods of the config daemon";
 
 /// The flags that limit a list to some nodes.

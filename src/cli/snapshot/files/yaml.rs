@@ -124,7 +124,8 @@ impl Reader<'_> {
             };
             if first.is_some() {
                 self.warn(format!(
-                    "line {line}: kubectl ignores this document; separate objects with --- on a line that ends with LF or CRLF"
+                    "line {line}: kubectl ignores this document; separate objects with --- on a \
+                     line that ends with LF or CRLF"
                 ));
                 break;
             }
@@ -284,7 +285,10 @@ impl Reader<'_> {
                     return Ok(text.into());
                 };
                 if number.is_i64() && text.parse().is_ok_and(|decimal: i64| number != decimal) {
-                    self.warn(format!("line {line}: {text} is an octal number and means {number}; remove the leading zero, or add quotes for a text"));
+                    self.warn(format!(
+                        "line {line}: {text} is an octal number and means {number}; \
+                        remove the leading zero, or add quotes for a text"
+                    ));
                 }
                 number
             }

@@ -143,7 +143,8 @@ fn json_warnings(fields: &CommonFields<'_>) -> Vec<String> {
     for (field, text, is_inside_wrong) in texts {
         if let Some(pasted) = text.and_then(|text| json::find_blank(text, is_inside_wrong)) {
             warnings.push(format!(
-                "{field}: the text {} contains white space or an invisible character, which the CNI plugin gets unchanged",
+                "{field}: the text {} contains white space or an invisible character, which the \
+                 CNI plugin gets unchanged",
                 quote(&pasted)
             ));
         }
@@ -216,7 +217,8 @@ impl<'a> JsonFields<'a> {
         json::indented(&config.text()).ok_or_else(|| {
             let limit = json::MAX_CONFIG_BYTES / 1024;
             let detail = format!(
-                "the configuration of the NetworkAttachmentDefinition is longer than {limit} KiB: shorten ipam, capabilities or metaPlugins"
+                "the configuration of the NetworkAttachmentDefinition is longer than {limit} KiB: \
+                 shorten ipam, capabilities or metaPlugins"
             );
             vec![FieldError::invalid("spec", None::<()>, detail)]
         })

@@ -15,7 +15,8 @@ pub struct KnownError {
 }
 
 /// The remedy if the config daemon cannot change the firmware of a Mellanox NIC.
-const SET_FIRMWARE: &str = "Set the number of virtual functions in the firmware yourself. Then add mellanox to spec.disablePlugins of the SriovOperatorConfig";
+const SET_FIRMWARE: &str = "Set the number of virtual functions in the firmware yourself. Then \
+    add mellanox to spec.disablePlugins of the SriovOperatorConfig";
 
 /// All known errors. The first one whose text an error contains applies.
 pub const KNOWN_ERRORS: &[KnownError] = &[
@@ -26,7 +27,8 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
     },
     KnownError {
         text: "no space left on device",
-        cause: "The NIC has no interrupt vectors (MSI-X) left for virtual functions, for example because the driver irdma uses them",
+        cause: "The NIC has no interrupt vectors (MSI-X) left for virtual functions, for example \
+            because the driver irdma uses them",
         remedy: "If you do not need RDMA, do not load the driver irdma on the node. Otherwise, decrease numVfs",
     },
     KnownError {
@@ -56,7 +58,8 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
     },
     KnownError {
         text: "required a change in the TotalVfs but the policy is externally managed",
-        cause: "The firmware of the NIC allows another number of virtual functions, and the config daemon does not change an externally managed NIC",
+        cause: "The firmware of the NIC allows another number of virtual functions, and the \
+            config daemon does not change an externally managed NIC",
         remedy: "Set the number of virtual functions in the firmware yourself",
     },
     KnownError {
@@ -76,7 +79,8 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
     },
     KnownError {
         text: "failed to apply configuration",
-        cause: "With configurationMode: systemd, a service has failed to configure the node, and the error does not contain the cause",
+        cause: "With configurationMode: systemd, a service has failed to configure the node, and \
+            the error does not contain the cause",
         remedy: "On the node, run `journalctl -u sriov-config.service -u sriov-config-post-network.service`",
     },
     KnownError {

@@ -23,7 +23,8 @@ pub(crate) fn socket_error(prefix: &str, name: &str) -> Option<FieldError> {
     let max = (MAX_SOCKET_PATH - SOCKET_PATH.len()).saturating_sub(prefix.len());
     (name.len() > max).then(|| {
         let detail = format!(
-            "may have at most {max} characters with the prefix {prefix:?}, because the device plugin puts both into the path of a socket"
+            "may have at most {max} characters with the prefix {prefix:?}, because the device \
+             plugin puts both into the path of a socket"
         );
         FieldError::invalid("spec.resourceName", name, detail)
     })

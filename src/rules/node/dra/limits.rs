@@ -73,7 +73,8 @@ impl ClassSettings {
         match own.find(|policy| Self::of_policy(policy) != settings) {
             None => Ok(Some(settings)),
             Some(other) => Err(format!(
-                "the policies {} and {} differ in spec.deviceType or spec.needVhostNet, but the resource {resource} has only one DeviceClass",
+                "the policies {} and {} differ in spec.deviceType or spec.needVhostNet, but the \
+                 resource {resource} has only one DeviceClass",
                 first.name(),
                 other.name()
             )),

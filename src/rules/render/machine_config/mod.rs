@@ -14,7 +14,8 @@ use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, pool_config::CONTROL_PLANE_POOL};
 
 /// The drop-in of the systemd unit. The directive is the same as that of the upstream operator,
 /// because a change reboots the nodes.
-const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . other_config:hw-offload=true\n";
+const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . \
+    other_config:hw-offload=true\n";
 
 /// The parts of a `SriovNetworkPoolConfig` that matter for hardware offload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -272,7 +272,8 @@ impl NodeVerdict {
         let way_out = if state.conditions.verdict.is_held() {
             "bring the VFs back, or end the hold"
         } else if state.written.nics.has_external() {
-            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss, which drains a node with externally managed NICs"
+            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss, which \
+             drains a node with externally managed NICs"
         } else {
             "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss"
         };

@@ -19,10 +19,13 @@ use crate::{
 
 /// The problem of a node for which there is no driver. This is a stored value of an annotation,
 /// which the commands of other releases compare. So it must not change.
-pub(crate) const NO_DRIVER: &str = "the DRA driver is not deployed. It needs the chart value dra.enabled, and Kubernetes with the feature DRAExtendedResource; see the Events of the SriovOperatorConfig";
+pub(crate) const NO_DRIVER: &str = "the DRA driver is not deployed. It needs the chart value \
+    dra.enabled, and Kubernetes with the feature DRAExtendedResource; see the Events of the \
+    SriovOperatorConfig";
 
 /// The problem of a node whose pods would start without `/dev/vfio` or `/dev/vhost-net`.
-const CLASS_IGNORED: &str = "from Kubernetes 1.37, the DRA driver ignores spec.deviceType vfio-pci and spec.needVhostNet of a policy";
+const CLASS_IGNORED: &str = "from Kubernetes 1.37, the DRA driver ignores spec.deviceType \
+    vfio-pci and spec.needVhostNet of a policy";
 
 /// The input of [`choose_mode`].
 #[derive(Clone, Copy)]

@@ -22,10 +22,12 @@ pub(super) const MAX_NODE_BYTES: usize = 50_000;
 /// From this size on, new values contain no fields with default values.
 pub(super) const TERSE_FROM: usize = 500_000;
 
-const NODE_TOO_LARGE: &str = "the device plugin configuration of the node exceeds 50,000 bytes; use fewer resources or shorter NIC selectors";
+const NODE_TOO_LARGE: &str = "the device plugin configuration of the node exceeds 50,000 bytes; \
+    use fewer resources or shorter NIC selectors";
 const ALL_FULL: &str =
     "the ConfigMaps device-plugin-config* are full; use fewer resources or shorter NIC selectors";
-const FIRST_FULL: &str = "the ConfigMap device-plugin-config is full, and the copied template of the device plugin can mount no further one; use the volume of the built-in template";
+const FIRST_FULL: &str = "the ConfigMap device-plugin-config is full, and the copied template of \
+    the device plugin can mount no further one; use the volume of the built-in template";
 
 /// The writes for the edits of several nodes.
 #[derive(Debug)]

@@ -123,7 +123,8 @@ fn describe_wait(selected: &[&Node]) -> String {
     }
     let names: ShortList = selected.iter().map(|node| node.name()).collect();
     format!(
-        "the policy waits for nodes that run the config daemon; if it does not start on {}, check spec.configDaemonNodeSelector of the SriovOperatorConfig",
+        "the policy waits for nodes that run the config daemon; if it does not start on {}, check \
+         spec.configDaemonNodeSelector of the SriovOperatorConfig",
         names.join(", ")
     )
 }

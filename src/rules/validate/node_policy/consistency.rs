@@ -30,7 +30,8 @@ pub(crate) const RESOURCE_NAME: &str =
 pub(crate) const NIC_SELECTOR: &str =
     "at least one of vendor, deviceID, pfNames, rootDevices and netFilter must be set";
 /// The warning about a bridge that the config daemon does not manage.
-const BRIDGE_WITHOUT_GATE: &str = "spec.bridge: has no effect without the feature gate manageSoftwareBridges in the SriovOperatorConfig";
+const BRIDGE_WITHOUT_GATE: &str = "spec.bridge: has no effect without the feature gate \
+    manageSoftwareBridges in the SriovOperatorConfig";
 /// The most PCI ids in an error.
 const MAX_IDS: usize = 12;
 
@@ -70,7 +71,8 @@ fn warn_about_bridge(policy: &ParsedPolicy, cluster: &Cluster, validation: &mut 
         && requested != mtu
     {
         validation.add_warning(format!(
-            "spec.bridge.ovs.uplink.interface.mtuRequest: has no effect, because the uplink gets spec.mtu, which is {mtu}"
+            "spec.bridge.ovs.uplink.interface.mtuRequest: has no effect, because the uplink gets \
+             spec.mtu, which is {mtu}"
         ));
     }
 }

@@ -84,7 +84,8 @@ pub(crate) fn add_no_nic_errors(
     };
     let Some(first) = nodes.iter().find(|(_, nics)| !nics.is_empty()) else {
         let detail = format!(
-            "no selected node has an SR-IOV NIC; the config daemon of node {} reports none, and lists only the NICs of the ConfigMap {CONFIG_MAP}",
+            "no selected node has an SR-IOV NIC; the config daemon of node {} reports none, and \
+             lists only the NICs of the ConfigMap {CONFIG_MAP}",
             first.0.name()
         );
         let selector = &spec.nic_selector;
@@ -158,7 +159,8 @@ fn mismatch(policy: &ParsedPolicy, node: &Node, nic: &Nic, ids: &NicIds) -> Stri
         ),
         None => match policy.nics().net_filter() {
             None => format!(
-                "{place} has the ids {vendor} {device_id}, which are a VF in the ConfigMap {CONFIG_MAP}; on virtual machines, select NICs by netFilter"
+                "{place} has the ids {vendor} {device_id}, which are a VF in the ConfigMap \
+                 {CONFIG_MAP}; on virtual machines, select NICs by netFilter"
             ),
             Some(filter) => format!(
                 "{place} is a VF, but the providerID {} of the node does not contain {}",

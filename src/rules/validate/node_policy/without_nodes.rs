@@ -74,7 +74,8 @@ pub(super) fn warn_about_waiting<'a>(
         compare(policy, &[other], &mut conflicts);
         if let Some(conflict) = conflicts.errors().first() {
             validation.add_warning(format!(
-                "{}: conflicts with policy {} on the nodes for which that policy waits, so only one of them applies there",
+                "{}: conflicts with policy {} on the nodes for which that policy waits, so only \
+                 one of them applies there",
                 conflict.field(),
                 quote(other.name())
             ));

@@ -110,7 +110,8 @@ fn driver_cause(facts: &NodeFacts) -> AllocatableCause {
             facts.kubectl(&format!("describe pod {name}")),
         ),
         None => (
-            "The DRA driver has not published them, or their DeviceClass is missing. The driver finds VFs only at its start.",
+            "The DRA driver has not published them, or their DeviceClass is missing. The driver \
+             finds VFs only at its start.",
             Evidence::new(&object, "status", "running"),
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
         ),
@@ -174,7 +175,8 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
     }
     if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {
         return (
-            "The device plugin drops each VF without an RDMA device if the policy has isRdma. Check `rdma link show` on the node, and the log of the device plugin.",
+            "The device plugin drops each VF without an RDMA device if the policy has isRdma. \
+             Check `rdma link show` on the node, and the log of the device plugin.",
             Evidence::new(
                 &facts.state_name(),
                 &format!("spec.interfaces[*].vfGroups[{resource}].isRdma"),

@@ -14,7 +14,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     };
     vec![Explanation::new(
         node.verdict.phase.is_failure(),
-        "The config daemon reports success, but the NICs have other settings. Restart the config daemon, so that it compares them again.",
+        "The config daemon reports success, but the NICs have other settings. Restart the config \
+         daemon, so that it compares them again.",
         vec![difference],
         next,
     )]

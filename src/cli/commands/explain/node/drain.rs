@@ -89,7 +89,8 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     let is_cordoned_by_operator = node.annotations().contains_key(CORDONED_BY);
     let (text, next) = match judged.verdict.drain {
         DrainPhase::Drained => (
-            "The node is drained, and stays cordoned until its config daemon has finished. Other nodes of its pool can wait for it.",
+            "The node is drained, and stays cordoned until its config daemon has finished. Other \
+             nodes of its pool can wait for it.",
             facts.show_daemon_log(),
         ),
         DrainPhase::Draining => return None,

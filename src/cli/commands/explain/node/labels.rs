@@ -36,21 +36,25 @@ pub(super) fn explain_unselected(
     let has_value = |key: &str| unmatched.contains_key(key) && label(facts, key).is_some();
     let (cause, next) = if has_value(NVIDIA_DRIVER_WAIT) {
         (
-            "NVIDIA's driver is not ready. Do not change the label, because the Network Operator does. Check the pod of the driver.",
+            "NVIDIA's driver is not ready. Do not change the label, because the Network Operator \
+             does. Check the pod of the driver.",
             format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}"),
         )
     } else if unmatched.keys().any(|key| has_value(key)) {
         (
-            "a label has another value. Find out who has set this value before you change it, or change spec.configDaemonNodeSelector of the SriovOperatorConfig.",
+            "a label has another value. Find out who has set this value before you change it, or \
+             change spec.configDaemonNodeSelector of the SriovOperatorConfig.",
             format!("kubectl get node {node} -o yaml --show-managed-fields"),
         )
     } else {
         let mut labels = lost_labels(facts);
         labels.retain(|key, _| !unmatched.contains_key(key.as_str()));
         let cause = if labels.is_empty() {
-            "the node lacks a label. Label the node, or change spec.configDaemonNodeSelector of the SriovOperatorConfig."
+            "the node lacks a label. Label the node, or change spec.configDaemonNodeSelector of \
+             the SriovOperatorConfig."
         } else {
-            "the node lacks a label. It also lacks labels of its policies or its pool. Add all of them at once, or the node can be drained and lose its VFs."
+            "the node lacks a label. It also lacks labels of its policies or its pool. Add all of \
+             them at once, or the node can be drained and lose its VFs."
         };
         let lost = labels.iter().map(|(key, value)| (&**key, &**value));
         let all = unmatched

@@ -17,8 +17,15 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     });
     let answer = nics.map(|nics| {
         Explanation::problem(
-            &format!("{nics} has no link, so pods cannot reach other nodes. Check the cable and the port of the switch, and that the PF is up."),
-            vec![Evidence::new(&facts.state_name(), &format!("status.interfaces[{nics}].linkSpeed"), "unknown")],
+            &format!(
+                "{nics} has no link, so pods cannot reach other nodes. Check the cable and \
+                the port of the switch, and that the PF is up."
+            ),
+            vec![Evidence::new(
+                &facts.state_name(),
+                &format!("status.interfaces[{nics}].linkSpeed"),
+                "unknown",
+            )],
             facts.show_state(),
         )
     });

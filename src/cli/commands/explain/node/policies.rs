@@ -189,7 +189,8 @@ fn explain_nic(
         evidence.push(Evidence::new(&facts.state_name(), &field, existing));
         return Explanation::problem(
             &format!(
-                "{label} is externally managed, and has {existing} of the {needed} virtual functions that the policy {policy} needs. \
+                "{label} is externally managed, and has {existing} of the {needed} virtual \
+                 functions that the policy {policy} needs. \
                  Create them on the node. The operator uses them as soon as they exist."
             ),
             evidence,
@@ -202,7 +203,8 @@ fn explain_nic(
     {
         if let Some(conflict) = yielding_conflict(loser, winner, std::slice::from_ref(nic)) {
             let text = format!(
-                "The policy {} waited for the node, and is not applied because it conflicts with another one: {conflict}",
+                "The policy {} waited for the node, and is not applied because it conflicts with \
+                 another one: {conflict}",
                 loser.name()
             );
             return Explanation::problem(&text, evidence, next(loser));
@@ -236,7 +238,8 @@ fn explain_nic(
         ),
         (_, [first, ..]) => Explanation::information(
             &format!(
-                "The virtual functions of {label} come from the {}, and none from the {}. If policies overlap, the lowest priority number wins, \
+                "The virtual functions of {label} come from the {}, and none from the {}. If \
+                 policies overlap, the lowest priority number wins, \
                  and the last name if the numbers are equal.",
                 names(&winners),
                 names(&losers)
@@ -278,7 +281,8 @@ fn explain_unmatched(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> 
     };
     Explanation::information(
         &format!(
-            "The policy {name} selects the node, but none of its NICs. The config daemon reports only the NICs whose ids are in the \
+            "The policy {name} selects the node, but none of its NICs. The config daemon reports \
+             only the NICs whose ids are in the \
              ConfigMap {CONFIG_MAP}."
         ),
         vec![

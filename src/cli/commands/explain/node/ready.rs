@@ -33,7 +33,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     {
         Explanation::information("The config daemon reboots the node.", evidence, next)
     } else {
-        let text = "The node is NotReady. It gets no change, and its node state shows the last report of its config daemon.";
+        let text = "The node is NotReady. It gets no change, and its node state shows the last \
+            report of its config daemon.";
         Explanation::problem(text, evidence, next)
     }]
 }

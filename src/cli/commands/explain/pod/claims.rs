@@ -48,14 +48,22 @@ fn explain_claim(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> 
             let addresses: Vec<&str> = vfs.iter().map(|vf| vf.pci_address.as_str()).collect();
             let addresses = addresses.join(", ");
             Some(Explanation::information(
-                &format!("The pod gets VFs of the node {node} from the {source}, through the DeviceClass {}.", class_names(claim)),
+                &format!(
+                    "The pod gets VFs of the node {node} from the {source}, through the \
+                    DeviceClass {}.",
+                    class_names(claim)
+                ),
                 vec![Evidence::new(&object, "status.allocation", addresses)],
                 facts.kubectl(&format!("get {resource} {} -o yaml", source.name())),
             ))
         }
         (Allocation::Pending, Some(class)) => Some(Explanation::problem(
             &format!("The {source} names the DeviceClass {class}, which does not exist."),
-            vec![Evidence::new(&format!("DeviceClass {class}"), "metadata.name", "missing")],
+            vec![Evidence::new(
+                &format!("DeviceClass {class}"),
+                "metadata.name",
+                "missing",
+            )],
             "kubectl get deviceclasses".to_owned(),
         )),
         // The scheduler allocates a claim only when it finds a node for the pod. The pod can be
@@ -63,7 +71,8 @@ fn explain_claim(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation> 
         (Allocation::Pending, None) => objects.requests_vfs(claim).then(|| {
             Explanation::information(
                 &format!(
-                    "The pod has no VF from the {source} yet. It needs a node on which the DRA driver offers free VFs of the DeviceClass {}.",
+                    "The pod has no VF from the {source} yet. It needs a node on which the DRA \
+                     driver offers free VFs of the DeviceClass {}.",
                     class_names(claim)
                 ),
                 vec![Evidence::new(&object, "status.allocation", "missing")],
@@ -95,7 +104,8 @@ fn explain_multus(facts: &PodFacts, source: &ClaimSource) -> Option<Explanation>
     resources.any(|resource| claimed.can_serve(resource)).then(|| {
         Explanation::problem(
             &format!(
-                "Multus may not find the devices of the {source}, because it follows only claims from templates. Use resourceClaimTemplateName."
+                "Multus may not find the devices of the {source}, because it follows only claims \
+                 from templates. Use resourceClaimTemplateName."
             ),
             vec![Evidence::new(&facts.object(), "spec.resourceClaims[*].resourceClaimName", source.name())],
             facts.kubectl(&format!("describe pod {}", facts.name)),

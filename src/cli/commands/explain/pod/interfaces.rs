@@ -30,7 +30,8 @@ fn explain_missing(facts: &PodFacts) -> Option<Explanation> {
     }
     if facts.uses_host_network() {
         return Some(Explanation::problem(
-            "The pod uses the network of its node, so no CNI plugin adds an interface to it. Remove hostNetwork or the networks \
+            "The pod uses the network of its node, so no CNI plugin adds an interface to it. \
+             Remove hostNetwork or the networks \
              from the manifest of the pod.",
             vec![Evidence::new(&facts.object(), "spec.hostNetwork", true)],
             facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
@@ -44,8 +45,10 @@ fn explain_missing(facts: &PodFacts) -> Option<Explanation> {
         let node = node_of(&facts.pod).unwrap_or_default();
         return Some(Explanation::problem(
             &format!(
-                "Multus has not added the networks to the pod. Check that Multus runs on the node {node}. With Cilium, set its \
-                 Helm value cni.exclusive to false, because Cilium otherwise disables a running Multus. Then create the pod again."
+                "Multus has not added the networks to the pod. Check that Multus runs on the node \
+                 {node}. With Cilium, set its \
+                 Helm value cni.exclusive to false, because Cilium otherwise disables a running \
+                 Multus. Then create the pod again."
             ),
             vec![Evidence::new(&facts.object(), &field, "missing")],
             format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}"),
@@ -63,7 +66,8 @@ fn explain_missing(facts: &PodFacts) -> Option<Explanation> {
     let missing = missing.join(", ");
     Some(Explanation::problem(
         &format!(
-            "The pod lacks an interface of {missing}. Multus reads the networks only when a pod starts. If you added a network \
+            "The pod lacks an interface of {missing}. Multus reads the networks only when a pod \
+             starts. If you added a network \
              later, create the pod again with it."
         ),
         vec![Evidence::new(

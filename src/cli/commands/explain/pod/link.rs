@@ -34,11 +34,19 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         let field = format!("status.interfaces[{name}].linkSpeed");
         let speed = nic.link_speed.as_deref().unwrap_or("missing");
         Explanation::problem(
-            &format!("{name} has no link, so the pod cannot reach other nodes. Check the cable and the port of the switch."),
-            vec![Evidence::new(&format!("SriovNetworkNodeState {node}"), &field, speed)],
+            &format!(
+                "{name} has no link, so the pod cannot reach other nodes. Check the cable \
+                and the port of the switch."
+            ),
+            vec![Evidence::new(
+                &format!("SriovNetworkNodeState {node}"),
+                &field,
+                speed,
+            )],
             format!("sriov-operator explain node/{node}"),
         )
-    }).collect()
+    })
+    .collect()
 }
 
 /// Returns true if the pod has a VF of the NIC. If Multus names no address, only the resource shows

@@ -43,13 +43,15 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
         let object = format!("NetworkAttachmentDefinition {namespace}/{name}");
         match &network.nad {
             Readable::Read(None) => Some(Explanation::problem(
-                &format!("The network {namespace}/{name} does not exist. If the network is in another namespace, name it in the annotation."),
+                &format!("The network {namespace}/{name} does not exist. If the network is in \
+                    another namespace, name it in the annotation."),
                 vec![Evidence::new(&object, "metadata.name", "missing")],
                 "kubectl get network-attachment-definitions --all-namespaces".to_owned(),
             )),
             Readable::Read(Some(nad)) if nad.resources().next().is_none() => Some(Explanation::information(
                 &format!(
-                    "The network {namespace}/{name} names no resource, so the pod gets no virtual function for it. A network for the CNI \
+                    "The network {namespace}/{name} names no resource, so the pod gets no virtual \
+                     function for it. A network for the CNI \
                      plugin sriov needs this annotation."
                 ),
                 facts.resource_name_keys.iter().map(|key| Evidence::new(&object, &annotation_path(key), "missing")).collect(),

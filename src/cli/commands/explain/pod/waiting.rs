@@ -74,7 +74,8 @@ fn explain_resource(
         let object = format!("DeviceClass {}", class.name);
         return Some((
             format!(
-                "The pod waits for a node. A DRA driver can offer {resource} through the {object}, so check its devices too."
+                "The pod waits for a node. A DRA driver can offer {resource} through the \
+                 {object}, so check its devices too."
             ),
             vec![Evidence::new(
                 &object,
@@ -135,7 +136,8 @@ fn explain_resource(
         .map(|(node, offered, used)| show(node, format!("{offered}, of which pods use {used}")));
     Some((
         format!(
-            "The pod needs {count} of {resource}, and {nodes} so many free. Increase numVfs in the policy, or stop other pods."
+            "The pod needs {count} of {resource}, and {nodes} so many free. Increase numVfs in \
+             the policy, or stop other pods."
         ),
         evidence.collect(),
         format!(
