@@ -37,6 +37,19 @@ enum Reaction {
 
 impl SpecAnswer {
     /// Returns the answer as far as the conditions show it. `since` is the beginning of the phase.
+    ///
+    /// A new leader has not seen the order of spec and report, so it concludes from the conditions
+    /// of the previous leader and from the times of the writes. The first matching row applies.
+    /// "Older" means that the conditions are for an earlier spec.
+    ///
+    /// | The stored conditions | The config daemon | Reaction | An error is |
+    /// | --- | --- | --- | --- |
+    /// | are older, or wait for the read | is idle, without a later report | missing | old |
+    /// | are older, or show no failure | is in progress | read | old |
+    /// | any others | | read | new |
+    ///
+    /// The time to read the spec counts from `since`. It is over if the conditions say that this
+    /// spec has stayed unread, or if `since` is unknown.
     pub(super) fn recover(state: &NodeStateSummary, since: Option<Timestamp>) -> Self {
         let stored = &state.conditions.verdict;
         let is_older = stored.generation.is_some() && stored.generation < state.generation;
