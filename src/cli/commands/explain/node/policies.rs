@@ -175,12 +175,8 @@ fn explain_nic(
         let object = format!("SriovNetworkNodePolicy {}", policy.name());
         evidence.push(Evidence::new(&object, "spec.priority", policy.priority()));
     }
-    let next = |policy: &ParsedPolicy| {
-        facts.kubectl(&format!(
-            "get sriovnetworknodepolicy {} -o yaml",
-            policy.name()
-        ))
-    };
+    let show = |name: &str| facts.kubectl(&format!("get sriovnetworknodepolicy {name} -o yaml"));
+    let next = |policy: &ParsedPolicy| show(policy.name());
     if let Some(waiting) = waiting_nics(std::slice::from_ref(nic), matching).first() {
         let policy = &waiting.policy;
         let existing = waiting.existing;
@@ -194,7 +190,7 @@ fn explain_nic(
                  Create them on the node. The operator uses them as soon as they exist."
             ),
             evidence,
-            facts.kubectl(&format!("get sriovnetworknodepolicy {policy} -o yaml")),
+            show(policy),
         );
     }
     for (loser, winner) in losers
