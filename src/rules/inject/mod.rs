@@ -15,6 +15,7 @@
 
 mod claims;
 mod condition;
+pub(crate) mod container_choice;
 mod control_switches;
 mod json_object;
 mod nad;
@@ -47,6 +48,8 @@ pub use self::{
     selection::{DEFAULT_NETWORK, NETWORKS},
 };
 use self::{
+    container_choice::{RunningContainer, suggested_container},
+    json_object::JsonObject,
     networks::{Attachments, SelectedNetworks},
     patch::{NoPatch, Patch, PodPart},
     podnetinfo::VolumeContent,
@@ -174,7 +177,7 @@ fn inject(
     let needs_spec = !attachments.resources.is_empty() || !attachments.node_labels.is_empty();
     let spec = if needs_spec { pod.spec()? } else { None };
     if let Some(spec) = &spec {
-        let subtract_claims = |needed: &mut MissingDevices<'_>| {
+        let subtract_claims = |needed: &mut MissingDevices<'_>, warnings: &mut Vec<String>| {
             claims.subtract(&pod.namespace, spec, needed, warnings)
         };
         if let Some(record) = inject_resources(
@@ -184,6 +187,7 @@ fn inject(
             annotation,
             subtract_claims,
             &mut patch,
+            warnings,
         )? {
             annotations.insert(INJECTED_RESOURCES, record);
         }
@@ -233,8 +237,9 @@ fn inject_resources<'p>(
     attachments: &Attachments<'_>,
     control_switches: &ControlSwitches,
     annotation: impl Fn(&str) -> Result<Option<Cow<'p, str>>, FieldError>,
-    subtract_claims: impl FnOnce(&mut MissingDevices<'_>) -> Result<(), NoPatch>,
+    subtract_claims: impl FnOnce(&mut MissingDevices<'_>, &mut Vec<String>) -> Result<(), NoPatch>,
     patch: &mut Patch,
+    warnings: &mut Vec<String>,
 ) -> Result<Option<String>, NoPatch> {
     if attachments.resources.is_empty() {
         return Ok(None);
@@ -246,15 +251,45 @@ fn inject_resources<'p>(
     let (additions, record) = if control_switches.honor_existing {
         let record = annotation(INJECTED_RESOURCES)?;
         let mut needed = attachments.resources.clone();
-        subtract_claims(&mut needed)?;
+        subtract_claims(&mut needed, warnings)?;
         resources::missing_in_record(record.as_deref(), &needed)?
     } else {
         let mut additions = resources::missing(spec, &attachments.resources)?;
-        subtract_claims(&mut additions)?;
+        subtract_claims(&mut additions, warnings)?;
         (additions, None)
     };
     resources::add(&additions, index, container, patch)?;
+    if !additions.is_empty() && name.is_none_or(|name| name.is_empty()) {
+        let annotation = |key: &str| Some(annotation(key).ok()??.into_owned());
+        warnings.extend(choice_warning(spec, annotation));
+    }
     Ok(record)
+}
+
+/// Returns a warning if the pod suggests another container than the first one. The choice stays,
+/// because running workloads rely on it.
+fn choice_warning(
+    spec: &PodSpecParts<'_>,
+    annotation: impl Fn(&str) -> Option<String>,
+) -> Option<String> {
+    // Most pods have one container, and need no list.
+    spec.running().nth(1)?;
+    let containers = spec.running().map(|(_, container)| {
+        let resources = container.resources.iter();
+        let amounts = resources
+            .flat_map(|it| [&it.requests, &it.limits])
+            .flatten();
+        let names = amounts.flat_map(JsonObject::iter).map(|(name, _)| name);
+        RunningContainer::new(&container.name, names)
+    });
+    let containers: Vec<RunningContainer<'_>> = containers.collect();
+    let (other, reason) = suggested_container(&containers, annotation)?;
+    Some(format!(
+        "the first container {} gets the VFs, but {} {reason}; to choose one, name it in the \
+         annotation {RESOURCES_CONTAINER}",
+        quote(&spec.first_container()?.1.name),
+        quote(other)
+    ))
 }
 
 /// Returns the container with this name, or the first container if no name is given. Returns `None`

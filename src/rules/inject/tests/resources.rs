@@ -263,3 +263,40 @@ fn without_the_feature_the_annotation_is_missing() {
         json!({NETWORKS: "foo"})
     );
 }
+
+#[test]
+fn the_first_container_keeps_the_devices_if_the_pod_suggests_another_one() {
+    let default = "kubectl.kubernetes.io/default-container";
+    let logs = "kubectl.kubernetes.io/default-logs-container";
+    let pages = json!({"limits": {"hugepages-1Gi": "1Gi"}});
+    let none = Value::Null;
+    for (first, second, (key, value), said) in [
+        ("istio-proxy", &none, (default, "app"), "is the default"),
+        ("log", &none, (logs, "app"), "is the default"),
+        ("linkerd-proxy", &none, ("a", "b"), "is the first one that"),
+        ("log", &pages, (default, "log"), "has the hugepages"),
+        ("log", &none, ("a", "b"), ""),
+        ("log", &none, (default, "log"), ""),
+        ("log", &none, (default, "missing"), ""),
+        (
+            "istio-proxy",
+            &pages,
+            (RESOURCES_CONTAINER, "istio-proxy"),
+            "",
+        ),
+    ] {
+        let containers = json!([{"name": first}, {"name": "app", "resources": second}]);
+        let mut pod = pod_with("foo", &json!({"containers": containers}));
+        pod["metadata"]["annotations"][key] = value.into();
+        let (admitted, warnings) = World::new().admit(&pod);
+        assert_eq!(resources(&admitted, 0), both("1"), "{pod}");
+        assert_eq!(warnings.len(), usize::from(!said.is_empty()), "{pod}");
+        for warning in warnings {
+            assert!(warning.contains(&format!("\"app\" {said}")), "{warning}");
+            assert!(warning.ends_with(RESOURCES_CONTAINER), "{warning}");
+        }
+    }
+    let containers = json!([{"name": "istio-proxy"}, {"name": "app", "resources": both("1")}]);
+    let own_request = pod_with("foo", &json!({"containers": containers}));
+    assert_eq!(warnings(&World::new(), &own_request), [""; 0]);
+}
