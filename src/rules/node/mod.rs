@@ -7,4 +7,5 @@ pub(crate) mod device_plugin;
 pub(crate) mod dra;
 pub(crate) mod multus;
 pub(crate) mod resources;
+pub(crate) mod roce;
 pub(crate) mod sandbox_errors;

@@ -17,10 +17,10 @@ use crate::{
 /// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs
 /// for a moment.
 const SCHEDULED_WITHIN: Duration = Duration::from_secs(15);
-/// The time for which the kubelet may retry after an error of a CNI plugin with a known cause.
-const KNOWN_ERROR_WITHIN: Duration = Duration::from_secs(15);
+/// The time for which the kubelet may retry after an error of a CNI plugin with a lasting cause.
+const LASTING_ERROR_WITHIN: Duration = Duration::from_secs(15);
 /// The same time for other errors. On a busy node, the first attempts can run into time limits.
-const UNKNOWN_ERROR_WITHIN: Duration = Duration::from_secs(120);
+const PASSING_ERROR_WITHIN: Duration = Duration::from_secs(120);
 /// The time for which the kubelet may retry to pull the image.
 const PULLED_WITHIN: Duration = Duration::from_secs(30);
 /// The error of sriov-cni if the IPAM plugin returns no address.
@@ -111,7 +111,7 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
     if pod.attachment().is_some() {
         return None;
     }
-    let is_failure = |event: &&Event| event.reason.as_deref() == Some("FailedCreatePodSandBox");
+    let is_failure = |event: &&Event| event.reason.as_deref() == Some(sandbox_errors::ADD_FAILED);
     let failures = pod.events.iter().filter(is_failure);
     let message = failures.max_by_key(|event| last_seen(event))?;
     let message = message.message.as_deref()?;
@@ -122,13 +122,17 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
         (FailureCause::NoAddress.with(what, remedy), Duration::ZERO)
     } else if let Some(known) = sandbox_errors::find(message) {
         let failure = FailureCause::CniError.with(what, known.advice());
-        (failure, KNOWN_ERROR_WITHIN)
+        let limit = if known.can_pass {
+            PASSING_ERROR_WITHIN
+        } else {
+            LASTING_ERROR_WITHIN
+        };
+        (failure, limit)
     } else {
-        let remedy = format!(
-            "fix the problem in the message. To check the node: kubectl sriov explain node/{node}"
-        );
+        let author = sandbox_errors::author(message);
+        let remedy = format!("look up the end of the message in the documentation of {author}");
         let failure = FailureCause::CniError.with(what, remedy);
-        (failure, UNKNOWN_ERROR_WITHIN)
+        (failure, PASSING_ERROR_WITHIN)
     };
     Some(if limit.is_zero() {
         TestVerdict::Failed(failure)

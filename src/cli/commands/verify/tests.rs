@@ -251,6 +251,11 @@ fn a_cni_error_is_final_only_after_some_time() {
         ("failed to find plugin \"multus\"", CniError, "/usr/lib/cni"),
         ("VF ibs1v0 GUID is not valid", CniError, "has no GUID"),
         ("IPAM plugin returned missing IP config", NoAddress, "--ips"),
+        (
+            "plugin type=\"own\" failed",
+            CniError,
+            "of the CNI plugin own",
+        ),
         ("deadline exceeded", CniError, "deadline exceeded"),
     ] {
         pods[0].events = vec![event(message, 1)];
@@ -260,6 +265,11 @@ fn a_cni_error_is_final_only_after_some_time() {
     pods[0].events.push(event("deadline exceeded", 10));
     let verdict = judge(&network(), &pods);
     assert!(matches!(verdict, TestVerdict::Failing(_, limit) if limit.as_secs() == 120));
+    for (message, seconds) in [("failed to send CNI request", 120), ("invalid CIDR", 15)] {
+        pods[0].events = vec![event(message, 1)];
+        let verdict = judge(&network(), &pods);
+        assert!(matches!(verdict, TestVerdict::Failing(_, limit) if limit.as_secs() == seconds));
+    }
     pods[0].pod.metadata = responder().pod.metadata;
     assert!(matches!(judge(&network(), &pods), TestVerdict::Waiting(_)));
 }

@@ -1,12 +1,14 @@
-//! Checks that the InfiniBand VFs have GUIDs.
+//! Checks that the VFs for InfiniBand and RoCE have GUIDs.
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
     api::node_state::Interface,
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
-        model::nic_selector::Nic, node::config_daemon::guid::nics_without_guids,
-        render::CONFIG_DAEMON, rollout::judge::NodeFinding,
+        model::nic_selector::Nic,
+        node::{config_daemon::guid::nics_without_guids, roce},
+        render::CONFIG_DAEMON,
+        rollout::judge::NodeFinding,
     },
 };
 
@@ -16,19 +18,25 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     };
     let mut findings = judged.verdict.findings.iter();
     let has_finding = findings.any(|it| matches!(it, NodeFinding::NoGuids(_)));
-    let Some(status) = state.status.as_ref().filter(|_| has_finding) else {
+    let Some(status) = &state.status else {
         return Vec::new();
     };
-    let answers = nics_without_guids(&state.spec, status).filter_map(|(_, settings)| {
-        // Only the texts of these NICs are safe in a command.
-        let mut usable = judged.state.nics.iter();
-        let nic = usable.find(|nic| *nic.pci_address == *settings.pci_address)?;
-        Some(answer(facts, nic, settings))
-    });
+    let infiniband = nics_without_guids(&state.spec, status).filter(|_| has_finding);
+    let infiniband = infiniband.map(|(_, settings)| (settings, true));
+    let roce = roce::nics_without_guids(&state.spec, status).map(|settings| (settings, false));
+    let answers = infiniband
+        .chain(roce)
+        .filter_map(|(settings, is_infiniband)| {
+            // Only the texts of these NICs are safe in a command.
+            let mut usable = judged.state.nics.iter();
+            let nic = usable.find(|nic| *nic.pci_address == *settings.pci_address)?;
+            Some(answer(facts, nic, settings, is_infiniband))
+        });
     answers.collect()
 }
 
-fn answer(facts: &NodeFacts, nic: &Nic, settings: &Interface) -> Explanation {
+/// Pods start with a RoCE VF that has no GUID, so only an InfiniBand VF is a problem.
+fn answer(facts: &NodeFacts, nic: &Nic, settings: &Interface, is_infiniband: bool) -> Explanation {
     let name = nic.label();
     let (remedy, next) = if settings.externally_managed == Some(true) {
         let remedy = "Restart the config daemon, which then drains the node and sets them.";
@@ -48,8 +56,14 @@ fn answer(facts: &NodeFacts, nic: &Nic, settings: &Interface) -> Explanation {
         (remedy, format!("sriov-operator vfs {}", facts.name))
     };
     let field = format!("status.interfaces[{name}].Vfs[*].guid");
-    Explanation::problem(
-        &format!("VFs of {name} lack GUIDs, so a pod starts only if it brings its own. {remedy}"),
+    let effect = if is_infiniband {
+        "a pod starts only if it brings its own"
+    } else {
+        "RoCE connections that use rdma_cm can fail"
+    };
+    Explanation::new(
+        is_infiniband,
+        &format!("VFs of {name} lack GUIDs, so {effect}. {remedy}"),
         vec![Evidence::new(&facts.state_name(), &field, "zero")],
         next,
     )
@@ -82,5 +96,30 @@ mod tests {
             state["spec"]["interfaces"][0]["externallyManaged"] = json!(true);
         });
         problem(&explain(&facts), &["lack GUIDs", "delete pod daemon-x"]);
+    }
+
+    #[test]
+    fn roce_vfs_without_guids_get_a_note() {
+        let (zero, set) = ("00:00:00:00:00:00:00:00", "5e:21:0c:7a:90:b3:44:02");
+        for (is_rdma, guid, notes) in [
+            (true, zero, 1),
+            (true, set, 0),
+            (true, "", 0),
+            (false, zero, 0),
+        ] {
+            let mut facts = facts();
+            change_state(&mut facts, |state| {
+                let vf =
+                    |id| json!({"vfID": id, "pciAddress": "", "driver": "mlx5_core", "guid": guid});
+                state["status"]["interfaces"][0]["Vfs"] = (0..4).map(vf).collect();
+                state["spec"]["interfaces"][0]["vfGroups"][0]["isRdma"] = json!(is_rdma);
+            });
+            let answers = explain(&facts);
+            assert!(answers.iter().all(|it| !it.is_problem), "{answers:?}");
+            let found = answers
+                .iter()
+                .filter(|it| it.text.contains("ens1f0 lack GUIDs, so RoCE"));
+            assert_eq!(found.count(), notes, "{is_rdma} {guid}");
+        }
     }
 }

@@ -30,6 +30,7 @@ pub(crate) struct PodFacts {
     /// The namespace of the operator.
     pub(super) operator_namespace: String,
     pub(super) multus_namespace: String,
+    pub(super) resource_prefix: String,
     /// The annotations in which the injector looks for the resource of a network.
     pub(super) resource_name_keys: Vec<String>,
     pub(super) namespace: String,
@@ -50,6 +51,8 @@ pub(crate) struct PodFacts {
     pub(super) extended_classes: Vec<DeviceClass>,
     /// The node state of the node of a pod with devices or claims.
     pub(super) node_state: Option<SriovNetworkNodeState>,
+    /// True if the pod has a warning, and `explain node` finds a problem of its node.
+    pub(super) has_node_problem: bool,
     /// The problems of the other pods of its node, if the pod does not start. They can keep the VF
     /// that it has got.
     pub(super) neighbors: Vec<Explanation>,

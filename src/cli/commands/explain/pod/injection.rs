@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 
-use super::facts::PodFacts;
+use super::{
+    facts::PodFacts,
+    requests::{count, needed_by, running_devices},
+};
 use crate::{
     certs::published::WebhookConfiguration,
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::{
-        inject::Nad,
-        model::vf_use::{DeviceCounts, requested_devices},
-        render::Component,
-    },
+    rules::{model::vf_use::requested_devices, render::Component},
 };
 
 /// The cause of a missing injection: the text for the user, the evidence, and the command to run.
@@ -23,15 +22,11 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if facts.uses_host_network() {
         return Vec::new();
     }
-    let requested = requested_devices(&facts.pod);
-    let needed = needed_devices(facts);
-    let mut missing: BTreeMap<&str, u64> = needed
-        .iter()
-        .filter_map(|(name, needed)| {
-            let requested = requested.get(name).copied().unwrap_or_default();
-            Some((name.as_str(), u64::try_from(needed - requested).ok()?))
-        })
-        .collect();
+    let requested = running_devices(facts);
+    let mut missing = needed_devices(facts);
+    for (name, needed) in &mut missing {
+        *needed = needed.saturating_sub(count(&requested, name));
+    }
     let claimed = facts
         .claim_objects
         .devices(&facts.namespace, &facts.claims.own());
@@ -52,31 +47,45 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         )
     });
     let names: Vec<&str> = missing.into_keys().collect();
+    let details: String = names
+        .iter()
+        .filter_map(|name| describe_shortage(facts, name))
+        .collect();
     let names = names.join(", ");
-    let text = format!("The pod does not request {names}, which its networks need. {reason}");
+    let text =
+        format!("The pod does not request {names}, which its networks need. {details}{reason}");
     let requests = "spec.containers[0].resources.requests";
-    let requests = Evidence::new(&facts.object(), requests, format!("without {names}"));
+    let value = if details.is_empty() {
+        "without"
+    } else {
+        "too few of"
+    };
+    let requests = Evidence::new(&facts.object(), requests, format!("{value} {names}"));
     vec![Explanation::problem(&text, vec![requests, field], next)]
 }
 
+/// Returns a sentence if the pod has a request for the resource that is not enough.
+fn describe_shortage(facts: &PodFacts, resource: &str) -> Option<String> {
+    let running = count(&running_devices(facts), resource);
+    if count(&requested_devices(&facts.pod), resource) > running {
+        return Some("The request of an init container does not count. ".to_owned());
+    }
+    (running > 0).then(|| {
+        format!("Each attachment needs its own VF, and the containers request only {running}. ")
+    })
+}
+
 /// Returns the devices that the networks of the pod need.
-fn needed_devices(facts: &PodFacts) -> DeviceCounts {
-    let mut needed = DeviceCounts::new();
+fn needed_devices(facts: &PodFacts) -> BTreeMap<&str, u64> {
     let attachments = facts.attachments();
-    for network in &facts.networks {
-        // A running pod keeps its device if the network gets another resource later.
+    // A running pod keeps its device if the network gets another resource later.
+    let networks = facts.networks.iter().filter(|network| {
         let has_device = attachments
             .iter()
             .any(|it| it.is_of(&network.namespace, &network.name) && it.pci_address().is_some());
-        if has_device && facts.phase() == "Running" {
-            continue;
-        }
-        let nad = network.nad.read().and_then(Option::as_ref);
-        for resource in nad.into_iter().flat_map(Nad::resources) {
-            *needed.entry(resource.to_owned()).or_default() += 1;
-        }
-    }
-    needed
+        !has_device || facts.phase() != "Running"
+    });
+    needed_by(networks.filter_map(|network| network.nad.read()?.as_ref()))
 }
 
 /// Returns the reason why the injector did not add the devices. Returns `None` if the answer needs
@@ -233,7 +242,22 @@ mod tests {
     fn two_attachments_need_two_devices() {
         let mut facts = facts();
         facts.networks.push(facts.networks[0].clone());
-        problem(&explain(&facts), &["does not request openshift.io/fast"]);
+        let said = ["does not request openshift.io/fast", "request only 1"];
+        problem(&explain(&facts), &said);
+    }
+
+    #[test]
+    fn the_request_of_a_sidecar_counts_and_that_of_another_init_container_does_not() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| {
+            pod["spec"]["initContainers"] = pod["spec"]["containers"].take();
+            pod["spec"]["containers"] = json!([{"name": "b"}]);
+        });
+        problem(&explain(&facts), &["init container does not count"]);
+        change_pod(&mut facts, |pod| {
+            pod["spec"]["initContainers"][0]["restartPolicy"] = json!("Always");
+        });
+        assert_eq!(explain(&facts), []);
     }
 
     #[test]

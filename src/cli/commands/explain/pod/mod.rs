@@ -1,6 +1,7 @@
 //! Explains a pod. Each file answers one question from [`PodFacts`].
 
 mod claims;
+mod containers;
 mod facts;
 mod injection;
 mod interfaces;
@@ -8,6 +9,8 @@ mod link;
 mod networks;
 mod read;
 mod rejected;
+mod requests;
+mod sandbox;
 mod starting;
 #[cfg(test)]
 mod tests;
@@ -26,6 +29,7 @@ const QUESTIONS: &[fn(&PodFacts) -> Vec<Explanation>] = &[
     rejected::explain,
     interfaces::explain,
     link::explain,
+    containers::explain,
 ];
 
 /// Answers all questions.

@@ -16,7 +16,11 @@ use crate::{
     caches::read_claims,
     certs::published::WebhookConfiguration,
     cli::{
-        commands::explain::{events::read_events, pod_vfs},
+        commands::explain::{
+            events::read_events,
+            node::{self, NodeFacts},
+            pod_vfs,
+        },
         snapshot::{
             node::NameAndNode, operator_settings, pod_networks::selected_networks,
             readable::Readable, reader::FactReader,
@@ -57,6 +61,7 @@ impl PodFacts {
         let claim_objects = read_claim_objects(reader, namespace, &claims).await;
         let extended_classes = read_extended_classes(reader, &pod).await;
         let settings = operator_settings::read(reader.cluster, &GivenSettings::default()).await?;
+        let resource_prefix = settings.components.resource_prefix;
         let settings = settings.admission.injector;
         let injector = WebhookConfiguration::Injector;
         let webhooks = Collection::new(injector.kind().path(""));
@@ -77,13 +82,21 @@ impl PodFacts {
         if let (Some(state), Some("Pending")) = (&node_state, phase) {
             neighbors = pod_vfs::read(reader, state, now).await;
         }
+        let mut all_events = events.read().into_iter().flatten();
+        let has_warning = all_events.any(|it| it.type_.as_deref() == Some("Warning"));
+        let has_node_problem = match node_of(&pod) {
+            Some(node) if has_warning && node_state.is_some() => has_problem(reader, node).await,
+            _ => false,
+        };
         Ok(Self {
             now,
+            has_node_problem,
             neighbors,
             operator_namespace: reader.cluster.namespace.clone(),
             namespace: namespace.to_owned(),
             name: name.to_owned(),
             multus_namespace: settings.multus_namespace,
+            resource_prefix,
             resource_name_keys: settings.resource_name_keys,
             pod,
             events,
@@ -98,6 +111,14 @@ impl PodFacts {
             node_state,
         })
     }
+}
+
+/// Returns true if the explanation of a node has a problem. The result only chooses the next
+/// command, so the report does not name the parts that the user may not read.
+async fn has_problem(reader: &FactReader<'_>, name: &str) -> bool {
+    let reader = FactReader::new(reader.cluster);
+    let facts = Box::pin(NodeFacts::read(&reader, name)).await;
+    facts.is_ok_and(|facts| node::explain(&facts).iter().any(|it| it.is_problem))
 }
 
 /// Reads the resources of the networks that the pod selects. A pod can select a network several

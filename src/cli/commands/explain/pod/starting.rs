@@ -1,24 +1,28 @@
-//! Explains why the pod does not start on its node, or does not return. A pod that has run once
-//! keeps the phase Running.
+//! Explains why the pod does not start on its node, does not return, or does not end. A pod that
+//! has run once keeps the phase Running.
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
 use k8s_openapi::api::core::v1::Event;
 
-use super::facts::PodFacts;
+use super::{facts::PodFacts, sandbox};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::{
         event_time::last_seen,
         pod::{CREATING, container_statuses, node_of, sandbox_ready_at},
     },
-    rules::node::sandbox_errors,
+    rules::node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
 };
 
-/// The error of the SR-IOV CNI plugin for a pod without a device.
-const WITHOUT_DEVICE: &str = "VF pci addr is required";
-
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
+    let Some(node) = node_of(&facts.pod) else {
+        return Vec::new();
+    };
+    let warnings = last_warnings(facts);
+    if let Some(answer) = explain_stop(facts, node, &warnings) {
+        return vec![answer];
+    }
     let containers = stopped_containers(facts);
     let mut conditions = facts
         .pod
@@ -30,10 +34,6 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if !has_run && facts.phase() != "Pending" {
         return Vec::new();
     }
-    let Some(node) = node_of(&facts.pod) else {
-        return Vec::new();
-    };
-    let warnings = last_warnings(facts);
     let describe = facts.kubectl(&format!("describe pod {}", facts.name));
     let on_node = Evidence::new(&facts.object(), "spec.nodeName", node);
     if warnings.is_empty() && containers.is_empty() {
@@ -41,34 +41,38 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         let answer = Explanation::information(text, vec![on_node], describe);
         return vec![answer.with_wait("the pod waits for its containers")];
     }
-    let last = warnings.first().map_or("", |(_, message)| message);
-    let (text, next) = if last.contains(WITHOUT_DEVICE) {
+    // A newer warning, such as one about DNS, does not end an error of a network. Only the state of
+    // a container shows that the first start has got further.
+    let is_waiting = sandbox_ready_at(&facts.pod).is_none() && (has_run || containers.is_empty());
+    let mut current = warnings
+        .iter()
+        .take(if is_waiting { warnings.len() } else { 1 });
+    let network_error = current.find(|(reason, _)| [ADD_FAILED, NOT_READY].contains(reason));
+    let (text, next) = if let Some((_, message)) = network_error {
+        let (advice, next) = sandbox::advise(facts, node, message);
         (
-            "The pod does not start, because it has no device for one of its networks. Its containers must request the resource of the \
-             network, and the NetworkAttachmentDefinition must name the resource.",
-            facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
+            format!("The pod does not start on its node. {advice}"),
+            next,
         )
     } else if has_run && !containers.is_empty() {
-        (
-            "A container of the pod does not start again. A pod keeps its devices after a reboot, even if they have changed. If the \
-             error is about a device, create the pod again.",
-            describe,
-        )
+        let text = "A container of the pod does not start again. A pod keeps its devices after a \
+                    reboot, even if they have changed. If the error is about a device, create the \
+                    pod again.";
+        (text.to_owned(), describe)
     } else if has_run {
-        ("The pod runs, but is not ready.", describe)
-    } else {
+        ("The pod runs, but is not ready.".to_owned(), describe)
+    } else if facts.has_node_problem {
+        let text = "The pod does not start on its node, and the node has a problem.";
         (
-            "The pod does not start on its node.",
+            text.to_owned(),
             format!("sriov-operator explain node/{node}"),
         )
+    } else {
+        ("The pod does not start on its node.".to_owned(), describe)
     };
-    let text = sandbox_errors::find(last).map_or_else(
-        || text.to_owned(),
-        |known| format!("{text} {}.", known.advice()),
-    );
-    let events = warnings.iter().map(|(reason, message)| {
-        Evidence::message(&facts.object(), &format!("the Event {reason}"), message)
-    });
+    let events = warnings
+        .iter()
+        .map(|(reason, message)| event(facts, reason, message));
     let evidence = events.chain(containers).chain([on_node]).collect();
     let mut answers = vec![Explanation::problem(&text, evidence, next)];
     // Another pod that holds the VF can be the cause only until this pod has its interfaces.
@@ -76,6 +80,23 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         answers.extend_from_slice(&facts.neighbors);
     }
     answers
+}
+
+/// Explains why a deleted pod stays.
+fn explain_stop(facts: &PodFacts, node: &str, warnings: &[(&str, &str)]) -> Option<Explanation> {
+    facts.pod.metadata.deletion_timestamp.as_ref()?;
+    let (reason, message) = warnings.iter().find(|(reason, _)| *reason == STOP_FAILED)?;
+    let (advice, next) = sandbox::advise(facts, node, message);
+    let text = format!("The pod is deleted, but its node cannot stop it. {advice}");
+    Some(Explanation::problem(
+        &text,
+        vec![event(facts, reason, message)],
+        next,
+    ))
+}
+
+fn event(facts: &PodFacts, reason: &str, message: &str) -> Evidence {
+    Evidence::message(&facts.object(), &format!("the Event {reason}"), message)
 }
 
 /// Returns the reason and the message of the last warning of the node for each reason. The newest
@@ -144,6 +165,7 @@ mod tests {
         facts.events = Readable::Read(vec![event("07:30:00", "no address"), old]);
         assert_eq!(explain(&facts), [], "the pod runs");
         change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
+        facts.has_node_problem = true;
         let said = [
             "FailedCreatePodSandBox",
             "no address",
@@ -180,6 +202,43 @@ mod tests {
         change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
         facts.events = Readable::Read(vec![warning("FailedCreatePodSandBox", &message)]);
         problem(&explain(&facts), &[cause]);
+    }
+
+    #[test]
+    fn only_a_node_with_a_problem_is_the_next_step() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
+        for reason in [ADD_FAILED, "FailedMount"] {
+            facts.events = Readable::Read(vec![warning(reason, "new")]);
+            for has_node_problem in [false, true] {
+                facts.has_node_problem = has_node_problem;
+                let next = explain(&facts).remove(0).next;
+                assert_eq!(next.contains("explain node"), has_node_problem, "{next}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_newer_warning_does_not_hide_the_error_of_a_network() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| pod["status"]["phase"] = json!("Pending"));
+        let mut newer = warning("DNSConfigForming", "too many nameservers");
+        newer.last_timestamp = object(json!("2027-01-15T07:00:00Z"));
+        let error = "Could not allocate IP in range: ip: 192.0.2.1 / - 192.0.2.6";
+        facts.events = Readable::Read(vec![warning(ADD_FAILED, error), newer]);
+        problem(&explain(&facts), &["Whereabouts range", "Enlarge"]);
+    }
+
+    #[test]
+    fn a_deleted_pod_whose_network_stays_is_a_problem() {
+        let mut facts = facts();
+        let error = warning(STOP_FAILED, "CmdDel (shim): failed to send CNI request");
+        facts.events = Readable::Read(vec![error]);
+        assert_eq!(explain(&facts), []);
+        change_pod(&mut facts, |pod| {
+            pod["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:00:00Z");
+        });
+        problem(&explain(&facts), &["cannot stop it", "daemon of Multus"]);
     }
 
     #[test]

@@ -29,7 +29,9 @@ pub(super) fn facts() -> PodFacts {
     PodFacts {
         now: "2027-01-15T08:00:00Z".parse().unwrap(),
         neighbors: Vec::new(),
+        has_node_problem: false,
         multus_namespace: "kube-system".into(),
+        resource_prefix: "openshift.io".into(),
         resource_name_keys: vec!["example.com/resource".into()],
         operator_namespace: "sriov".to_owned(),
         namespace: "default".to_owned(),

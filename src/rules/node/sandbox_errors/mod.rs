@@ -1,0 +1,63 @@
+//! The errors that Multus and the CNI plugins return when they add or remove a network. The kubelet
+//! quotes them in the Events of the pod.
+
+mod table;
+#[cfg(test)]
+mod tests;
+
+use self::table::SANDBOX_ERRORS;
+pub(crate) use self::table::{ErrorPlace, SandboxError};
+use crate::base::names::MAX_SUBDOMAIN;
+
+/// The reason of the Event about networks that were not added.
+pub(crate) const ADD_FAILED: &str = "FailedCreatePodSandBox";
+/// The reason of the Event about a pod that was not stopped, for example because of its networks.
+pub(crate) const STOP_FAILED: &str = "FailedKillPod";
+/// The reason of the Event about a node without a CNI configuration.
+pub(crate) const NOT_READY: &str = "NetworkNotReady";
+
+/// Returns the known error that the message of an Event contains.
+pub(crate) fn find(message: &str) -> Option<&'static SandboxError> {
+    SANDBOX_ERRORS
+        .iter()
+        .find(|known| known.texts.iter().any(|text| message.contains(text)))
+}
+
+/// Returns the name in the CNI configuration of the network that Multus failed to add or remove.
+pub(crate) fn network(message: &str) -> Option<&str> {
+    name_after(message, "error adding container to network ")
+        .or_else(|| name_after(message, "error invoking ConflistDel - "))
+}
+
+/// Names the innermost program that a message shows, which has written the error.
+pub(crate) fn author(message: &str) -> String {
+    if let Some(ipam) = name_after(message, "IPAM plugin type ") {
+        return format!("the IPAM plugin {ipam}");
+    }
+    if message.contains("error at storage engine") {
+        return "the IPAM plugin whereabouts".to_owned();
+    }
+    // libcni names a plugin only if its configuration is a list.
+    let plugin = name_after(message, "plugin type=")
+        .filter(|name| !name.starts_with("multus"))
+        .or_else(|| name_after(message, "error invoking DelegateDel - "))
+        .or_else(|| message.contains("SRI-OV CNI").then_some("ib-sriov"))
+        .or_else(|| message.contains("SRIOV-CNI").then_some("sriov"));
+    match (plugin, network(message)) {
+        (Some(plugin), _) => format!("the CNI plugin {plugin}"),
+        (None, Some(network)) => format!("the CNI plugin of the network {network}"),
+        (None, None) if message.contains("multus") || message.contains("Multus") => {
+            "Multus".to_owned()
+        }
+        (None, None) => "the container runtime".to_owned(),
+    }
+}
+
+/// Returns the name after the last `marker`. Each program that quotes the error escapes the quotes
+/// around the name once more.
+fn name_after<'a>(message: &'a str, marker: &str) -> Option<&'a str> {
+    let (_, rest) = message.rsplit_once(marker)?;
+    let is_end = |it: char| !it.is_ascii_alphanumeric() && !matches!(it, '-' | '_' | '.');
+    let name = rest.trim_start_matches(['\\', '"']).split(is_end).next()?;
+    (1..=MAX_SUBDOMAIN).contains(&name.len()).then_some(name)
+}

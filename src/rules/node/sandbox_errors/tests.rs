@@ -1,0 +1,136 @@
+//! Tests with messages in the forms that the kubelet gets from the thin and the thick Multus.
+
+use super::*;
+
+/// Returns the messages of both kinds of Multus for an inner error.
+fn wrapped(error: &str) -> [String; 2] {
+    let runtime = "Failed to create pod sandbox: failed to setup network for sandbox \"0a\"";
+    let config =
+        r#"{"namespaceIsolation":true,"readinessindicatorfile":"/a","type":"multus-shim"}"#;
+    [
+        format!(r#"{runtime}: plugin type="multus" failed (add): [a/b/c:fast]: {error}"#),
+        format!(
+            "{runtime}: plugin type=\"multus-shim\" failed (add): CmdAdd (shim): CNI request \
+             failed with status 400: 'ERRORED: error configuring pod [a/b] networking: {}': \
+             StdinData: {config}",
+            error.replace('"', "\\\"")
+        ),
+    ]
+}
+
+#[test]
+fn no_error_hides_a_later_one() {
+    for known in SANDBOX_ERRORS {
+        for text in known.texts {
+            assert_eq!(find(text), Some(known), "{text}");
+            assert_eq!(find(&wrapped(text)[0]), Some(known), "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_innermost_error_decides_the_advice() {
+    let ipam = r#"failed to set up IPAM plugin type "x" from the device "ens1f0""#;
+    for (outer, inner, said) in [
+        (
+            ipam,
+            "error at storage engine: Could not allocate IP in range: ip: 192.0.2.1 / - 192.0.2.6",
+            "Whereabouts range",
+        ),
+        (
+            ipam,
+            "k8s get error: Unauthorized",
+            "CRDs and the ClusterRole",
+        ),
+        (
+            ipam,
+            "failed to allocate for range 0: no IP addresses available in range set: 192.0.2.1",
+            "no free address on the node",
+        ),
+        (
+            ipam,
+            "invalid range set 0: Network 192.0.2.1/32 too small to allocate from",
+            "shorter prefix",
+        ),
+        (
+            ipam,
+            "the 'ip' field is expected to be in CIDR notation",
+            "prefix length",
+        ),
+        (
+            ipam,
+            "error calling DHCP.Allocate: no more tries",
+            "no lease",
+        ),
+        (
+            ipam,
+            "error dialing DHCP daemon: no such file",
+            "dhcp daemon",
+        ),
+        (
+            "error loading k8s delegates k8s args",
+            "namespace isolation enabled, annotation violates permission",
+            "networkNamespace",
+        ),
+        (
+            "parsePodNetworkAnnotation",
+            "failed to mac: address 1: invalid MAC address",
+            "invalid MAC address",
+        ),
+        ("load config", "vf pci addr is required", "has no device"),
+        (
+            "failed to get bridge name - failed to resolve uplink name",
+            "uplink for 0000:18:02.0 not found",
+            "eSwitchMode: switchdev",
+        ),
+        (
+            "cmdDel() error resetting VF",
+            "failed to add node guid 00: no such device",
+            "cannot reset the VF",
+        ),
+        (
+            "RDMA subsystem namespace awareness mode is set to shared",
+            "expecting it to be set to exclusive, invalid system configurations",
+            "Set rdmaMode: exclusive in the pool, or remove the plugin rdma or rdmaIsolation",
+        ),
+    ] {
+        for message in wrapped(&format!("{outer}: {inner}")) {
+            let advice = find(&message).map(SandboxError::advice).unwrap_or_default();
+            assert!(advice.contains(said), "{message}: {advice}");
+        }
+    }
+}
+
+#[test]
+fn an_unknown_error_has_an_author() {
+    let adding = r#"error adding container to network "fast""#;
+    for (error, expected) in [
+        (
+            format!(r#"{adding}: plugin type="sriov" failed (add): IPAM plugin type "own" says"#),
+            "the IPAM plugin own",
+        ),
+        (
+            format!(r#"{adding}: plugin type="tuning" failed (add): new"#),
+            "the CNI plugin tuning",
+        ),
+        (
+            format!("{adding}: SRIOV-CNI failed"),
+            "the CNI plugin sriov",
+        ),
+        (
+            format!("{adding}: new"),
+            "the CNI plugin of the network fast",
+        ),
+        (
+            r#"DelegateDel: error invoking DelegateDel - "ovs": new"#.to_owned(),
+            "the CNI plugin ovs",
+        ),
+        ("new".to_owned(), "Multus"),
+    ] {
+        for message in wrapped(&error) {
+            assert_eq!(find(&message), None, "{message}");
+            assert_eq!(author(&message), expected, "{message}");
+        }
+    }
+    assert_eq!(author("failed to pull pause"), "the container runtime");
+}
