@@ -1,6 +1,9 @@
 //! The status of the operator and of the components that it deploys.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use k8s_openapi::{
     api::{
@@ -59,6 +62,36 @@ pub(crate) struct WorkloadStatus {
     /// A replica of the operator on a node outside of its node selector.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) misplaced_pod: Option<MisplacedPod>,
+    #[serde(skip)]
+    pub(crate) pods: PodsByNode,
+}
+
+/// The pods of a DaemonSet, without those that are being deleted.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct PodsByNode {
+    /// The nodes with a ready pod.
+    pub(super) ready: BTreeSet<String>,
+    pub(super) unready: BTreeMap<String, FailingPod>,
+}
+
+impl PodsByNode {
+    fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
+        let labels = selector?.match_labels.as_ref()?;
+        let is_own =
+            |pod: &&Pod| has_labels(pod, labels) && pod.metadata.deletion_timestamp.is_none();
+        let mut found = Self::default();
+        for pod in pods.read()?.iter().filter(is_own) {
+            let Some(node) = node_of(pod) else {
+                continue;
+            };
+            if is_ready(pod) {
+                found.ready.insert(node.to_owned());
+            } else {
+                found.unready.insert(node.to_owned(), FailingPod::new(pod));
+            }
+        }
+        Some(found)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -80,6 +113,14 @@ pub(crate) struct FailedPull {
 }
 
 impl FailingPod {
+    fn new(pod: &Pod) -> Self {
+        Self {
+            name: pod.name_any(),
+            reason: why_not_running(pod),
+            failed_pull: None,
+        }
+    }
+
     /// Finds a failing pod of the workload with this selector.
     fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
         let labels = selector?.match_labels.as_ref()?;
@@ -87,19 +128,14 @@ impl FailingPod {
             has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
         };
         let failing = pods.read()?.iter().filter(is_failing);
-        let describe = |pod: &Pod| Self {
-            name: pod.name_any(),
-            reason: why_not_running(pod),
-            failed_pull: None,
-        };
         let Some(image) = failing.clone().find_map(unpulled_image) else {
             return failing
-                .map(describe)
+                .map(Self::new)
                 .max_by_key(|pod| (pod.has_error(), pod.reason.is_some()));
         };
         let (same, others): (Vec<_>, Vec<_>) =
             failing.partition(|pod| unpulled_image(pod) == Some(image));
-        let other = others.into_iter().map(describe).find(Self::has_error);
+        let other = others.into_iter().map(Self::new).find(Self::has_error);
         let pull = FailedPull {
             image: image.to_owned(),
             nodes: same
@@ -112,7 +148,7 @@ impl FailingPod {
         };
         Some(Self {
             failed_pull: Some(pull),
-            ..describe(same.first()?)
+            ..Self::new(same.first()?)
         })
     }
 
@@ -181,6 +217,7 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
         selects_no_node: None,
         failing_pod,
         misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),
+        pods: PodsByNode::default(),
     }
 }
 
@@ -215,5 +252,6 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
         failing_pod,
         refusal: None,
         misplaced_pod: None,
+        pods: PodsByNode::find(&gathered.pods, selector).unwrap_or_default(),
     }
 }

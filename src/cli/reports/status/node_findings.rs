@@ -16,10 +16,10 @@ use crate::{
 /// The findings about all nodes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct NodeFindings {
-    /// The number of nodes that are down, have just come up, or are being changed.
-    pub(super) starting: usize,
-    /// The number of other nodes whose device plugin restarts because of a change.
-    pub(super) changing: usize,
+    /// The nodes that are down, have just come up, or are being changed.
+    pub(super) starting: BTreeSet<String>,
+    /// The other nodes whose device plugin restarts because of a change.
+    pub(super) changing: BTreeSet<String>,
     /// The failures that the operator has noticed, by node.
     failures: BTreeMap<String, String>,
     /// The nodes with a failure that a missing image cannot cause.
@@ -56,9 +56,9 @@ impl NodeProblem {
 impl NodeFindings {
     pub(super) fn add(&mut self, name: &str, node: &NodeWithVerdict, has_new_plugin: bool) {
         if node.is_starting() {
-            self.starting += 1;
+            self.starting.insert(name.to_owned());
         } else if has_new_plugin || !node.is_quiet() {
-            self.changing += 1;
+            self.changing.insert(name.to_owned());
         }
         let verdict = &node.verdict;
         if verdict.phase.is_failure() {

@@ -1,5 +1,7 @@
 //! Finds the problems of the Deployment of the operator and of the DaemonSets of its components.
 
+use std::collections::BTreeSet;
+
 use super::Problems;
 use crate::{
     api::{
@@ -74,7 +76,12 @@ impl Problems<'_> {
         // The old pods stay ready if a new pod cannot start.
         let is_update_waiting =
             workload.outdated > 0 && (workload.failing_pod.is_some() || workload.refusal.is_some());
-        let lacks_pods = desired - ready > self.excused_pods(component.name, workload);
+        let excused = self.excused_nodes(component.name, workload);
+        let mut unready = workload.pods.unready.iter();
+        let unexcused = unready.find_map(|(node, pod)| (!excused.contains(node)).then_some(pod));
+        // A node that restarts can also have no pod at all.
+        let missing = usize::try_from(desired - ready).unwrap_or_default();
+        let lacks_pods = missing > excused.len() || (missing > 0 && unexcused.is_some());
         if component.enabled == Some(false)
             || workload.is_updating
             || !(lacks_pods || is_update_waiting)
@@ -97,7 +104,12 @@ impl Problems<'_> {
             format!("{name}: the update waits for pods that are not ready")
         };
         let mut remedy = format!("{kubectl} describe {}", name.to_lowercase());
-        if let Some(pod) = &workload.failing_pod {
+        let failing = workload.failing_pod.as_ref();
+        if let Some(pod) = failing
+            .filter(|pod| pod.has_error())
+            .or(unexcused)
+            .or(failing)
+        {
             remedy = format!("{kubectl} describe pod {}", pod.name);
             if let Some(reason) = &pod.reason {
                 what = format!("{what}. One reports {reason}");
@@ -124,24 +136,22 @@ impl Problems<'_> {
         policies.peek().is_some() && policies.all(|policy| policy.reason == WAITING_FOR_NODES)
     }
 
-    /// Returns the number of pods of a component that a reboot or a change of a node keeps from
-    /// being ready.
-    fn excused_pods(&self, component: &str, workload: &WorkloadStatus) -> i32 {
-        if workload
+    /// Returns the nodes on which a reboot or a change keeps the pod of a component from being
+    /// ready.
+    fn excused_nodes(&self, component: &str, workload: &WorkloadStatus) -> BTreeSet<&String> {
+        let has_error = workload
             .failing_pod
             .as_ref()
-            .is_some_and(FailingPod::has_error)
-        {
-            return 0;
-        }
+            .is_some_and(FailingPod::has_error);
         let nodes = self.report.nodes.read();
-        let count = nodes.map_or(0, |nodes| match component {
-            "operator" => 0,
-            name if name == Component::DevicePlugin.name() => {
-                nodes.findings.starting + nodes.findings.changing
-            }
-            _ => nodes.findings.starting,
-        });
-        i32::try_from(count).unwrap_or(i32::MAX)
+        let Some(nodes) = nodes.filter(|_| component != "operator" && !has_error) else {
+            return BTreeSet::new();
+        };
+        let mut excused: BTreeSet<&String> = nodes.findings.starting.iter().collect();
+        if component == Component::DevicePlugin.name() {
+            excused.extend(&nodes.findings.changing);
+        }
+        excused.retain(|node| !workload.pods.ready.contains(*node));
+        excused
     }
 }

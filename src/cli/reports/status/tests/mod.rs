@@ -29,6 +29,8 @@ mod causes;
 mod nodes;
 mod problems;
 mod recordings;
+mod remedies;
+mod restarts;
 mod screen;
 mod summary;
 mod verdict;

@@ -1,0 +1,55 @@
+//! Tests that a remedy names its node, and fits the error of the config daemon.
+
+use super::*;
+
+#[test]
+fn a_remedy_names_the_first_node_of_its_message() {
+    let message = "bm-1: it waits";
+    let with_reason = |type_: &str, status: &str, reason: &str| {
+        let mut condition = condition(type_, status, message);
+        condition["reason"] = reason.into();
+        condition
+    };
+    for quoted in [
+        with_reason("Draining", "True", "DrainBlocked"),
+        with_reason("NodesStalled", "True", "R"),
+    ] {
+        one_problem(&[message, "explain node/bm-1"], |world| {
+            let conditions = [condition("Ready", "True", ""), quoted];
+            world.config = Readable::Read(Some(object(config(&conditions))));
+        });
+    }
+    one_problem(&["a is not ready", "explain node/bm-1"], |world| {
+        let mut policy = policy::<Value>("a", &json!(1));
+        policy["metadata"]["generation"] = 3.into();
+        policy["status"] = json!({"conditions": [
+            with_reason("Ready", "False", "R"),
+            with_reason("Progressing", "False", "NotProgressing"),
+        ]});
+        world.policies = Readable::Read(vec![object(policy)]);
+    });
+}
+
+#[test]
+fn errors_of_the_firmware_have_their_remedies() {
+    for (error, remedy) in [
+        (
+            "the device 0000:3b:00.0 does not support link type change",
+            "Remove linkType",
+        ),
+        (
+            "change required for link type but the policy is externally managed",
+            "Set the link type in the firmware",
+        ),
+        // The cause of a failed call can be the text of another known error.
+        (
+            "configFW(): failed: operation not supported",
+            "add mellanox to spec.disablePlugins",
+        ),
+    ] {
+        let state = json!({"metadata": {"name": "n"}, "status": {"lastSyncError": error}});
+        one_problem(&[error, remedy], |world| {
+            world.node_states = Readable::Read(vec![object(state)]);
+        });
+    }
+}
