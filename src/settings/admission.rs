@@ -94,16 +94,18 @@ pub struct SecretNames {
     pub injector: String,
 }
 
+/// Returns the `given` name of a Secret, or a valid `deployed` one instead of the default.
+pub(super) fn deployed_name(given: &str, default: &str, deployed: Option<&str>) -> String {
+    match deployed.and_then(|value| dns_subdomain(value).ok()) {
+        Some(deployed) if given == default => deployed,
+        _ => given.to_owned(),
+    }
+}
+
 impl SecretNames {
     /// Replaces each default by the valid name in a variable of the operator.
     pub(crate) fn or_deployed<'a>(&self, variable: impl Fn(&str) -> Option<&'a str>) -> Self {
-        let choose = |given: &str, default: &str, name: &str| {
-            let deployed = variable(name).and_then(|value| dns_subdomain(value).ok());
-            match deployed {
-                Some(deployed) if given == default => deployed,
-                _ => given.to_owned(),
-            }
-        };
+        let choose = |given, default, name| deployed_name(given, default, variable(name));
         Self {
             operator: choose(&self.operator, OPERATOR_SECRET, OPERATOR_SECRET_NAME),
             injector: choose(&self.injector, INJECTOR_SECRET, INJECTOR_SECRET_NAME),

@@ -7,7 +7,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use serde::Serialize;
 
 use super::{
-    admission::FailurePolicy,
+    admission::{FailurePolicy, deployed_name},
     daemon_sets::{DaemonSetSettings, daemon_sets},
     values::{
         List, PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, list, minutes,
@@ -216,9 +216,23 @@ pub struct InjectorWebhook {
 pub struct ExporterSecret {
     /// Secret with the serving certificate of the metrics exporter.
     #[arg(long = "metrics-exporter-secret-name")]
-    #[arg(env = "METRICS_EXPORTER_SECRET_NAME")]
-    #[arg(value_name = "NAME", default_value = "metrics-exporter-cert", value_parser = dns_subdomain)]
+    #[arg(env = EXPORTER_SECRET_NAME)]
+    #[arg(value_name = "NAME", default_value = EXPORTER_SECRET, value_parser = dns_subdomain)]
     pub secret_name: String,
+}
+
+const EXPORTER_SECRET: &str = "metrics-exporter-cert";
+const EXPORTER_SECRET_NAME: &str = "METRICS_EXPORTER_SECRET_NAME";
+
+impl ExporterSecret {
+    /// Returns the name. The valid name in a variable of the operator replaces the default.
+    pub(crate) fn or_deployed<'a>(&self, variable: impl Fn(&str) -> Option<&'a str>) -> String {
+        deployed_name(
+            &self.secret_name,
+            EXPORTER_SECRET,
+            variable(EXPORTER_SECRET_NAME),
+        )
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
+use super::operations::operator_deployment;
 use crate::support::account::{Account, all_verbs};
 use crate::support::cluster::Cluster;
 use crate::support::kinds::{
@@ -73,6 +74,50 @@ async fn the_warnings_of_the_webhook_are_printed_also_without_an_operator() -> R
             ensure!(outcome.err.matches(warning).count() == count, "{outcome:?}");
         }
         outcome.succeeded()?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_deployment_names_the_secrets() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let admin = scene.admin();
+    let config = admin.create(&world::config(&both_webhooks())).await?;
+    let owner = json!({
+        "apiVersion": CONFIG.api_version, "kind": CONFIG.name, "name": "default",
+        "uid": config["metadata"]["uid"], "controller": true,
+    });
+    let secrets = [
+        (
+            "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME",
+            "a",
+        ),
+        (
+            "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME",
+            "b",
+        ),
+        ("METRICS_EXPORTER_SECRET_NAME", "c"),
+    ];
+    let mut variables = vec![json!({ "name": "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE", "value": "x" })];
+    for (variable, name) in secrets {
+        variables.push(json!({ "name": variable, "value": name }));
+        let metadata = json!({ "name": name, "namespace": NAMESPACE, "ownerReferences": [owner] });
+        admin
+            .create(&json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata }))
+            .await?;
+    }
+    let mut deployment = operator_deployment()?;
+    deployment["spec"]["template"]["spec"]["containers"][0]["env"] = variables.into();
+    admin.create(&deployment).await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    let output = cli::run(&kubeconfig, &["cleanup", "--dry-run"])
+        .await?
+        .succeeded()?;
+    for (_, name) in secrets {
+        ensure!(
+            output.contains(&format!("would remove Secret {name}\n")),
+            "{output}"
+        );
     }
     Ok(())
 }

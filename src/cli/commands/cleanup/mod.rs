@@ -23,7 +23,8 @@ use std::{collections::BTreeSet, fmt, time::Duration};
 use anyhow::{Result, bail};
 use futures::future::join_all;
 use k8s_openapi::{
-    api::coordination::v1::Lease, apimachinery::pkg::apis::meta::v1::OwnerReference,
+    api::{apps::v1::Deployment, coordination::v1::Lease},
+    apimachinery::pkg::apis::meta::v1::OwnerReference,
 };
 use kube::{
     Api, Client, Resource,
@@ -48,6 +49,8 @@ use crate::{
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
+            operator_settings::find_variable,
+            reader::FactReader,
         },
     },
     installation::find_other_installation,
@@ -124,17 +127,8 @@ impl CleanupCommand {
         }
         let other =
             find_other_installation(client, namespace, ClusterType::OpenShift, None).await?;
-        let secrets = [
-            &self.secrets.operator,
-            &self.secrets.injector,
-            &self.exporter.secret_name,
-        ];
-        let mut cleaner = Cleaner::new(
-            client.clone(),
-            namespace.clone(),
-            secrets.map(String::clone).into(),
-            self.dry_run,
-        );
+        let secrets = self.secret_names(&cluster).await;
+        let mut cleaner = Cleaner::new(client.clone(), namespace.clone(), secrets, self.dry_run);
         if let Some(other) = other {
             output::print_to_stderr(format_args!(
                 "skipped: the nodes and the networks, because they belong to the operator in namespace {}",
@@ -164,6 +158,15 @@ impl CleanupCommand {
             output::print_to_stderr(format_args!("  {}", kept.command()));
         }
         Ok(())
+    }
+
+    /// Returns the Secrets with the serving certificates. The Deployment of the operator replaces
+    /// a default name, if the user may read it.
+    async fn secret_names(&self, cluster: &ConnectedCluster) -> Vec<String> {
+        let deployments = FactReader::new(cluster).list_own::<Deployment>().await;
+        let variable = |name: &str| find_variable(deployments.read()?, name);
+        let SecretNames { operator, injector } = self.secrets.or_deployed(variable);
+        vec![operator, injector, self.exporter.or_deployed(variable)]
     }
 }
 

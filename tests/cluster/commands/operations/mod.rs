@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::support::manifests;
 
 /// Returns the Deployment of the manifests, which the other tests do not install.
-fn operator_deployment() -> Result<Value> {
+pub(super) fn operator_deployment() -> Result<Value> {
     let objects = manifests::read_yaml(&manifests::root().join("deploy/install.yaml"))?;
     let mut objects = objects.into_iter();
     objects
