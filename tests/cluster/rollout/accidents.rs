@@ -78,7 +78,9 @@ async fn a_node_keeps_its_policy_and_its_pause_while_a_label_is_missing() -> Res
     rollout.scene.operator.kill();
     rollout.label(None).await?;
     rollout.restart().await?;
-    rollout.both_wait("LabelMissing", CAPABLE).await?;
+    for said in [CAPABLE, "which can evict its pods"] {
+        rollout.both_wait("LabelMissing", said).await?;
+    }
     rollout
         .run_until("the policy must wait", async |rollout| {
             let policy = rollout.admin.must_get(POLICY, "fast").await?;
