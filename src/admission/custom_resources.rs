@@ -123,7 +123,15 @@ impl ValidatingWebhook {
         let validation =
             self.stores
                 .validate(&subject, &self.settings, request.dry_run, is_listed)?;
-        Ok(validation.map(|validation| Decision::from_validation(&subject, &validation)))
+        Ok(validation.map(|mut validation| {
+            let uid = resource.metadata.uid.as_deref().unwrap_or_default();
+            if validation.is_allowed()
+                && let Some(warning) = self.stores.name_warning(&subject, uid)
+            {
+                validation.add_warning(warning);
+            }
+            Decision::from_validation(&subject, &validation)
+        }))
     }
 }
 
@@ -155,6 +163,7 @@ pub struct CustomResource<'a> {
 #[serde(default, rename_all = "camelCase")]
 struct ResourceMetadata {
     name: Option<String>,
+    uid: Option<String>,
     deletion_timestamp: Option<String>,
     annotations: Value,
 }

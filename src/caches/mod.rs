@@ -13,6 +13,7 @@ mod cluster;
 mod index;
 mod nad_collection;
 mod nad_list;
+mod network_names;
 mod platform;
 mod pods;
 mod pools;

@@ -15,6 +15,7 @@ metadata:
   name: default
   namespace: sriov-network-operator
 spec:
+  enableInjector: true
   featureGates:
     manageSoftwareBridges: true
 ---

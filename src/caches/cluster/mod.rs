@@ -4,13 +4,18 @@
 //! The caches keep a [`Cluster`] up to date, which has the indexes that make a validation fast in a
 //! large cluster.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
-use super::{index::SharedIndex, recent::RecentPolicies, shared::Caches};
+use super::{
+    index::SharedIndex, network_names::NetworkNames, recent::RecentPolicies, shared::Caches,
+};
 use crate::{
     api::SriovOperatorConfig,
     k8s::{
@@ -26,6 +31,7 @@ use crate::{
             nics::USABLE_NICS,
             supported_nics::{NicIds, SupportedNics},
         },
+        network::NetworkSettings,
         rollout::{
             status::DaemonReport,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
@@ -59,6 +65,7 @@ pub struct ClusterStores {
     /// Makes two reviews of policies at the same time see each other. No watch takes this lock.
     policy_review: Mutex<()>,
     policy_list: SharedCall<Result<(), String>>,
+    network_names: OnceLock<NetworkNames>,
     _subscriptions: [Subscription; 6],
 }
 
@@ -97,6 +104,7 @@ impl ClusterStores {
             cluster,
             recent,
             policy_review: Mutex::default(),
+            network_names: OnceLock::new(),
             _subscriptions: subscriptions,
         })
     }
@@ -167,6 +175,24 @@ impl ClusterStores {
         }
         let cluster = self.cluster.snapshot();
         validate::deletion_warnings(subject, ClusterView::from(&*cluster), settings)
+    }
+
+    /// Compares networks with the `NetworkAttachmentDefinition`s from now on. A dedicated webhook
+    /// has no permission to read them.
+    pub(crate) fn follow_nads(&self, caches: &Caches, settings: NetworkSettings) {
+        self.network_names.get_or_init(|| NetworkNames {
+            nads: caches.nads(),
+            settings,
+        });
+    }
+
+    /// Returns the warning about a network with this uid whose name is taken.
+    pub(crate) fn name_warning(
+        &self,
+        subject: &ValidationSubject<'_>,
+        uid: &str,
+    ) -> Option<String> {
+        self.network_names.get()?.warning(subject, uid)
     }
 
     /// Sets the flags of the operator that the rules depend on.

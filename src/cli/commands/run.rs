@@ -25,6 +25,7 @@ use crate::{
     },
     rules::model::installation::Installation,
     rules::model::platform::ApiServerConfig,
+    rules::network::NetworkSettings,
     server::tls::SharedTlsConfig,
     settings::{AddedValues, ClusterType, Settings},
 };
@@ -68,6 +69,8 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         missing_label_delay: added.missing_label_delay,
         ..(&settings.components).into()
     });
+    let networks = NetworkSettings::new(&settings, &settings.process.namespace);
+    cluster.follow_nads(&process.stores.caches, networks);
     let serving = AdmissionServer::start(&mut process, &settings.admission)?;
 
     let identity = identity(&settings);

@@ -18,12 +18,12 @@ mod preview;
 pub(crate) use self::{
     api_server::{
         checked_object, checker, cluster_state, deletions, kubectl_apply, network_warnings,
-        nic_list, pod_check, resource_check, schema, skipped_pods,
+        nic_list, pod_check, resource_check, schema, skipped_pods, taken_names,
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, node,
         operator_image, operator_settings, part, pod_networks, polling, readable, reader, source,
     },
-    files::{directory, file, images, input},
+    files::{directory, file, images, input, workload},
     preview::{cluster_preview, held_nodes},
 };

@@ -14,6 +14,7 @@ mod passed_metadata;
 pub(crate) mod plan;
 mod stored_nad;
 pub(crate) mod stored_network;
+pub(crate) mod taken_name;
 
 use std::fmt;
 

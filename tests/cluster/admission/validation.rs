@@ -16,7 +16,7 @@ use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::{Answer, DeniedBy, User};
 use crate::support::wait::{Delays, eventually};
-use crate::support::{NAMESPACE, world};
+use crate::support::{NAMESPACE, cli, world};
 
 const ROUNDS: usize = 1_000;
 /// The number of concurrent loops. Each loop uses its own virtual functions.
@@ -245,6 +245,68 @@ async fn check_has_the_same_result_as_the_webhook() -> Result<()> {
             Ok(())
         })
         .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_webhook_and_the_commands_warn_about_firmware_and_taken_names() -> Result<()> {
+    let scene = Scene::registered().await?;
+    let admin = scene.admin();
+    let mut status = admin.must_get(NODE_STATE, "worker-0").await?["status"].take();
+    status["interfaces"][1]["linkSpeed"] = "100000 Mb/s".into();
+    let nics = json!({ "interfaces": status["interfaces"] });
+    admin.merge_status(NODE_STATE, "worker-0", &nics).await?;
+    let mut infiniband = policy("infiniband", "ens2f0");
+    json_patch::merge(
+        &mut infiniband["spec"],
+        &json!({ "numVfs": 4, "linkType": "ib", "isRdma": true }),
+    );
+    let spec = json!({ "resourceName": "r", "networkNamespace": "default" });
+    let network = world::custom(NETWORK, "fast", &spec);
+    let taken = "default/fast exists, and the operator did not create it";
+    for (object, said) in [
+        (&infiniband, "These become IB: ens2f0 on worker-0"),
+        (&network, taken),
+    ] {
+        eventually(PATIENCE, "the warning", async || {
+            for (allowed, _, warnings) in [served(admin, object).await?, checked(&scene, object)?] {
+                ensure!(
+                    allowed && warnings.iter().any(|it| it.contains(said)),
+                    "{warnings:?}"
+                );
+            }
+            Ok(())
+        })
+        .await?;
+    }
+
+    admin.create(&network).await?;
+    let file = scene.cluster.directory().join("network.json");
+    std::fs::write(&file, network.to_string())?;
+    for line in [
+        &format!("plan -f {}", file.display()),
+        "generate --nic ens1f0 --vfs 4 --subnet 192.0.2.0/24 --name fast",
+        "verify fast --image=example.com/operator:1 --timeout=1s",
+    ] {
+        let arguments: Vec<&str> = line.split(' ').collect();
+        let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &arguments).await?;
+        ensure!(outcome.err.contains(taken), "{line}: {outcome:?}");
+    }
+
+    // The own definition of a network is no conflict.
+    let mut own = world::custom(NETWORK, "stored", &spec);
+    admin.create(&own).await?;
+    eventually(PATIENCE, "the definition", async || {
+        admin.must_get(NAD, "default/stored").await
+    })
+    .await?;
+    own["spec"]["vlan"] = 7.into();
+    for (_, _, warnings) in [served(admin, &own).await?, checked(&scene, &own)?] {
+        ensure!(
+            warnings.iter().all(|it| !it.starts_with("metadata.name")),
+            "{warnings:?}"
+        );
     }
     Ok(())
 }

@@ -82,6 +82,21 @@ async fn a_tenant_checks_a_pod() -> Result<()> {
         pod["metadata"]["namespace"] = Value::Null;
         std::fs::write(&file, pod.to_string())?;
         answers(&tenant, &with_flag, code, &[said]).await?;
+
+        // The findings about a workload are only warnings.
+        let deployment = json!({
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "app"},
+            "spec": {"template": pod},
+        });
+        let workload = file.with_file_name("deployment.json");
+        std::fs::write(&workload, deployment.to_string())?;
+        let line = format!("check {} -n {TEAM}", workload.display());
+        let said = if code == 1 {
+            "team-a/typo does not exist"
+        } else {
+            said
+        };
+        answers(&tenant, &line, 0, &["team-a/app: ok", said]).await?;
     }
 
     let mut kubeconfig: Value = serde_saphyr::from_str(&std::fs::read_to_string(&tenant)?)?;

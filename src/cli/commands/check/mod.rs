@@ -30,6 +30,7 @@ use crate::{
             input::Document,
             kubectl_apply::ApplyArgs,
             source::{SourceArgs, check_dump_has_nodes, kinds},
+            taken_names,
         },
     },
     process,
@@ -41,6 +42,9 @@ use crate::{
 /// The command prints the errors and warnings of SR-IOV custom resources and pods. It also prints
 /// the virtual functions that a policy uses, the NetworkAttachmentDefinition of a network, what the
 /// injector adds to a pod, and the node states that change.
+///
+/// The pod template of a Deployment or another workload with networks is checked like a pod. Its
+/// findings are warnings, because the API server admits the workload.
 ///
 /// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid
 /// objects count for the objects after them. Nodes, node states, NetworkAttachmentDefinitions and
@@ -96,7 +100,9 @@ impl CheckCommand {
         match unusable {
             Some(file) if report.allowed => bail!("{}", file.reason),
             None if report.objects.is_empty() => {
-                bail!("the files contain no SR-IOV custom resource and no pod")
+                bail!(
+                    "the files contain no SR-IOV custom resource, no pod and no workload with networks"
+                )
             }
             _ => Ok(report.allowed),
         }
@@ -112,7 +118,8 @@ impl CheckCommand {
         let cluster = &self.source.cluster;
         if self.offline || !cluster.is_configured() {
             let settings = self.source.offline_settings(documents)?;
-            return Ok(ClusterState::unknown(settings, documents));
+            let state = ClusterState::unknown(settings, documents);
+            return Ok(taken_names::expecting(state, documents));
         }
         let read = Box::pin(read::read_cluster(&self.source, documents));
         process::runtime()?.block_on(read).context(

@@ -4,12 +4,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use kube::api::ObjectMeta;
-use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
-    base::names::check_dns_label,
     cli::snapshot::{
         claims,
         client::ConnectedCluster,
@@ -17,10 +14,11 @@ use crate::{
         input::Document,
         kubectl_apply::warn_about_namespace,
         live, operator_settings,
-        pod_networks::selected_networks,
+        pod_networks::networks_of,
         readable::{ReadError, UnreadableCause},
         reader::FactReader,
         source::{SourceArgs, kinds},
+        workload::Workload,
     },
     k8s::{apply::Kind, collection::Collection},
     rules::validate::ResourceKind,
@@ -80,8 +78,8 @@ fn has_custom_resource(documents: &[Document]) -> bool {
         .any(|kind| ResourceKind::parse(kind).is_some())
 }
 
-/// Reads only the networks that the pods select. Fails if the user may not read one of them,
-/// because it decides the verdict.
+/// Reads only the networks that the pods and workloads select. Fails if the user may not read that
+/// of a pod, because it decides the verdict.
 async fn read_as_tenant(
     source: &SourceArgs,
     mut cluster: ConnectedCluster,
@@ -97,13 +95,10 @@ async fn read_as_tenant(
     }
     let settings = operator_settings::read(&cluster, &source.given_settings()).await?;
     let multus_namespace = &settings.admission.injector.multus_namespace;
-    // The checker names the mistakes in the metadata of a pod.
     let networks: BTreeSet<(String, String)> = documents
         .iter()
         .filter(|document| document.object["kind"] == "Pod")
-        .filter_map(|pod| ObjectMeta::deserialize(&pod.object["metadata"]).ok())
-        .filter(|pod| check_dns_label(pod.namespace.as_deref().unwrap_or_default()).is_ok())
-        .flat_map(|pod| selected_networks(&pod, multus_namespace).unwrap_or_default())
+        .flat_map(|pod| networks_of(&pod.object, multus_namespace))
         .collect();
     let mut state = ClusterState::new(settings).expecting(documents);
     let reader = FactReader::new(&cluster);
@@ -113,13 +108,15 @@ async fn read_as_tenant(
             state.insert(&nad);
         }
     }
+    live::read_workload_networks(&cluster, documents, &mut state).await;
     Ok(state)
 }
 
-/// Puts the pods without a namespace, and the objects that they use, into this namespace.
+/// Gives this namespace to the pods, the workloads and their objects, if they have none.
 fn set_default_namespace(documents: &mut [Document], namespace: &str) {
     for Document { object, .. } in documents {
-        let is_workload = WORKLOAD_KINDS.iter().any(|kind| object["kind"] == *kind);
+        let is_workload = WORKLOAD_KINDS.iter().any(|kind| object["kind"] == *kind)
+            || Workload::of(object).is_some();
         if is_workload
             && let Some(Value::Object(metadata)) = object.get_mut("metadata")
             && metadata

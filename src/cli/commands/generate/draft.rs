@@ -19,6 +19,7 @@ use crate::{
         input::{self, Document},
         readable::Readable,
         resource_check::with_defaults,
+        taken_names,
     },
     rules::{network::RESOURCE_ANNOTATION, validate::network_devices::REPEATS_ADDRESSES},
 };
@@ -69,7 +70,7 @@ impl Draft {
         for object in &objects {
             check_replacement(request, &known, object, &mut warnings)?;
         }
-        check(&objects, known.state, &mut warnings)?;
+        check(&objects, known, &mut warnings)?;
         Ok(Self {
             text,
             objects,
@@ -122,13 +123,21 @@ fn check_replacement(
 }
 
 /// Runs the checks of the command `check`.
-fn check(objects: &[Value], mut state: ClusterState, warnings: &mut Vec<String>) -> Result<()> {
+fn check(objects: &[Value], known: KnownCluster, warnings: &mut Vec<String>) -> Result<()> {
     let documents: Vec<Document> = objects
         .iter()
         .map(|object| Document::new("-", object.clone()))
         .collect();
+    let mut state = known.state;
     if !state.has_nodes {
         state = ClusterState::unknown(state.settings, &documents);
+    }
+    // `check_replacement` compares a generated definition with the stored one.
+    if let Readable::Read(Some(nad)) = &known.nad
+        && objects.iter().all(|it| it["kind"] != nad["kind"])
+    {
+        state = taken_names::expecting(state, &documents);
+        state.insert(nad);
     }
     let has_several_policies = objects.len() > 2;
     for checked in Checker::new(state).check_all(&documents) {

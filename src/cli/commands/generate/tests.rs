@@ -612,3 +612,24 @@ fn exclusive_infiniband_devices_get_rdma_isolation() {
     let replacing = draft(&format!("{FAST} --name enp1s0"), owned);
     warns(&replacing, "Delete that network first");
 }
+
+#[test]
+fn a_name_that_another_definition_has_gets_a_warning() {
+    let own = "SriovNetwork.sriovnetwork.openshift.io/sriov/fast";
+    for (owner, warnings) in [("", 1), (own, 0)] {
+        let mut known = with(&[plain()]);
+        let annotations = json!({"sriovnetwork.openshift.io/owner-ref": owner});
+        known.nad = Readable::Read(Some(json!({
+            "kind": "NetworkAttachmentDefinition",
+            "metadata": {"name": "fast", "namespace": "default", "annotations": annotations},
+        })));
+        let draft = draft(&format!("{FAST} --name fast"), known);
+        assert_eq!(draft.warnings.len(), warnings, "{:?}", draft.warnings);
+        assert!(
+            draft
+                .warnings
+                .iter()
+                .all(|it| it.contains("default/fast exists"))
+        );
+    }
+}

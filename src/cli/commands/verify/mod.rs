@@ -181,6 +181,7 @@ impl VerifyCommand {
         };
         let mut report = VerifyReport::new(&network, &run.observed, failure);
         report.warnings.extend(warnings);
+        report.warnings.extend_from_slice(&network.warnings);
         let config = reader
             .get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
             .await;

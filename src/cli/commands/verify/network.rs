@@ -16,11 +16,18 @@ use crate::{
         text::{ShortList, quote},
     },
     caches::nad_collection,
-    cli::snapshot::{
-        client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
+    cli::{
+        output::print_warning,
+        snapshot::{
+            client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
+            taken_names,
+        },
     },
     k8s::{apply::Kind, collection::Collection},
-    rules::{inject::Nad, network::NetworkKind},
+    rules::{
+        inject::Nad,
+        network::{NetworkKind, NetworkRef, NetworkSettings, WantedNad},
+    },
     settings::GivenSettings,
 };
 
@@ -60,18 +67,15 @@ pub(super) struct TestedNetwork {
     pub(super) vlan: Option<u64>,
     /// A VF keeps its carrier when its PF loses the link.
     pub(super) is_carrier_forced: bool,
-}
-
-#[derive(Deserialize)]
-struct NadObject {
-    metadata: ObjectMeta,
-    #[serde(default)]
-    spec: Value,
+    /// One warning for each network of this name that the definition does not belong to.
+    pub(super) warnings: Vec<String>,
 }
 
 #[derive(Deserialize)]
 struct NetworkObject {
     metadata: ObjectMeta,
+    #[serde(default)]
+    spec: Value,
     #[serde(default)]
     status: ConditionsStatus,
 }
@@ -84,18 +88,25 @@ impl TestedNetwork {
         wanted: &NetworkName,
         preferred: &str,
     ) -> Result<Self> {
-        let NadObject { metadata, spec } = find_nad(cluster, wanted, preferred).await?;
+        let object = find_nad(cluster, wanted, preferred).await?;
         let settings = operator_settings::read(cluster, &GivenSettings::default()).await?;
-        let annotations = metadata.annotations.unwrap_or_default();
         let nad = Nad::new(&settings.admission.injector.resource_name_keys, |key| {
-            annotations.get(key).map(String::as_str)
+            object["metadata"]["annotations"][key].as_str()
         });
+        let settings = NetworkSettings::new(&settings, &cluster.namespace);
+        let networks = read_networks(cluster, &wanted.name).await;
+        let warnings = networks
+            .iter()
+            .filter_map(|it| it.conflict_warning(&object, &settings));
         let network = Self {
-            namespace: metadata.namespace.unwrap_or_default(),
+            namespace: namespace_of(&object).to_owned(),
             name: wanted.name.clone(),
             resources: nad.resources().map(str::to_owned).collect(),
-            ..Self::from_config(spec["config"].as_str().unwrap_or_default())
+            warnings: warnings.collect(),
+            ..Self::from_config(object["spec"]["config"].as_str().unwrap_or_default())
         };
+        // The test can take minutes, or end without a report.
+        network.warnings.iter().for_each(print_warning);
         if network.resources.is_empty() {
             bail!(
                 "the network {} names no resource, so its pods get no VF. Set spec.resourceName of the network",
@@ -161,7 +172,7 @@ async fn find_nad(
     cluster: &ConnectedCluster,
     wanted: &NetworkName,
     preferred: &str,
-) -> Result<NadObject> {
+) -> Result<Value> {
     let client = &cluster.client;
     let name = &wanted.name;
     let namespace = wanted.namespace.as_deref().unwrap_or(preferred);
@@ -176,14 +187,11 @@ async fn find_nad(
         Readable::Unreadable { unreadable, .. } => unreadable,
     };
     let everywhere = nad_collection().named(name).in_small_pages();
-    if let Readable::Read(mut nads) = FactReader::new(cluster)
-        .list::<NadObject>(&everywhere)
-        .await
-    {
+    if let Readable::Read(mut nads) = FactReader::new(cluster).list::<Value>(&everywhere).await {
         if wanted.namespace.is_none() && nads.len() == 1 {
             return Ok(nads.remove(0));
         }
-        let namespaces = nads.into_iter().filter_map(|nad| nad.metadata.namespace);
+        let namespaces = nads.iter().map(namespace_of);
         let names: ShortList = namespaces.map(|it| format!("{it}/{name}")).collect();
         if !names.is_empty() {
             bail!("{reason}. Name one of these: {}", names.join(", "));
@@ -198,26 +206,71 @@ async fn find_nad(
     }
 }
 
-/// Returns why a network of the operator has no NetworkAttachmentDefinition.
-async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<String> {
+fn namespace_of(nad: &Value) -> &str {
+    nad["metadata"]["namespace"].as_str().unwrap_or_default()
+}
+
+/// Returns the networks of the operator with this name, as far as the user may list them.
+async fn read_networks(cluster: &ConnectedCluster, name: &str) -> Vec<NamedNetwork> {
+    let mut found = Vec::new();
     for kind in NetworkKind::ALL {
         let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
         let named = all.named(name).in_small_pages();
         let networks = FactReader::new(cluster).list::<NetworkObject>(&named).await;
-        let Some(network) = networks.required().unwrap_or_default().pop() else {
-            continue;
-        };
-        let mut conditions = network.status.conditions.iter();
+        for object in networks.required().unwrap_or_default() {
+            let namespace = object.metadata.namespace.clone().unwrap_or_default();
+            let network = NetworkRef {
+                kind,
+                namespace,
+                name: name.to_owned(),
+            };
+            found.push(NamedNetwork { network, object });
+        }
+    }
+    found
+}
+
+/// Returns why a network of the operator has no NetworkAttachmentDefinition.
+async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<String> {
+    read_networks(cluster, name).await.iter().find_map(|named| {
+        let mut conditions = named.object.status.conditions.iter();
         let cause = match conditions.find(|condition| condition.type_ == READY) {
-            Some(ready) if ready.status == "True" => continue,
+            Some(ready) if ready.status == "True" => return None,
             Some(ready) => &ready.message,
             None => "the operator has not reconciled it yet",
         };
-        let kind = kind.as_str();
-        let namespace = network.metadata.namespace?;
-        return Some(format!(
-            "{kind} {namespace}/{name} has no NetworkAttachmentDefinition: {cause}"
-        ));
+        Some(format!(
+            "{} has no NetworkAttachmentDefinition: {cause}",
+            named.label()
+        ))
+    })
+}
+
+/// A network of the operator with the name that the user gives.
+struct NamedNetwork {
+    network: NetworkRef,
+    object: NetworkObject,
+}
+
+impl NamedNetwork {
+    fn label(&self) -> String {
+        let NetworkRef {
+            kind,
+            namespace,
+            name,
+        } = &self.network;
+        format!("{} {namespace}/{name}", kind.as_str())
     }
-    None
+
+    /// Returns a warning if the network needs the name of this definition, and cannot get it.
+    fn conflict_warning(&self, nad: &Value, settings: &NetworkSettings) -> Option<String> {
+        let NetworkObject { metadata, spec, .. } = &self.object;
+        let wanted = WantedNad::new(&self.network, metadata.uid.as_deref(), spec, settings).ok();
+        let wanted = wanted.filter(|wanted| wanted.namespace == namespace_of(nad))?;
+        let conflict = taken_names::conflict_with(nad, &wanted, settings)?;
+        Some(format!(
+            "the command tests another definition than that of {}, because {conflict}",
+            self.label()
+        ))
+    }
 }

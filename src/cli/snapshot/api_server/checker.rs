@@ -14,7 +14,8 @@ use super::{
     pod_check::check_pod,
     resource_check::ResourceCheck,
     schema::Schema,
-    server_side, skipped_pods,
+    server_side,
+    workload_check::check_workload,
 };
 use crate::{
     api,
@@ -60,7 +61,7 @@ impl Checker {
     }
 
     /// Checks the documents that admission reviews, in their order. All other documents are added
-    /// to the cluster state first.
+    /// to the cluster state first, and the workloads among them are checked last.
     pub(crate) fn check_all(&mut self, documents: &[Document]) -> Vec<CheckedObject> {
         let (reviewed, others): (Vec<&Document>, Vec<&Document>) = documents
             .iter()
@@ -93,11 +94,12 @@ impl Checker {
         if has_nic_list {
             self.nic_list = NicListEffects::new(&former_nics, &self.state);
         }
-        for document in others {
-            if let Some(warning) = skipped_pods::workload_warning(&self.state, &document.object) {
-                print_warning(format_args!("{}: {warning}", document.source));
-            }
-        }
+        // A controller tries again, so the networks of a workload can come after it.
+        checked.extend(
+            others
+                .iter()
+                .filter_map(|it| check_workload(&self.state, it)),
+        );
         checked
     }
 

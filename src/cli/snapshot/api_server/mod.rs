@@ -13,3 +13,5 @@ pub(crate) mod resource_check;
 pub(crate) mod schema;
 mod server_side;
 pub(crate) mod skipped_pods;
+pub(crate) mod taken_names;
+mod workload_check;

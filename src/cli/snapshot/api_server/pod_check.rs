@@ -7,9 +7,13 @@ use super::{
     cluster_state::ClusterState,
     skipped_pods,
 };
-use crate::rules::{
-    inject::{self, Injection, KnownClaims, KnownNads, PodReview},
-    render::Component,
+use crate::{
+    base::text::ShortList,
+    cli::snapshot::pod_networks::networks_of,
+    rules::{
+        inject::{self, Injection, KnownClaims, KnownNads, PodReview},
+        render::Component,
+    },
 };
 
 /// The warning about a pod that would get its VFs from the injector.
@@ -54,8 +58,7 @@ pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut Chec
             checked.warnings = warnings;
         }
         Ok(Injection::UnknownNetwork) => {
-            let warning = "the files do not contain all networks of the pod";
-            checked.warnings.push(warning.to_owned());
+            checked.warnings.push(unknown_networks(state, object));
         }
         Ok(Injection::Denied { errors, warnings }) => {
             checked.warnings = warnings;
@@ -69,4 +72,19 @@ pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut Chec
         }),
         Err(error) => checked.errors.push((&error).into()),
     }
+}
+
+/// Returns the warning about the networks that only an unknown cluster can have.
+fn unknown_networks(state: &ClusterState, pod: &Value) -> String {
+    let warning = "the files do not contain all networks of the pod";
+    let multus_namespace = &state.settings.admission.injector.multus_namespace;
+    let unknown: ShortList = networks_of(pod, multus_namespace)
+        .into_iter()
+        .filter(|(namespace, name)| !state.nads.has_nad(namespace, name))
+        .map(|(namespace, name)| format!("{namespace}/{name}"))
+        .collect();
+    if unknown.is_empty() {
+        return warning.to_owned();
+    }
+    format!("{warning}: {}", unknown.join(", "))
 }

@@ -7,13 +7,16 @@ use super::{
     cluster_state::ClusterState,
     metadata,
     schema::Schema,
+    taken_names,
 };
 use crate::{
     api,
     base::field_error::FieldError,
     rules::{
         model::ParsedPolicy,
-        network::{NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad},
+        network::{
+            NetworkKind, NetworkRef, NetworkSettings, PassedMetadata, WantedNad, taken_name,
+        },
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
     },
 };
@@ -76,7 +79,8 @@ impl ResourceCheck<'_> {
         }
     }
 
-    /// Returns the `NetworkAttachmentDefinition` that the operator creates for a network.
+    /// Returns the `NetworkAttachmentDefinition` that the operator creates for a network. There
+    /// is none if its name is taken.
     fn derive_nad(
         &self,
         kind: ResourceKind,
@@ -97,7 +101,13 @@ impl ResourceCheck<'_> {
         let metadata =
             PassedMetadata::new(labels.unwrap_or_default(), annotations.unwrap_or_default());
         match nad {
-            Ok(nad) => Some(nad.with_metadata(metadata, self.networks).object()),
+            Ok(nad) => {
+                if let Some(conflict) = taken_names::find(self.state, &nad, self.networks) {
+                    checked.warnings.push(taken_name::warning(&conflict));
+                    return None;
+                }
+                Some(nad.with_metadata(metadata, self.networks).object())
+            }
             Err(errors) => {
                 checked.warnings.extend(
                     errors

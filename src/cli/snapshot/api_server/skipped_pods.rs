@@ -41,17 +41,3 @@ pub(crate) fn needs_injector(state: &ClusterState, namespace: &str, pod: &Value)
         matches!(injection, Injection::Patched { .. })
     })
 }
-
-/// Returns the warning about an object with a pod template, such as a Deployment.
-pub(crate) fn workload_warning(state: &ClusterState, object: &Value) -> Option<String> {
-    let template = object
-        .pointer("/spec/template")
-        .or_else(|| object.pointer("/spec/jobTemplate/spec/template"))?;
-    let namespace = object["metadata"]["namespace"].as_str()?;
-    if !is_skipped(state, namespace) || !needs_injector(state, namespace, template) {
-        return None;
-    }
-    let kind = object["kind"].as_str()?;
-    let name = object["metadata"]["name"].as_str()?;
-    Some(format!("{kind} {name}: {}", warning(namespace)))
-}

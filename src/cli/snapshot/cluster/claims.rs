@@ -8,7 +8,10 @@ use serde::Deserialize;
 use super::{readable::Readable, reader::FactReader};
 use crate::{
     caches::read_claims,
-    cli::{output::print_warning, snapshot::input::Document},
+    cli::{
+        output::print_warning,
+        snapshot::{input::Document, workload},
+    },
     k8s::{
         claims,
         object::{ObjectKey, RawObject},
@@ -76,15 +79,14 @@ pub(crate) fn claims_of(pod: &DrainedPod) -> Vec<ObjectKey> {
         .collect()
 }
 
-/// Returns the claims and classes of the pods in these files. The objects of the files replace
-/// those of the cluster.
+/// Returns the claims and classes of the pods and workloads in these files. The objects of the
+/// files replace those of the cluster.
 pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) -> ClaimObjects {
     let mut objects = ClaimObjects::default();
     let all = documents.iter().map(|document| &document.object);
-    all.clone().for_each(|object| objects.insert(object));
+    all.for_each(|object| objects.insert(object));
     let mut errors = BTreeSet::new();
-    let pods = all.filter(|object| object["kind"] == "Pod");
-    for pod in pods.filter_map(|pod| PodFields::deserialize(pod).ok()) {
+    for pod in workload::pods(documents).filter_map(|pod| PodFields::deserialize(&*pod).ok()) {
         let namespace = Some(pod.metadata.namespace.as_str())
             .filter(|it| !it.is_empty())
             .unwrap_or("default");

@@ -4,15 +4,24 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use k8s_openapi::api::apps::v1::DaemonSet;
+use serde_json::Value;
 
 use super::{
     operator_settings,
     part::Part,
+    pod_networks::networks_of,
+    readable::Readable,
     reader::{ConnectedCluster, FactReader},
 };
 use crate::{
-    cli::snapshot::{cluster_state::ClusterState, input::Document},
-    rules::render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
+    cli::snapshot::{
+        cluster_state::ClusterState, input::Document, taken_names, workload::Workload,
+    },
+    k8s::{apply::Kind, collection::Collection},
+    rules::{
+        inject::Nad,
+        render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
+    },
     settings::GivenSettings,
 };
 
@@ -28,20 +37,60 @@ pub(crate) async fn read(
     documents: &[Document],
 ) -> Result<ClusterState> {
     let settings = operator_settings::read(cluster, given).await?;
-    let mut state = ClusterState::new(settings).expecting(documents);
+    let mut state = taken_names::expecting(ClusterState::new(settings), documents);
     let reader = FactReader::new(cluster);
     let parts = Part::for_kinds(kinds);
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
     listed.required()?;
     state.ignored.extend(reader.unreadable());
     // The user needs no permission for these parts, so the report does not name them.
-    for part in Part::for_warnings(kinds) {
+    let has_workload = documents
+        .iter()
+        .any(|it| Workload::of(&it.object).is_some());
+    for part in Part::for_warnings(kinds, has_workload) {
         if !parts.contains(&part) {
-            reader.for_each_of(&[part], |it| state.insert(&it)).await;
+            let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
+            if part == Part::Nads && listed.read().is_none() {
+                read_workload_networks(cluster, documents, &mut state).await;
+            }
         }
     }
     state.plugin_volume = read_plugin_volume(cluster).await;
     Ok(state)
+}
+
+/// Reads the networks of the workloads one by one, for a user who may not list all of them. An
+/// unreadable network counts as one without devices, so that no warning calls it missing.
+pub(crate) async fn read_workload_networks(
+    cluster: &ConnectedCluster,
+    documents: &[Document],
+    state: &mut ClusterState,
+) {
+    let multus_namespace = &state.settings.admission.injector.multus_namespace;
+    let mut networks = BTreeSet::new();
+    for workload in documents.iter().filter_map(|it| Workload::of(&it.object)) {
+        let mut pod = workload.pod();
+        if pod["metadata"]["namespace"]
+            .as_str()
+            .is_none_or(str::is_empty)
+        {
+            pod["metadata"]["namespace"] = cluster.client.default_namespace().into();
+        }
+        networks.extend(networks_of(&pod, multus_namespace));
+    }
+    let reader = FactReader::new(cluster);
+    for (namespace, name) in networks {
+        let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(&namespace));
+        match reader.get::<Value>(&nads, &name).await.or_absent() {
+            Readable::Read(Some(nad)) => state.insert(&nad),
+            Readable::Read(None) => {}
+            Readable::Unreadable { unreadable, .. } => {
+                state.nads.insert(&namespace, &name, Nad::default());
+                let note = format!("the network {namespace}/{name} was not checked: {unreadable}");
+                state.ignored.push(note);
+            }
+        }
+    }
 }
 
 /// Reads the volume of the device plugin. An unknown volume counts as that of the built-in

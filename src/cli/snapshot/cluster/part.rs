@@ -17,16 +17,6 @@ use crate::{
     },
 };
 
-/// The kinds with a template for pods.
-const WORKLOAD_KINDS: [&str; 6] = [
-    "CronJob",
-    "DaemonSet",
-    "Deployment",
-    "Job",
-    "ReplicaSet",
-    "StatefulSet",
-];
-
 /// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the
 /// comment says otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,15 +84,20 @@ impl Part {
         parts
     }
 
-    /// Returns the parts that only add warnings about objects of these kinds.
-    pub(super) fn for_warnings(kinds: &BTreeSet<&str>) -> Vec<Self> {
+    /// Returns the parts that only add warnings about objects of these kinds, and about workloads.
+    pub(super) fn for_warnings(kinds: &BTreeSet<&str>, has_workload: bool) -> Vec<Self> {
         let mut parts = Vec::new();
+        let has_network = kinds.iter().any(|kind| NetworkKind::parse(kind).is_some());
         // The RDMA mode of a pool decides which plugins a network needs.
-        if kinds.iter().any(|kind| NetworkKind::parse(kind).is_some()) {
+        if has_network {
             parts.push(Self::POOLS);
         }
-        if WORKLOAD_KINDS.iter().any(|kind| kinds.contains(*kind)) {
-            parts.extend([Self::Nads, Self::ControlSwitches]);
+        // A definition can have the name of a network.
+        if has_network || has_workload {
+            parts.push(Self::Nads);
+        }
+        if has_workload {
+            parts.extend([Self::ControlSwitches, Self::Config]);
         }
         parts
     }

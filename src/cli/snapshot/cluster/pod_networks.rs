@@ -1,9 +1,13 @@
 //! The networks that a pod selects.
 
+use std::collections::BTreeSet;
+
 use kube::api::ObjectMeta;
+use serde::Deserialize;
+use serde_json::Value;
 
 use crate::{
-    base::field_error::join_errors,
+    base::{field_error::join_errors, names::check_dns_label},
     rules::inject::{DEFAULT_NETWORK, NETWORKS, selection},
 };
 
@@ -29,4 +33,16 @@ pub(crate) fn selected_networks(
         }
     }
     Ok(selected)
+}
+
+/// Returns the different networks of a pod in a file. A pod with invalid metadata has none, because
+/// the checker names its mistakes.
+pub(crate) fn networks_of(pod: &Value, multus_namespace: &str) -> BTreeSet<(String, String)> {
+    let metadata = ObjectMeta::deserialize(&pod["metadata"]).ok();
+    metadata
+        .filter(|pod| check_dns_label(pod.namespace.as_deref().unwrap_or_default()).is_ok())
+        .and_then(|pod| selected_networks(&pod, multus_namespace).ok())
+        .into_iter()
+        .flatten()
+        .collect()
 }

@@ -18,6 +18,7 @@ use crate::{
         cluster_state::ClusterState,
         file::FileLimit,
         input::{self, Document},
+        taken_names,
     },
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},
@@ -76,7 +77,8 @@ impl SourceArgs {
             let found = namespaces(&dump, is_of_installation).map(str::to_owned);
             installation::check_among(&found.collect(), given, self.cluster.namespace_source())?;
         }
-        let mut state = ClusterState::new(self.offline_settings(&dump)?).expecting(documents);
+        let state = ClusterState::new(self.offline_settings(&dump)?);
+        let mut state = taken_names::expecting(state, documents);
         for document in dump {
             state.insert(&document.object);
         }

@@ -7,4 +7,5 @@ pub(crate) mod file;
 pub(crate) mod images;
 pub(crate) mod input;
 mod lines;
+pub(crate) mod workload;
 mod yaml;

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
     NadOwner, NetworkRef, NetworkSettings, StoredNad, WantedNad, stored_network::StoredNetwork,
+    taken_name::name_conflict,
 };
 use crate::{
     api::condition_reason::{
@@ -195,7 +196,6 @@ impl NetworkView<'_> {
 
     fn provision(&self, object: &StoredNetwork, wanted: WantedNad) -> NetworkPlan {
         let target = wanted.namespace.as_str();
-        let name = &self.network.name;
         let (write, ready) = match (self.nad)(target) {
             None => match (self.namespace)(target) {
                 None => {
@@ -208,42 +208,7 @@ impl NetworkView<'_> {
                 }
                 Some(_) => (Some(NadWrite::Create), NetworkReady::provisioned(target)),
             },
-            Some(stored) => match self.owner(&stored) {
-                NadOwner::Other(other) => {
-                    let message = format!(
-                        "NetworkAttachmentDefinition {target}/{name} belongs to {other}: rename this network or delete the other"
-                    );
-                    (None, NetworkReady::invalid(message))
-                }
-                NadOwner::User if !stored.is_terminating && stored.is_copy_of(&wanted) => (
-                    Some(NadWrite::Change(stored)),
-                    NetworkReady::provisioned(target),
-                ),
-                NadOwner::User => {
-                    let adoption = match stored.marked_network() {
-                        Some(_) => {
-                            ". The operator adopts it if you give both the same configuration and resource"
-                        }
-                        None => "",
-                    };
-                    let message = format!(
-                        "NetworkAttachmentDefinition {target}/{name} exists, and the operator did not create it: rename this network or delete the NetworkAttachmentDefinition{adoption}"
-                    );
-                    (None, NetworkReady::invalid(message))
-                }
-                NadOwner::ThisNetwork if stored.is_terminating => {
-                    let message = format!(
-                        "NetworkAttachmentDefinition {target}/{name} is being deleted, and the operator creates it again afterwards"
-                    );
-                    let reason = DEFINITION_NOT_FOUND;
-                    (None, NetworkReady::failed(reason, message))
-                }
-                NadOwner::ThisNetwork => {
-                    let is_as_wanted = stored.is_as_wanted(&wanted);
-                    let write = (!is_as_wanted).then_some(NadWrite::Change(stored));
-                    (write, NetworkReady::provisioned(target))
-                }
-            },
+            Some(stored) => self.compare(stored, &wanted),
         };
         NetworkPlan {
             finalizer: None,
@@ -253,6 +218,33 @@ impl NetworkView<'_> {
             ready: Some(ready),
             wanted: Some(wanted),
         }
+    }
+
+    /// Decides about an existing `NetworkAttachmentDefinition` with the wanted name.
+    fn compare(
+        &self,
+        stored: Arc<Cached<StoredNad>>,
+        wanted: &WantedNad,
+    ) -> (Option<NadWrite>, NetworkReady) {
+        let target = &wanted.namespace;
+        let uid = self.object.map_or("", |object| &*object.uid);
+        if let Some(message) =
+            name_conflict(&stored, wanted, uid, &self.settings.operator_namespace)
+        {
+            return (None, NetworkReady::invalid(message));
+        }
+        if stored.is_terminating {
+            let message = format!(
+                "NetworkAttachmentDefinition {target}/{} is being deleted, and the operator \
+                 creates it again afterwards",
+                self.network.name
+            );
+            return (None, NetworkReady::failed(DEFINITION_NOT_FOUND, message));
+        }
+        // The operator adopts a copy by writing it.
+        let is_done = self.owner(&stored) == NadOwner::ThisNetwork && stored.is_as_wanted(wanted);
+        let write = (!is_done).then_some(NadWrite::Change(stored));
+        (write, NetworkReady::provisioned(target))
     }
 
     /// Returns the change of the annotation with which the upstream operator finds the

@@ -5,7 +5,7 @@ use crate::{
     api::API_VERSION,
     base::time,
     cli::snapshot::cluster_preview::{ClusterPreview, NodeOutcome},
-    testing::node,
+    testing::{node, node_state, reported_nic},
 };
 
 fn pool(annotations: &Value) -> Value {
@@ -119,4 +119,27 @@ fn a_pod_gets_the_devices_that_the_settings_of_the_injector_give_it() {
     json_patch::patch(&mut pod, &patch).unwrap();
     let limits = &pod["spec"]["containers"][0]["resources"]["limits"];
     assert_eq!(limits["example.com/fast"], "2");
+}
+
+#[test]
+fn the_risks_of_a_firmware_change_are_the_first_warnings() {
+    let nic = reported_nic(&json!({
+        "vendor": "15b3", "deviceID": "a2dc", "totalvfs": 16, "linkType": "ETH",
+        "linkSpeed": "200000 Mb/s",
+    }));
+    let status = json!({"syncStatus": "Succeeded", "interfaces": [nic]});
+    let state = node_state(NAMESPACE, "worker-0", &json!({}), &status);
+    let nics = json!({
+        "kind": "ConfigMap", "metadata": {"name": "supported-nic-ids", "namespace": NAMESPACE},
+        "data": {"BlueField": "15b3 a2dc 101e"},
+    });
+    let mut policy = policy("a", "ens1f0");
+    policy["spec"]["linkType"] = "ib".into();
+    let report = report(&[state, nics, policy]);
+    let warnings = &report.objects[0].warnings;
+    assert!(
+        warnings[0].ends_with("IB: ens1f0 on worker-0"),
+        "{report:?}"
+    );
+    assert!(warnings[1].starts_with("in DPU mode"), "{warnings:?}");
 }

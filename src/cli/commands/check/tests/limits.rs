@@ -18,7 +18,7 @@ fn pod(namespace: &str) -> Value {
     pod
 }
 
-fn check_offline(objects: &[Value]) -> Vec<CheckedObject> {
+pub(super) fn check_offline(objects: &[Value]) -> Vec<CheckedObject> {
     let mut documents: Vec<Document> = objects.iter().map(document).collect();
     let state = command(&["check", "--offline", "-"])
         .cluster_state(&mut documents)
@@ -50,8 +50,8 @@ fn a_pod_that_the_injector_never_receives_gets_a_warning_and_no_patch() {
             "metadata": {"name": "app", "namespace": namespace},
             "spec": {"template": pod(namespace)},
         });
-        let warning = skipped_pods::workload_warning(&checker.state, &deployment);
-        assert_eq!(warning.is_some(), is_skipped, "{namespace}");
+        let checked = checker.check_all(&[document(&deployment)]);
+        assert_eq!(checked[0].warnings, result.warnings, "{namespace}");
     }
 }
 

@@ -26,8 +26,10 @@ mod limits;
 mod offline;
 mod repository;
 mod shown;
+mod taken_names;
 mod unquoted;
 mod unusable;
+mod workloads;
 
 /// Returns the settings of an operator with these flags.
 fn settings(flags: &[&str]) -> Settings {

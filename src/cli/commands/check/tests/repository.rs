@@ -38,7 +38,7 @@ fn a_file_of_another_program_hides_no_verdict() {
 }
 
 /// Returns the report about these documents with the seed as a dump.
-fn with_seed(objects: &[Value], flags: &[&str]) -> Result<CheckReport> {
+pub(super) fn with_seed(objects: &[Value], flags: &[&str]) -> Result<CheckReport> {
     let mut documents: Vec<Document> = objects.iter().map(document).collect();
     let seed = format!("--cluster-state={}", data_path("seed.yaml").display());
     let state = command(&[&["check", "-", &seed], flags].concat()).cluster_state(&mut documents)?;

@@ -1,0 +1,124 @@
+//! Tests the pod templates of workloads.
+
+use super::{limits::check_offline, *};
+use crate::{
+    rules::inject::{DEFAULT_NETWORK, NETWORKS},
+    testing::{merged, pod_with_networks},
+};
+
+fn workload(version: &str, kind: &str, template: &Value) -> Value {
+    let spec = json!({"template": template});
+    let body = match kind {
+        "CronJob" => json!({"spec": {"jobTemplate": {"spec": spec}}}),
+        "PodTemplate" => spec,
+        _ => json!({"spec": spec}),
+    };
+    merged(
+        json!({"apiVersion": version, "kind": kind, "metadata": {"name": "app"}}),
+        &body,
+    )
+}
+
+fn deployment(networks: &str) -> Value {
+    workload("apps/v1", "Deployment", &pod_with_networks(networks))
+}
+
+fn network() -> Value {
+    let spec = json!({"resourceName": "fast", "networkNamespace": "default"});
+    custom_resource("SriovNetwork", "net", spec)
+}
+
+#[test]
+fn the_template_of_each_kind_is_checked_like_a_pod() {
+    for (version, kind) in [
+        ("apps/v1", "DaemonSet"),
+        ("apps/v1", "Deployment"),
+        ("apps/v1", "ReplicaSet"),
+        ("apps/v1", "StatefulSet"),
+        ("batch/v1", "CronJob"),
+        ("batch/v1", "Job"),
+        ("v1", "PodTemplate"),
+        ("v1", "ReplicationController"),
+        ("argoproj.io/v1alpha1", "Rollout"),
+    ] {
+        let [right, wrong] =
+            ["net", "nte"].map(|it| workload(version, kind, &pod_with_networks(it)));
+        // The network can follow its workload.
+        let report = report(&[right, wrong, network()]);
+        let [_, right, wrong] = &report.objects[..] else {
+            panic!("{report:?}");
+        };
+        assert!(report.allowed && wrong.errors.is_empty(), "{report:?}");
+        assert!(
+            right.patch.is_some() && right.warnings.is_empty(),
+            "{right:?}"
+        );
+        let warning = wrong.warnings.concat();
+        for said in [
+            "would be denied",
+            "template.metadata.annotations[",
+            "default/nte does not",
+        ] {
+            assert!(warning.contains(said), "{kind}: {warning}");
+        }
+    }
+    assert!(run(&[deployment("nte")], &[]).unwrap());
+}
+
+#[test]
+fn without_a_cluster_the_unknown_network_is_named() {
+    let checked = check_offline(&[network(), deployment("net,nte")]);
+    assert!(
+        checked[1].warnings[0].ends_with("of the pod: default/nte"),
+        "{checked:?}"
+    );
+}
+
+#[test]
+fn an_annotation_outside_of_the_template_gets_a_warning() {
+    let plain = json!({"spec": {"containers": [{"name": "c"}]}});
+    let metadata = |field: &str, key: &str| json!({"metadata": {field: {key: "fast"}}});
+    let networks = metadata("annotations", NETWORKS);
+    for (kind, change, said) in [
+        (
+            "Deployment",
+            networks.clone(),
+            "to spec.template.metadata.annotations",
+        ),
+        (
+            "Job",
+            metadata("annotations", DEFAULT_NETWORK),
+            DEFAULT_NETWORK,
+        ),
+        (
+            "Job",
+            json!({"spec": {"template": metadata("labels", NETWORKS)}}),
+            "metadata.labels[",
+        ),
+        (
+            "CronJob",
+            json!({"spec": {"jobTemplate": networks}}),
+            "spec.jobTemplate.metadata.",
+        ),
+    ] {
+        let report = report(&[merged(workload("batch/v1", kind, &plain), &change)]);
+        let warnings = &report.objects[0].warnings;
+        assert!(report.allowed && warnings.len() == 1, "{report:?}");
+        assert!(warnings[0].contains(said), "{warnings:?}");
+    }
+    let in_both = report(&[merged(deployment("fast"), &networks)]);
+    assert_eq!(in_both.objects[0].warnings, [""; 0]);
+}
+
+#[test]
+fn a_workload_without_networks_is_skipped() {
+    let plain = json!({"spec": {"containers": [{"name": "c"}]}});
+    let mut foreign = workload("example.com/v1", "Job", &json!({}));
+    foreign["metadata"]["annotations"] = json!({NETWORKS: "fast"});
+    let templates = [plain, Value::Null, json!(5)];
+    let mut objects = templates
+        .map(|it| workload("apps/v1", "Deployment", &it))
+        .to_vec();
+    objects.push(foreign);
+    assert_eq!(json(&report(&objects))["skipped"], 4);
+}
