@@ -1,0 +1,133 @@
+//! Finds the problems that the SriovOperatorConfig, its conditions and the Lease show.
+
+use super::{GENERAL_REMEDY, Problems};
+use crate::{
+    api::{
+        condition::{DRAINING, NODES_STALLED},
+        condition_message::split_unready_pods,
+        condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
+    },
+    cli::snapshot::readable::{Readable, UnreadableCause},
+};
+
+impl Problems<'_> {
+    pub(super) fn check_config(&mut self) {
+        match &self.report.config {
+            Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
+                "the CRDs are not installed",
+                "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
+            ),
+            Readable::Unreadable { .. } => {}
+            Readable::Read(None) => self.add(
+                format!(
+                    "there is no SriovOperatorConfig default in namespace {}, so the operator deploys nothing",
+                    self.report.namespace
+                ),
+                "create it, or name the namespace of the operator with --namespace",
+            ),
+            Readable::Read(Some(config)) => {
+                if let Some(since) = config.deleting_since {
+                    let finalizers = config.finalizers.join(", ");
+                    let leader = self.report.leader.read().and_then(Option::as_ref);
+                    let remedy = if leader.is_some_and(|leader| leader.in_force) {
+                        "wait for the operator, or read its log".to_owned()
+                    } else {
+                        format!("sriov-operator cleanup --namespace {}", self.report.namespace)
+                    };
+                    self.add(
+                        format!("the SriovOperatorConfig is being deleted since {since}, but \
+                                 has the finalizers {finalizers}; to use the operator, create \
+                                 the config again after the deletion"),
+                        remedy,
+                    );
+                }
+            }
+        }
+    }
+
+    pub(super) fn check_conditions(&mut self) {
+        let config = self.report.config.read().and_then(Option::as_ref);
+        let Some(config) = config.filter(|config| config.deleting_since.is_none()) else {
+            return;
+        };
+        let kubectl = self.kubectl.clone();
+        let condition = |type_: &str| config.conditions.iter().find(|it| it.type_ == type_);
+        let Some(ready) = condition("Ready") else {
+            return self.add_undone(
+                "no operator has reconciled the SriovOperatorConfig",
+                format!("{kubectl} get pods -l app.kubernetes.io/name=sriov-operator"),
+            );
+        };
+        if !ready.current {
+            self.add_undone(
+                "the operator has not reconciled the latest change of the SriovOperatorConfig",
+                format!(
+                    "wait a moment, then: {kubectl} logs -l app.kubernetes.io/name=sriov-operator"
+                ),
+            );
+        }
+        let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
+        let is_explained = message.is_empty() && !ready.message.is_empty();
+        if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
+            self.add(
+                format!("the condition Ready is {}: {message}", ready.status),
+                format!(
+                    "fix the problem in the message. Events have more details: {kubectl} \
+                         events --for sriovoperatorconfig/default"
+                ),
+            );
+        }
+        if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
+            self.add(
+                format!("the operator cannot drain nodes: {}", draining.message),
+                format!(
+                    "{GENERAL_REMEDY}. The operator tries again. For one node: {}",
+                    self.explain_command(&draining.message)
+                ),
+            );
+        }
+        if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True")
+            && !self.knows_errors_of_nodes(&stalled.message)
+        {
+            self.quoted_stalls.clone_from(&stalled.message);
+            self.add(
+                format!("nodes are not configured: {}", stalled.message),
+                format!(
+                    "{GENERAL_REMEDY}. For the errors of a config daemon: {}",
+                    self.explain_command(&stalled.message)
+                ),
+            );
+        }
+        if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
+            self.add(
+                format!("the condition Degraded is True: {}", degraded.message),
+                "fix the problem in the message. The other parts of the operator continue to work",
+            );
+        }
+    }
+
+    pub(super) fn check_leader(&mut self) {
+        let Readable::Read(leader) = &self.report.leader else {
+            return;
+        };
+        let reason = match leader {
+            None => "there is no Lease".to_owned(),
+            Some(leader) if leader.in_force => return,
+            Some(leader) if leader.holder.is_empty() => "the last leader released the Lease".into(),
+            Some(leader) => format!(
+                "{} has not renewed the Lease since {}",
+                leader.holder,
+                leader.renewed.unwrap_or_default()
+            ),
+        };
+        let kubectl = &self.kubectl;
+        let remedy = format!(
+            "{kubectl} get pods -l app.kubernetes.io/name=sriov-operator. This is no problem \
+             if you set --leader-elect=false"
+        );
+        self.add_undone(
+            format!("no replica leads: {reason}. Nobody repairs or changes objects"),
+            remedy,
+        );
+    }
+}
