@@ -141,6 +141,10 @@ async fn a_tenant_gets_the_explanation_of_a_pod() -> Result<()> {
     });
     admin.create(&event).await?;
     answers(&tenant, explain, 1, &["no free address"]).await?;
+    // Only an administrator can see that the node has a problem, because it has no config daemon.
+    answers(&tenant, explain, 1, &["spec.nodeName=worker-0"]).await?;
+    let said = ["explain node/worker-0"];
+    answers(&cluster.admin_kubeconfig(), explain, 1, &said).await?;
 
     admin
         .merge_status(POD, "team-a/app", &json!({"phase": "Running"}))
