@@ -109,12 +109,13 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         "Select a network whose networkNamespace is the namespace of the pod. An administrator can \
          also add the other namespace to globalNamespaces of Multus",
     ),
-    lasting(
+    passing(
         Pod,
         &["cannot find a network-attachment-definition"],
         "Multus does not find the NetworkAttachmentDefinition of a network",
         "Correct the name in the annotation of the pod, or create the network for this namespace. \
-         If the network exists, read its condition Ready",
+         If the network exists, read its condition Ready. If the error ends with Unauthorized, \
+         forbidden or a timeout, Multus cannot read from the API server, so check its pod",
     ),
     lasting(
         Pod,
@@ -240,7 +241,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
          resourceclaims and resourceslices",
     ),
     // Whereabouts.
-    lasting(
+    passing(
         Network,
         &["Could not allocate IP in range"],
         "The Whereabouts range of the network has no free address",
@@ -265,9 +266,10 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         ],
         "Whereabouts cannot read or write its objects in the API server",
         "Apply the CRDs and the ClusterRole of your version of Whereabouts. After Unauthorized, \
-         restart its pod on the node, so that it writes a new token",
+         restart its pod on the node, so that it writes a new token. After a timeout, check the \
+         load of the API server and the connection of the node",
     ),
-    lasting(
+    passing(
         Programs,
         &[
             "config file not found",
@@ -395,7 +397,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
          check that the node has it enabled",
     ),
     // dhcp.
-    lasting(
+    passing(
         Programs,
         &["error dialing DHCP daemon"],
         "The daemon of the IPAM plugin dhcp does not run on the node",
@@ -506,7 +508,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
          For vfio-pci, use an ib-sriov-cni after v1.3.0",
     ),
     // ovs-cni.
-    lasting(
+    passing(
         Programs,
         &["failed to connect to ovsdb"],
         "The CNI plugin cannot reach Open vSwitch on the node",
@@ -600,6 +602,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         Vfs,
         &[
             "does not have a interface name or a dpdk driver",
+            "failed to detect if VF",
             "Failed to get VF netdevice",
             "error getting VF netdevice",
             "failed to get one netdevice interface",

@@ -134,3 +134,17 @@ fn an_unknown_error_has_an_author() {
     }
     assert_eq!(author("failed to pull pause"), "the container runtime");
 }
+
+#[test]
+fn an_error_that_a_restart_or_an_ending_pod_causes_can_pass() {
+    for error in [
+        "failed to connect to ovsdb",
+        "error dialing DHCP daemon",
+        "config file not found",
+        "Could not allocate IP in range",
+        "cannot find a network-attachment-definition (a) in namespace (b): Unauthorized",
+        "LoadConf(): failed to detect if VF 0000:3b:02.0 has dpdk driver",
+    ] {
+        assert!(find(error).is_some_and(|known| known.can_pass), "{error}");
+    }
+}

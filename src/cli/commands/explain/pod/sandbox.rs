@@ -17,16 +17,19 @@ pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, St
     );
     let name = sandbox_errors::network(message);
     let network = facts.networks.iter().find(|it| Some(&*it.name) == name);
-    if let (Some(name), None) = (name, network) {
+    let unselected = name.filter(|_| network.is_none());
+    if let Some(name) = unselected {
         advice = format!(
-            "{advice} The pod selects no network {name}, so this is the cluster network, or the \
-             name in spec.config of a NetworkAttachmentDefinition."
+            "The pod selects no network {name}, so this is the cluster network, or the name in \
+             spec.config of a NetworkAttachmentDefinition. For the cluster network, change the \
+             configuration of its CNI plugin instead. {advice}"
         );
     }
     let show_programs =
         format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}");
     let next = match known.map(|known| known.place) {
         Some(ErrorPlace::Pod) => facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
+        Some(ErrorPlace::Network) if unselected.is_some() => show_programs,
         Some(ErrorPlace::Network) => show_network(facts, network),
         Some(ErrorPlace::Vfs) | None if facts.has_node_problem => {
             format!("sriov-operator explain node/{node}")
@@ -99,6 +102,6 @@ mod tests {
             advice.contains("no network cbr0, so this is the cluster"),
             "{advice}"
         );
-        assert!(!next.contains("fast"), "{next}");
+        assert!(next.ends_with("spec.nodeName=a"), "{next}");
     }
 }
