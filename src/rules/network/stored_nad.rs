@@ -225,6 +225,11 @@ impl StoredNad {
         }
     }
 
+    /// Returns true if neither an annotation nor a controller claims the object.
+    pub(crate) fn is_unclaimed(&self) -> bool {
+        self.marked.is_none() && self.controller.is_none()
+    }
+
     /// Returns whether the fields that the operator owns are as wanted. Users can add other fields.
     pub(crate) fn is_as_wanted(&self, wanted: &WantedNad) -> bool {
         self.difference(wanted) == NadDifference::default()

@@ -40,17 +40,22 @@ pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut Chec
     });
     let is_off =
         state.stored_config().is_some() && !Component::Injector.is_enabled(&state.config().spec);
-    let is_skipped = skipped_pods::is_skipped(state, &checked.namespace);
+    let not_injected = if skipped_pods::is_skipped(state, &checked.namespace) {
+        Some(skipped_pods::warning(&checked.namespace))
+    } else {
+        let is_unknown = matches!(injection, Ok(Injection::UnknownNetwork));
+        (is_off && !is_unknown).then(|| INJECTOR_OFF.to_owned())
+    };
     match injection {
-        Ok(Injection::Patched { .. } | Injection::Denied { .. } | Injection::UnknownNetwork)
-            if is_skipped =>
-        {
+        Ok(Injection::Patched { .. } | Injection::UnknownNetwork) if not_injected.is_some() => {
+            checked.warnings.extend(not_injected);
+        }
+        // Nothing denies this pod, but Multus fails with the same mistakes.
+        Ok(Injection::Denied { errors, .. }) if not_injected.is_some() => {
+            checked.warnings.extend(not_injected);
             checked
                 .warnings
-                .push(skipped_pods::warning(&checked.namespace));
-        }
-        Ok(Injection::Patched { .. } | Injection::Denied { .. }) if is_off => {
-            checked.warnings.push(INJECTOR_OFF.to_owned());
+                .extend(errors.iter().map(ToString::to_string));
         }
         Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
         Ok(Injection::Patched { patch, warnings }) => {

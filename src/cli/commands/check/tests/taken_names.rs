@@ -75,3 +75,29 @@ fn the_field_managers_of_a_definition_show_if_it_is_only_a_copy() {
         );
     }
 }
+
+#[test]
+fn a_network_that_moves_to_another_namespace_frees_its_name() {
+    let mut moved = network("SriovNetwork", "a");
+    moved["spec"]["networkNamespace"] = "other".into();
+    let first = network("SriovNetwork", "a");
+    let checked = check_offline(&[first, moved, network("OVSNetwork", "a")]);
+    assert!(!is_taken(&checked[2], "belongs to"));
+}
+
+#[test]
+fn a_stored_network_keeps_the_unmarked_definition_of_an_older_upstream_operator() {
+    let metadata = json!({"namespace": "default", "name": "fast"});
+    let nad = json!({"kind": "NetworkAttachmentDefinition", "metadata": metadata});
+    let mut stored = network("SriovNetwork", "a");
+    stored["metadata"]["uid"] = "1".into();
+    for (dump, expected) in [(vec![&nad, &stored], false), (vec![&nad], true)] {
+        let changed = network("SriovNetwork", "changed");
+        let mut state = ClusterState::new(settings(&[])).expecting(&[document(&nad)]);
+        for object in dump {
+            state.insert(object);
+        }
+        let checked = check(&mut Checker::new(state), &changed);
+        assert_eq!(is_taken(&checked, "did not create it"), expected);
+    }
+}

@@ -122,3 +122,13 @@ fn a_workload_without_networks_is_skipped() {
     objects.push(foreign);
     assert_eq!(json(&report(&objects))["skipped"], 4);
 }
+
+#[test]
+fn a_mistyped_network_is_named_where_the_injector_is_not_called() {
+    let mut skipped = deployment("default/nte");
+    skipped["metadata"]["namespace"] = "kube-system".into();
+    let report = report(&[skipped]);
+    let warning = report.objects[0].warnings.concat();
+    assert!(report.allowed && !warning.contains("denied"), "{report:?}");
+    assert!(warning.contains("default/nte does not"), "{warning}");
+}
