@@ -12,6 +12,7 @@ mod answer;
 mod body;
 mod custom_resources;
 mod decision;
+mod dry_run;
 mod http_error;
 mod line_limit;
 mod metrics;
@@ -22,7 +23,6 @@ mod review_class;
 mod router;
 mod turns;
 mod webhook;
-mod webhook_test;
 
 pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
 pub use decision::{Decision, DecisionError, Denial, StatusDetails};

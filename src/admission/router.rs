@@ -33,6 +33,7 @@ use super::{
     answer,
     body::{self, BodyBudget, ReceivedBody},
     decision::{Decision, DecisionError, Denial},
+    dry_run,
     http_error::HttpError,
     line_limit::LineLimit,
     metrics::WebhookMetrics,
@@ -41,7 +42,6 @@ use super::{
     review_class::{LARGE_REVIEW, ReviewClass},
     turns::{ReviewTurns, TurnError},
     webhook::AdmissionWebhook,
-    webhook_test,
 };
 use crate::{
     base::{
@@ -318,7 +318,7 @@ impl WebhookRoute {
         }
         match review {
             Ok(request) => {
-                if let Some(decision) = webhook_test::answer(&request) {
+                if let Some(decision) = dry_run::answer(&request) {
                     return encode(&request.uid, &decision);
                 }
                 let decision = self.call_webhook(&request, context).await?;

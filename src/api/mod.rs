@@ -9,6 +9,7 @@ pub mod condition;
 pub(crate) mod condition_message;
 pub(crate) mod condition_reason;
 pub mod crd;
+pub(crate) mod dry_run;
 pub(crate) mod event_reason;
 pub mod features;
 pub mod ib_network;
@@ -20,7 +21,6 @@ pub mod operator_config;
 pub mod ovs_network;
 pub mod pool_config;
 mod resource;
-pub(crate) mod webhook_test;
 
 pub use annotations::WAIT_FOR_CONFIG;
 pub(crate) use annotations::{DAEMON_AWAY_UNTIL, KEEP_STATE_UNTIL, RESERVED_CPUS, STARTED_EARLY};

@@ -7,7 +7,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::Value;
 
 use super::bundle::Bundle;
-use crate::api::webhook_test::is_test_entry;
+use crate::api::dry_run::is_test_entry;
 
 /// The list `webhooks` of a live webhook configuration. Its first entry is the main entry.
 #[derive(Clone, Copy, Debug)]

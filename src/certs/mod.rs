@@ -9,12 +9,13 @@
 //! ```
 //!
 //! [`serving_certificate`] is the only place that decides if the API server accepts a certificate.
-//! [`secrets`], [`published`], [`serving`], [`webhook_call`] and `webhook_test` use the network or
+//! [`secrets`], [`published`], [`serving`], [`webhook_call`] and `dry_run` use the network or
 //! the caches. The other modules are pure, and their callers pass the time.
 
 pub mod bundle;
 pub mod ca;
 pub mod certificate;
+pub(crate) mod dry_run;
 pub(crate) mod entries;
 pub mod key;
 pub mod lifetimes;
@@ -26,7 +27,6 @@ pub mod serving;
 pub mod serving_certificate;
 pub(crate) mod signatures;
 pub mod webhook_call;
-pub(crate) mod webhook_test;
 
 use std::collections::BTreeMap;
 

@@ -10,7 +10,7 @@ use kube::api::DynamicObject;
 
 use super::{bundle::Bundle, entries::WebhookEntries};
 use crate::{
-    api::webhook_test::has_test_entry,
+    api::dry_run::has_test_entry,
     caches::{Cache, Cached, Caches},
     k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
     rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},

@@ -6,7 +6,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 
 use super::*;
 use crate::{
-    api::webhook_test::{ANSWER, LABEL},
+    api::dry_run::{ANSWER, LABEL},
     caches::{Caches, ClusterStores, PodStores},
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
     rules::{inject::ControlSwitches, validate::ValidationSettings},

@@ -59,7 +59,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    certs::webhook_test::WebhookTest,
+    certs::dry_run::WebhookTest,
     k8s::{
         apply::{Applier, ObjectRef},
         lease::Leadership,

@@ -6,7 +6,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::ownership::applied_entry;
-use crate::api::{annotations::INJECT_SERVICE_CA, webhook_test::is_test_entry};
+use crate::api::{annotations::INJECT_SERVICE_CA, dry_run::is_test_entry};
 
 /// A live webhook configuration. Its test entry does not count, because it admits no object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -27,7 +27,7 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::model::NamespaceSummary;
-use crate::api::{RESERVED_CPUS, webhook_test::is_test_entry};
+use crate::api::{RESERVED_CPUS, dry_run::is_test_entry};
 pub use catalog::{
     CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
     INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,

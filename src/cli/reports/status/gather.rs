@@ -15,9 +15,9 @@ use serde_json::Value;
 
 use super::{
     admission_policies::{self, AdmissionPolicies},
+    dry_run::{self, WebhookTestStatus},
     networks::{ListedNad, ListedNetwork},
     replicas::{self, NodeLabels},
-    webhook_test::{self, WebhookTestStatus},
 };
 use crate::{
     api::{
@@ -195,7 +195,7 @@ pub(crate) async fn gather(
     let config = kept.one(Part::Config).await;
     StatusObjects {
         now,
-        webhook_test: webhook_test::run(cluster, &configurations, &config).await,
+        webhook_test: dry_run::run(cluster, &configurations, &config).await,
         daemon_logs: read_logs(cluster, &judged, &pods).await,
         nodes,
         replica_nodes: replicas::read_nodes(reader, &deployments, &pods).await,

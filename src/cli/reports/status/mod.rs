@@ -12,6 +12,7 @@
 mod admission_policies;
 mod certificates;
 mod components;
+mod dry_run;
 mod gather;
 mod machine_pools;
 mod networks;
@@ -25,7 +26,6 @@ mod summary;
 #[cfg(test)]
 mod tests;
 mod verdict;
-mod webhook_test;
 mod webhooks;
 mod wide;
 

@@ -11,12 +11,12 @@ use super::{
     admission_policies::AdmissionPolicies,
     certificates::{self, CertificateStatus},
     components::{self, ComponentStatus},
+    dry_run::WebhookTestStatus,
     gather::StatusObjects,
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
     replicas,
-    webhook_test::WebhookTestStatus,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{

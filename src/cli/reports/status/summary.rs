@@ -14,7 +14,7 @@ use super::{
 use crate::{
     api::condition_message::Pause,
     base::text::ShortList,
-    certs::webhook_test::TestResult,
+    certs::dry_run::TestResult,
     cli::{
         output::{ColoredText, Shortened},
         snapshot::held_nodes::HeldGroup,

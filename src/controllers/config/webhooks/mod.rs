@@ -42,10 +42,10 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     certs::{
         bundle::Bundle,
+        dry_run::WebhookTest,
         entries::WebhookEntries,
         names::{self, TlsEndpoint},
         published::WebhookConfiguration,
-        webhook_test::WebhookTest,
     },
     controllers::{ControllerContext, ControllerInputs},
     k8s::apply::ObjectRef,

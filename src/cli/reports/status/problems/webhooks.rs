@@ -4,7 +4,7 @@ use super::Problems;
 use crate::{
     api::condition_message::{has_invalid_secret, has_unreachable_webhook, invalid_secret},
     base::text::quote,
-    certs::webhook_test::TestResult,
+    certs::dry_run::TestResult,
     cli::{
         reports::status::{certificates::CertificateStatus, webhooks::WebhookStatus},
         snapshot::readable::Readable,

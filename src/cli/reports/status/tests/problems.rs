@@ -1,9 +1,7 @@
 //! Tests the problems in the report and their remedies.
 
 use super::*;
-use crate::{
-    certs::webhook_test::WebhookTest, cli::reports::status::webhook_test::WebhookTestStatus,
-};
+use crate::{certs::dry_run::WebhookTest, cli::reports::status::dry_run::WebhookTestStatus};
 
 #[test]
 fn the_config() {

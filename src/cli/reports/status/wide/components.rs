@@ -9,8 +9,8 @@ use crate::cli::{
     reports::status::{
         certificates::CertificateStatus,
         components::{ComponentStatus, WorkloadStatus},
+        dry_run::WebhookTestStatus,
         summary::distance,
-        webhook_test::WebhookTestStatus,
         webhooks::{RegisteredWebhook, WebhookBackend, WebhookStatus},
     },
     snapshot::readable::Readable,

@@ -24,8 +24,8 @@ use crate::{
         condition_reason::{AS_EXPECTED, CALL_FAILED, NOT_TESTED},
     },
     certs::{
+        dry_run::{TestResult, WebhookTest},
         published::WebhookConfiguration,
-        webhook_test::{TestResult, WebhookTest},
     },
 };
 

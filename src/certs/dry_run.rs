@@ -15,7 +15,7 @@ use super::published::WebhookConfiguration;
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovOperatorConfig, condition_message,
-        webhook_test::{ANSWER, ENTRY_PREFIX, LABEL},
+        dry_run::{ANSWER, ENTRY_PREFIX, LABEL},
     },
     k8s::call::call,
 };

@@ -2,7 +2,7 @@
 
 use super::{decision::Decision, review::AdmissionRequest};
 use crate::{
-    api::webhook_test::{ANSWER, LABEL},
+    api::dry_run::{ANSWER, LABEL},
     base::json_scan::member,
 };
 

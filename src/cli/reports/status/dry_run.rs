@@ -6,10 +6,10 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::{
-    api::{SriovOperatorConfig, condition::WEBHOOK_UNREACHABLE, webhook_test::has_test_entry},
+    api::{SriovOperatorConfig, condition::WEBHOOK_UNREACHABLE, dry_run::has_test_entry},
     certs::{
+        dry_run::{TestResult, WebhookTest},
         published::WebhookConfiguration,
-        webhook_test::{TestResult, WebhookTest},
     },
     cli::snapshot::{client::ConnectedCluster, readable::Readable},
 };
