@@ -123,7 +123,8 @@ impl CheckCommand {
         }
         let read = Box::pin(read::read_cluster(&self.source, documents));
         process::runtime()?.block_on(read).context(
-            "failed to read the cluster. Use --offline to check without a cluster, or --cluster-state to check against a dump",
+            "failed to read the cluster. Use --offline to check without a cluster, or \
+             --cluster-state to check against a dump",
         )
     }
 }

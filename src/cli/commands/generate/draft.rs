@@ -48,7 +48,8 @@ impl Draft {
         let mut warnings = Vec::new();
         if !known.state.has_nodes {
             warnings.push(
-                "without a cluster, the command assumes an Ethernet NIC of a physical node that no policy uses, and for DPDK no \
+                "without a cluster, the command assumes an Ethernet NIC of a physical node that \
+                 no policy uses, and for DPDK no \
                  ConnectX NIC. It cannot see if objects with these names exist"
                     .to_owned(),
             );
@@ -58,7 +59,10 @@ impl Draft {
                 .network_namespace
                 .as_ref()
                 .unwrap_or(&known.user_namespace);
-            warnings.push(format!("the namespace {namespace} does not exist, so pods cannot use the network until you create it"));
+            warnings.push(format!(
+                "the namespace {namespace} does not exist, so pods cannot use \
+                the network until you create it"
+            ));
         }
         let targets = Targets::find(request, &known, &mut warnings)?;
         warn_about_other_uses(&targets, &known, &mut warnings);
@@ -106,7 +110,8 @@ fn check_replacement(
     }
     if request.name.is_none() {
         bail!(
-            "the {kind} {name} exists with other content. To add a network, choose a new --name. To replace it, use --name {}",
+            "the {kind} {name} exists with other content. To add a network, choose a new --name. \
+             To replace it, use --name {}",
             request.name()
         );
     }

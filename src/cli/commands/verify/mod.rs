@@ -242,7 +242,8 @@ impl VerifyCommand {
             }),
             (None, Readable::Read(Some(image))) => Ok(image),
             (None, Readable::Read(None)) => bail!(
-                "namespace {namespace} has no Deployment of the operator. Name its namespace with --namespace, or its image with --image"
+                "namespace {namespace} has no Deployment of the operator. Name its namespace with \
+                 --namespace, or its image with --image"
             ),
             (None, Readable::Unreadable { unreadable, .. }) => {
                 bail!("{unreadable}. Name the image of the operator with --image")

@@ -160,13 +160,18 @@ impl TestedNetwork {
         });
         let (driver, policy) = own.collect::<Option<Vec<_>>>()?.pop()?;
         Some(FailureCause::UserspaceDriver.with(
-            format!("the policy {policy} binds the VFs to {driver}, so a pod gets no network interface that the command can test"),
+            format!(
+                "the policy {policy} binds the VFs to {driver}, so a pod gets no network \
+                interface that the command can test"
+            ),
             USERSPACE_REMEDY,
         ))
     }
 }
 
-pub(super) const USERSPACE_REMEDY: &str = "test the network with your DPDK application or virtual machine. To test the cables, verify a network whose policy has deviceType: netdevice on the same NIC";
+pub(super) const USERSPACE_REMEDY: &str = "test the network with your DPDK application or virtual \
+    machine. To test the cables, verify a network whose policy has deviceType: netdevice on the \
+    same NIC";
 
 async fn find_nad(
     cluster: &ConnectedCluster,

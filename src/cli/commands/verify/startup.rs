@@ -90,13 +90,12 @@ fn judge_container(pod: &ObservedPod) -> Option<TestVerdict> {
     let reason = waiting.reason.as_deref()?;
     let message = waiting.message.as_deref().unwrap_or_default();
     let failure = match reason {
-        _ if is_failed_pull(reason) => {
-            FailureCause::ImagePullFailed.with(
-                format!("node {node} cannot pull the image of the test pod: {message}"),
-                "if the registry needs a pull secret, copy the Secret of the operator to the namespace of the pods, or run them in the \
+        _ if is_failed_pull(reason) => FailureCause::ImagePullFailed.with(
+            format!("node {node} cannot pull the image of the test pod: {message}"),
+            "if the registry needs a pull secret, copy the Secret of the operator to the \
+                 namespace of the pods, or run them in the \
                  namespace of the operator with --pod-namespace. To use another image, set --image",
-            )
-        }
+        ),
         "CreateContainerConfigError" | "CreateContainerError" => FailureCause::ProbeFailed.with(
             format!("node {node} cannot create the container of the test pod: {message}"),
             "fix the problem in the message. The image must be that of the operator",

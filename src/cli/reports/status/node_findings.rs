@@ -175,7 +175,9 @@ impl NodeFindings {
             }
         }
         let groups = self.groups.iter().filter_map(|(problem, nodes)| {
-            let mut nodes = nodes.iter().filter(|(name, _)| *problem != NodeProblem::ShortResource || !without_image.contains(name));
+            let mut nodes = nodes.iter().filter(|(name, _)| {
+                *problem != NodeProblem::ShortResource || !without_image.contains(name)
+            });
             let names: ShortList = nodes
                 .clone()
                 .map(|(name, details)| format!("{name}{details}"))
@@ -183,7 +185,8 @@ impl NodeFindings {
             let (first, _) = nodes.next()?;
             let remedy = match problem {
                 NodeProblem::Retired => format!(
-                    "when no pod of the node has a VF: kubectl annotate node {first} {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"
+                    "when no pod of the node has a VF: kubectl annotate node {first} \
+                     {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"
                 ),
                 _ => explain_command(first),
             };

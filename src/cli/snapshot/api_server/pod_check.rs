@@ -17,7 +17,9 @@ use crate::{
 };
 
 /// The warning about a pod that would get its VFs from the injector.
-pub(crate) const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its containers request the resource. To turn it on, set spec.enableInjector of the SriovOperatorConfig";
+pub(crate) const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its \
+    containers request the resource. To turn it on, set spec.enableInjector of the \
+    SriovOperatorConfig";
 
 /// Adds the patch, the warnings and the errors of the injector to `checked`.
 pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut CheckedObject) {

@@ -118,7 +118,8 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
     if webhook.is_some_and(|webhook| is_exempt(webhook, &facts.namespace)) {
         return Some((
             format!(
-                "The webhook ignores the namespace {}. Create the pod in another namespace, or request the resource in its containers.",
+                "The webhook ignores the namespace {}. Create the pod in another namespace, or \
+                 request the resource in its containers.",
                 facts.namespace
             ),
             Evidence::new(
@@ -146,8 +147,14 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
     }
     let policy = webhook.and_then(|webhook| webhook.failure_policy.as_deref());
     Some((
-        "The webhook did not answer when the pod was created, or the network was changed later. Create the pod again.".to_owned(),
-        Evidence::new(&object, "webhooks[0].failurePolicy", policy.unwrap_or("Fail")),
+        "The webhook did not answer when the pod was created, or the network was changed later. \
+         Create the pod again."
+            .to_owned(),
+        Evidence::new(
+            &object,
+            "webhooks[0].failurePolicy",
+            policy.unwrap_or("Fail"),
+        ),
         delete_command,
     ))
 }

@@ -45,7 +45,8 @@ impl Problems<'_> {
         }
         if let Some(MisplacedPod { name, node }) = &workload.misplaced_pod {
             self.add(
-                    format!("pod {name} gives node {node} the token of the operator, but the node selector of the operator does not select this node"),
+                    format!("pod {name} gives node {node} the token of the operator, but the node \
+                        selector of the operator does not select this node"),
                     format!(
                         "unless a rollout replaces the pod now, delete it: {} delete pod {name} --force",
                         self.kubectl
