@@ -172,6 +172,25 @@ impl Intent {
         self.pool_of(node).is_some_and(|pool| pool.uses_dra)
     }
 
+    /// Returns true if the objects keep a node from the device allocation of its pool. `runs_dra` is
+    /// true if the node uses the DRA driver now.
+    pub(super) fn blocks_move(&self, node: &str, runs_dra: bool) -> bool {
+        if self.group_of(node) == NodeGroup::SeveralPools {
+            let names = ["all", self.zones[node]];
+            return names
+                .iter()
+                .any(|name| self.pools[name].uses_dra != runs_dra);
+        }
+        // A resource has only one DeviceClass.
+        let is_mixed = |own: &NicSettings| {
+            let mut all = self.policies.values().map(|it| &it.settings);
+            all.any(|it| it.resource == own.resource && it.is_vfio != own.is_vfio)
+        };
+        let mut own = self.policies.values().filter(|it| self.selects(it, node));
+        self.disables_drain && self.uses_dra(node) != runs_dra
+            || self.uses_dra(node) && own.any(|it| is_mixed(&it.settings))
+    }
+
     /// Returns the annotations of the config and of each pool that selects a node.
     fn holds_of(&self, node: &str) -> impl Iterator<Item = &Holds> {
         let zone = self.zones[node];

@@ -60,7 +60,6 @@ pub(super) const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
 pub(super) const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 pub(super) const ALLOCATION: &str = "sriovnetwork.openshift.io/device-allocation";
 pub(super) const ALLOCATION_MOVE: &str = "sriovnetwork.openshift.io/device-allocation-move";
-pub(super) const ALLOCATION_PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
 
 pub(super) const IDLE: &str = "Idle";
 pub(super) const DRAIN_REQUIRED: &str = "Drain_Required";

@@ -12,7 +12,7 @@ use crate::{
         daemon::needed_request,
         delays::GRACE,
         journal::describe,
-        objects::{ALLOCATION_MOVE, IDLE, NODE_REQUEST, ObjectFields, REBOOT_REQUIRED},
+        objects::{IDLE, NODE_REQUEST, ObjectFields, REBOOT_REQUIRED},
         server::Server,
         world::World,
     },
@@ -65,9 +65,10 @@ impl CauseChecks {
             _ => causes.of_drain,
         };
         let is_exempt = seen.has_drain_acted
-            || seen.node.has_annotation(ALLOCATION_MOVE)
             || causes.excused_until >= Some(Instant::now())
-            || world.possible_intents().iter().any(|it| it.disables_drain);
+            || world.possible_intents().iter().any(|it| {
+                it.disables_drain || it.uses_dra(&server.name) != server.truth().runs_dra
+            });
         if !has_cause && !is_exempt {
             let rule = "a node drains although a new config daemon would not request that drain";
             world.journal.fail(12, rule, describe(write));

@@ -17,8 +17,7 @@ use crate::{
         delays::GRACE,
         installation, machine_pool,
         objects::{
-            ALLOCATION_PROBLEM, CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields,
-            POLICIES, POOLS, STATES,
+            CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
         },
         server::Server,
         world::World,
@@ -129,7 +128,7 @@ fn is_all_well(world: &World) -> bool {
             server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
         server.truth().is_undisturbed()
             && !waits_for_slow_pod
-            && !world.node(server).has_annotation(ALLOCATION_PROBLEM)
+            && !may_be_kept_from_move(world, server)
             && is_healthy(world, server)
     };
     is_sound
@@ -137,6 +136,26 @@ fn is_all_well(world: &World) -> bool {
         && world.members().all(|server| is_well(server))
         && world.operator.is_current_for(GRACE)
         && !machine_pool::has_pending_update(world)
+}
+
+/// Returns true if the objects can keep a node from its device allocation. A node without VFs runs
+/// no program, so it can have each allocation that its pool has had.
+fn may_be_kept_from_move(world: &World, server: &Server) -> bool {
+    let name = &server.name;
+    let truth = server.truth();
+    let mut modes = vec![truth.runs_dra];
+    if truth.offered.is_empty() {
+        modes.extend(
+            world
+                .intents_within(Duration::MAX)
+                .iter()
+                .map(|it| it.uses_dra(name)),
+        );
+    }
+    let intents = world.intents_within(GRACE);
+    intents
+        .iter()
+        .any(|it| modes.iter().any(|mode| it.blocks_move(name, *mode)))
 }
 
 async fn compare(

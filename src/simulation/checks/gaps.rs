@@ -2,7 +2,7 @@
 
 use crate::simulation::{
     machine_pool,
-    objects::{ALLOCATION, ALLOCATION_MOVE, ALLOCATION_PROBLEM, CORDONED_BY, ObjectFields},
+    objects::{ALLOCATION, ALLOCATION_MOVE, CORDONED_BY, ObjectFields},
     server::{Server, ServerFault},
     world::World,
 };
@@ -34,7 +34,7 @@ pub(super) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
         intent.cordoned.contains(&server.name) || machine_pool::is_updating(&node);
     let uses_dra = intent.uses_dra(&server.name);
     let has_mode = (node.annotation(ALLOCATION) == "dra") == uses_dra
-        || node.has_annotation(ALLOCATION_PROBLEM);
+        || intent.blocks_move(&server.name, truth.runs_dra);
     let gaps = [
         (
             node.has_annotation(CORDONED_BY) || node.is_cordoned() && !is_cordoned_by_others,

@@ -16,10 +16,7 @@ use crate::simulation::{
     intent::{Intent, NodeGroup, policy_name},
     journal::describe,
     machine_pool,
-    objects::{
-        ALLOCATION_PROBLEM, DAEMON_LABEL, DESIRED_STATE, ObjectFields, POLICIES, REBOOT_REQUIRED,
-        STATES,
-    },
+    objects::{DAEMON_LABEL, DESIRED_STATE, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES},
     server::Server,
     world::World,
 };
@@ -234,7 +231,6 @@ pub(super) fn can_have_failed_canary(world: &World, server: &Server) -> bool {
 fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
     let intent = world.intent();
     let truth = server.truth();
-    let node = world.node(server);
     let is_refused = intent.exceeds(&server.name, &truth.nics)
         && world.api.list(POLICIES).iter().any(|it| !it.is("Ready"));
     // The MachineConfigPool has its own conditions.
@@ -248,7 +244,7 @@ fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
         || is_refused
         || stops_machine_pool
         || truth.is_away()
-        || node.has_annotation(ALLOCATION_PROBLEM)
+        || intent.blocks_move(&server.name, truth.runs_dra)
 }
 
 /// Checks that a new leader, which reconciles every key, changes nothing of a node that rests.
