@@ -148,7 +148,7 @@ fn replace_object(world: &Rc<World>, collection: &str) -> bool {
 }
 
 /// Deletes the config and creates it again. In a restore, the other objects return after it.
-fn replace_config(world: &Rc<World>, is_restore: bool) -> bool {
+pub(super) fn replace_config(world: &Rc<World>, is_restore: bool) -> bool {
     if !is_possible(world) {
         return false;
     }

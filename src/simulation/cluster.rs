@@ -26,8 +26,7 @@ use super::{
 };
 use crate::{base::time, k8s::fake_api::ObjectChange};
 
-/// Separates the numbers that decide about accidents from the other numbers of a seed. With this
-/// value, the rare seeds have no accidents.
+/// Separates the numbers that decide about accidents from the other numbers of a seed.
 const ACCIDENT_STREAM: u64 = 20680;
 
 /// Runs a future in virtual time, which begins at the same moment in each run.
@@ -74,6 +73,11 @@ pub(super) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     let has_accidents = Random::new(seed ^ ACCIDENT_STREAM).percent(70);
     if has_accidents {
         add_risks(&random, has_mellanox, &mut servers, &mut intent);
+    }
+    if seed % 5 == 4 {
+        for server in &mut servers {
+            server.pace.has_slow_tools = server.random.percent(70);
+        }
     }
     let daemons = if has_old_daemons {
         DaemonVersion::V1_5
@@ -138,6 +142,7 @@ fn server(index: usize, has_mellanox: bool, random: Random) -> Server {
             random.seconds(2..=20)
         },
         has_slow_pods: false,
+        has_slow_tools: false,
     };
     let is_mellanox = has_mellanox && random.percent(80);
     let nic = |slot: usize| {

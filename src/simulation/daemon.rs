@@ -125,12 +125,23 @@ impl ConfigDaemon {
         });
         self.report("InProgress", state["status"]["lastSyncError"].clone());
         self.wants_iommu |= needs_iommu(spec);
+        self.run_host_tools().await;
         let needed = needed_request(&self.server, spec, self.has_firmware_plugin);
         let needs_reboot =
             needed == REBOOT_REQUIRED || self.wants_iommu && !self.server.truth().has_iommu;
         match self.wait_for_drain(state, needs_reboot || needed != IDLE, needs_reboot) {
             Some(requeue) => requeue,
             None => self.apply(state, needs_reboot).await,
+        }
+    }
+
+    /// Takes the time between the report `InProgress` and the request. The config daemon does not
+    /// read its node state again meanwhile.
+    async fn run_host_tools(&self) {
+        if self.server.pace.has_slow_tools {
+            let sets_arguments = self.wants_iommu && !self.server.truth().has_iommu;
+            let seconds = if sets_arguments { 20..=90 } else { 2..=4 };
+            sleep(self.server.random.seconds(seconds)).await;
         }
     }
 
@@ -177,7 +188,7 @@ impl ConfigDaemon {
             // first.
             if needs_reboot && request != REBOOT_REQUIRED && !self.world.platform.has_old_daemons()
             {
-                self.request(IDLE);
+                self.request_after(state, IDLE);
                 return Some(Requeue::Poll);
             }
             return (progress != DRAIN_COMPLETE).then_some(Requeue::Poll);
@@ -190,11 +201,14 @@ impl ConfigDaemon {
                 truth.work.requests += u32::from(request == IDLE);
                 truth.is_failing |= truth.work.requests > 2;
             });
-            self.request(if needs_reboot {
-                REBOOT_REQUIRED
-            } else {
-                DRAIN_REQUIRED
-            });
+            self.request_after(
+                state,
+                if needs_reboot {
+                    REBOOT_REQUIRED
+                } else {
+                    DRAIN_REQUIRED
+                },
+            );
             return Some(Requeue::Poll);
         }
         // Only version 1.5 withdraws a request that it no longer needs.
@@ -342,11 +356,19 @@ impl ConfigDaemon {
     }
 
     fn request(&self, what: &str) {
+        self.request_after(&self.state(), what);
+    }
+
+    /// Writes a request. The node state gets it only if `read`, the version that the config daemon
+    /// has read, has another one.
+    fn request_after(&self, read: &Value, what: &str) {
         let name = &self.server.name;
         self.writer()
             .merge(NODES, name, &annotation_patch(NODE_REQUEST, what));
-        self.writer()
-            .merge(STATES, name, &annotation_patch(DESIRED_STATE, what));
+        if read.annotation(DESIRED_STATE) != what {
+            self.writer()
+                .merge(STATES, name, &annotation_patch(DESIRED_STATE, what));
+        }
     }
 
     fn report(&self, sync_status: &str, error: Value) {

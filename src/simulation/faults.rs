@@ -106,7 +106,7 @@ fn end_after(world: &Rc<World>, duration: Option<Duration>, end: impl FnOnce(&Wo
 }
 
 /// Switches a property of a server on, and off again after the duration.
-fn disturb(
+pub(super) fn disturb(
     world: &Rc<World>,
     server: &Rc<Server>,
     duration: Option<Duration>,
@@ -189,7 +189,7 @@ fn exclude(world: &Rc<World>, server: &Rc<Server>) -> bool {
 }
 
 /// Deletes the Node. Another machine with other PCI addresses registers under its name.
-fn replace(world: &Rc<World>, server: &Rc<Server>) -> bool {
+pub(super) fn replace(world: &Rc<World>, server: &Rc<Server>) -> bool {
     if !reboot(world, server) {
         return false;
     }
@@ -220,7 +220,12 @@ fn exchange_names(world: &Rc<World>, server: &Rc<Server>) -> bool {
 }
 
 /// Lets the config daemon see the first NIC wrongly for a short time.
-fn glitch(world: &Rc<World>, server: &Rc<Server>, glitch: NicGlitch, after_reboot: bool) -> bool {
+pub(super) fn glitch(
+    world: &Rc<World>,
+    server: &Rc<Server>,
+    glitch: NicGlitch,
+    after_reboot: bool,
+) -> bool {
     let is_possible = server
         .truth()
         .nics

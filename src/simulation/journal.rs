@@ -60,6 +60,10 @@ impl Journal {
             .or_default() += 1;
     }
 
+    pub(super) fn has_counted(&self, what: &str) -> bool {
+        self.result.borrow().counts.contains_key(what)
+    }
+
     /// Records a violation. The seed continues, so that one fault of the operator hides no other
     /// one.
     pub(super) fn fail(&self, check: u8, rule: &'static str, facts: impl Display) {

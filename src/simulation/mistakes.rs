@@ -15,7 +15,7 @@ use super::{
     machine_pool,
     nic::MAX_MTU,
     objects::{CANARY_READY_SINCE, NODES, ObjectFields},
-    server::Membership,
+    server::{Membership, Server},
     world::World,
 };
 
@@ -50,6 +50,10 @@ pub(super) const MISTAKES: [(&str, u64, AdminAction); 6] = [
 /// Makes some mistakes, and reverts each of them.
 pub(super) async fn make_and_revert(world: &Rc<World>) {
     let random = &world.random;
+    if world.members().any(|it| it.pace.has_slow_tools) {
+        edit_twice(world).await;
+        sleep(random.seconds(300..=1800)).await;
+    }
     if random.percent(35) {
         perform(world, "write one policy for each node", one_policy_per_node);
         sleep(random.seconds(300..=1800)).await;
@@ -76,6 +80,32 @@ pub(super) async fn make_and_revert(world: &Rc<World>) {
         sleep(random.seconds(random.pick(&[5..=60, 300..=900]))).await;
         perform(world, "resume", |_, it| it.holds.is_paused = false);
     }
+}
+
+/// Changes the number of VFs, and requests `vfio-pci` as soon as a slow config daemon works on that.
+pub(super) async fn edit_twice(world: &World) {
+    let mut changes = world.api.observe();
+    perform(world, "request one more VF", |_, intent| {
+        for policy in intent.policies.values_mut() {
+            policy.settings.num_vfs += 1;
+        }
+    });
+    let is_working = |it: &Rc<Server>| it.pace.has_slow_tools && it.truth().work.is_open;
+    let waited = timeout(Duration::from_secs(60), async {
+        while !world.members().any(is_working) {
+            changes.next().await;
+        }
+    });
+    drop(waited.await);
+    perform(
+        world,
+        "request vfio-pci directly afterwards",
+        |_, intent| {
+            for policy in intent.policies.values_mut() {
+                policy.settings.is_vfio = true;
+            }
+        },
+    );
 }
 
 fn perform(world: &World, name: &str, action: impl FnOnce(&World, &mut Intent)) {

@@ -13,6 +13,7 @@
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
+//! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
 //! | `script`, `timers`, `reverts`, `losses`, `large_pool` | scripted tests, with exact limits |
 //!
@@ -43,6 +44,7 @@ mod daemon;
 mod delays;
 mod faults;
 mod fleet;
+mod incidents;
 mod installation;
 mod intent;
 mod journal;
@@ -62,60 +64,18 @@ mod reverts;
 mod script;
 mod seed;
 mod server;
+mod situations;
 mod summary;
 mod timers;
 mod world;
 
-use std::{env, ops::Range, time::Duration};
+use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 
-use self::{journal::Detail, summary::Summary};
+use self::{journal::Detail, situations::SITUATIONS, summary::Summary};
 use crate::base::time;
 
 /// The seeds of `make test`.
 const FIXED_SEEDS: Range<u64> = 0..8;
-/// Seeds with a situation in which a fault of the operator harms pods or nodes. They lose it if the
-/// actors draw other random numbers.
-const HARM_SEEDS: [u64; 11] = [
-    16,    // A policy and the config are created again.
-    33,    // A canary needs longer to offer its resource than it must be ready.
-    46,    // A node reboots while a window holds its drain.
-    59,    // A node drains while it has the cordon of the administrator.
-    78,    // All Nodes lack a label for a short time, and the Node of a canary is deleted.
-    85,    // Two policies change for different nodes that share their canaries.
-    86,    // A held node gets a new device plugin, which cannot start before the drain.
-    619,   // A pause holds the new spec of a failed node.
-    650,   // A window closes while a drained node fails. Another one reboots, and reports no NIC.
-    40443, // A Node registers again while a pod has a VF of a renamed resource.
-    40551, // All objects are restored while a pool holds the removal of the last VFs of a node.
-];
-/// Seeds with a situation that only one of thousands has. They lose it if the actors draw other
-/// random numbers.
-const RARE_SEEDS: [u64; 12] = [
-    // A VF loses its driver while the config daemon applies a change that needs no drain.
-    61812,
-    // All objects are restored while a config daemon creates its first VFs.
-    40121,
-    // The last node of a pool offers its VFs, which proves the settings of the pool.
-    40205,
-    // The config gets canaries after an edit that has changed no spec.
-    40381,
-    // A failing node waits for a drain with a report in which a NIC has another name.
-    11534,
-    // A node that keeps losing a setting reboots during a pause.
-    17265,
-    // A node that is not ready yet is switched off.
-    17364,
-    // A canary gets other hardware.
-    1_798_545_974_303,
-    // A node whose policy is deleted fails during a pause.
-    1_798_545_971_946,
-    // The first report of a node comes outside its maintenance window.
-    1_798_545_972_710,
-    // A failing node leaves its pool during its drain.
-    1_798_545_972_836,
-    // A policy becomes unusable while the drain of a node is blocked.
-    1_798_545_974_950,
-];
 
 #[test]
 fn fixed_seeds_pass_all_checks() {
@@ -123,13 +83,11 @@ fn fixed_seeds_pass_all_checks() {
 }
 
 #[test]
-fn seeds_that_have_found_a_rare_fault_pass_all_checks() {
-    Summary::of_seeds(RARE_SEEDS.into_iter(), Duration::MAX).assert_passed();
-}
-
-#[test]
-fn seeds_that_can_harm_pods_pass_all_checks() {
-    Summary::of_seeds(HARM_SEEDS.into_iter(), Duration::MAX).assert_passed();
+fn pinned_seeds_have_their_situations_and_pass_all_checks() {
+    let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
+    let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);
+    summary.assert_passed();
+    summary.assert_situations();
 }
 
 #[test]

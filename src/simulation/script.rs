@@ -48,18 +48,40 @@ pub(super) async fn ready_cluster_on(
     nodes: u64,
     prepare: impl FnOnce(&mut Intent),
 ) -> Rc<World> {
+    ready_cluster_with(platform, ServerPace::RECORDED, nodes, prepare).await
+}
+
+pub(super) async fn ready_cluster_with(
+    platform: Platform,
+    pace: ServerPace,
+    nodes: u64,
+    prepare: impl FnOnce(&mut Intent),
+) -> Rc<World> {
+    let world = new_cluster(platform, pace, nodes, prepare);
+    cluster::start(&world, |_, _, _| {});
+    finish_first_rollout(&world).await;
+    world
+}
+
+pub(super) async fn finish_first_rollout(world: &World) {
+    sleep(minutes(10)).await;
+    assert!(is_rolled_out(world), "the first rollout must end");
+}
+
+/// Returns a cluster whose actors have not started yet.
+pub(super) fn new_cluster(
+    platform: Platform,
+    pace: ServerPace,
+    nodes: u64,
+    prepare: impl FnOnce(&mut Intent),
+) -> Rc<World> {
     let mut intent = Intent::default();
     let mut servers = Vec::new();
     for index in 0..nodes {
         let nics = [1, 2].map(|bus| Nic::new(bus, format!("ens{bus}"), false));
         let name = format!("n{index}");
         intent.zones.insert(name.clone(), "a");
-        servers.push(Server::new(
-            name,
-            nics.into(),
-            ServerPace::RECORDED,
-            Random::new(index),
-        ));
+        servers.push(Server::new(name, nics.into(), pace, Random::new(index)));
     }
     let policy = Policy {
         nodes: NodeChoice::All,
@@ -74,17 +96,19 @@ pub(super) async fn ready_cluster_on(
     intent.policies.insert(0, policy);
     prepare(&mut intent);
     let random = Random::new(nodes);
-    let world = Rc::new(World::new(
+    Rc::new(World::new(
         platform,
         servers,
         intent,
         random,
         Detail::Printed,
-    ));
-    cluster::start(&world, |_, _, _| {});
-    sleep(minutes(10)).await;
-    assert!(is_rolled_out(&world), "the first rollout must end");
-    world
+    ))
+}
+
+/// Asserts that no check has failed. Each cluster has the checks of harm to pods.
+pub(super) fn assert_no_harm(world: &World) {
+    let failures = world.journal.take().failures;
+    assert!(failures.is_empty(), "{failures:#?}");
 }
 
 pub(super) fn add_pool(intent: &mut Intent, max_unavailable: usize) {

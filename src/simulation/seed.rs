@@ -25,6 +25,7 @@ use super::{
     objects::ObjectFields,
     repair,
     server::Server,
+    situations::SituationSearch,
     world::World,
 };
 
@@ -71,18 +72,9 @@ enum Disturbance {
 pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
     cluster::in_virtual_time(async {
         let world = cluster::choose(seed, detail);
-        describe_cluster(&world);
-        let mut checks = WriteChecks::default();
-        let activity = cluster::start(&world, move |world, activity, change| {
-            checks.check(world, activity, change);
-        });
-        spawn_local(check_while_calm(Rc::clone(&world), Rc::clone(&activity)));
+        let activity = start_with_checks(&world);
         disturb(&world, &activity).await;
-        world.operator.cancel_faults();
-        let is_done = check_settled(&world, &activity).await;
-        if repair::begin(&world) || !is_done {
-            check_settled(&world, &activity).await;
-        }
+        settle_and_repair(&world, &activity).await;
         if world.random.percent(60) {
             mistakes::make_and_revert(&world).await;
             world.operator.cancel_faults();
@@ -90,6 +82,28 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         }
         world.journal.take()
     })
+}
+
+/// Starts the actors and all checks.
+pub(super) fn start_with_checks(world: &Rc<World>) -> Rc<RefCell<Activity>> {
+    describe_cluster(world);
+    let mut checks = WriteChecks::default();
+    let mut situations = SituationSearch::new();
+    let activity = cluster::start(world, move |world, activity, change| {
+        checks.check(world, activity, change);
+        situations.record(world, activity, change);
+    });
+    spawn_local(check_while_calm(Rc::clone(world), Rc::clone(&activity)));
+    activity
+}
+
+/// Checks the settled cluster before and after its repair.
+pub(super) async fn settle_and_repair(world: &Rc<World>, activity: &RefCell<Activity>) {
+    world.operator.cancel_faults();
+    let is_done = check_settled(world, activity).await;
+    if repair::begin(world) || !is_done {
+        check_settled(world, activity).await;
+    }
 }
 
 fn describe_cluster(world: &World) {
@@ -106,6 +120,7 @@ fn describe_cluster(world: &World) {
         let traits = [
             (world.platform.has_old_daemons(), "an old config daemon"),
             (pace.has_slow_pods, "slow pods"),
+            (pace.has_slow_tools, "slow host tools"),
             (pace.boot > Duration::from_secs(600), "a slow boot"),
             (!pace.driver_start.is_zero(), "a driver container"),
             (vendors.len() == 8, "8 NICs"),

@@ -35,7 +35,7 @@ pub(super) struct Server {
 }
 
 /// The times that a server needs. A slow server is healthy.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct ServerPace {
     pub(super) boot: Duration,
     /// After a boot, the Node is not ready for this time, but the config daemon starts.
@@ -47,6 +47,9 @@ pub(super) struct ServerPace {
     pub(super) per_nic: Duration,
     /// The pods of users need minutes to stop.
     pub(super) has_slow_pods: bool,
+    /// The config daemon needs seconds to compare the host with a spec, and far longer if it sets
+    /// kernel arguments.
+    pub(super) has_slow_tools: bool,
 }
 
 impl ServerPace {
@@ -58,6 +61,7 @@ impl ServerPace {
         reaction: Duration::from_secs(2),
         per_nic: Duration::from_secs(15),
         has_slow_pods: false,
+        has_slow_tools: false,
     };
 }
 

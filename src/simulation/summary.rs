@@ -1,6 +1,13 @@
 //! Runs many seeds, and reports their counts and their failures.
 
-use std::{collections::BTreeMap, env, num::NonZero, panic::catch_unwind, thread, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    env,
+    num::NonZero,
+    panic::catch_unwind,
+    thread,
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -8,11 +15,12 @@ use tokio::time::Instant;
 use super::{
     journal::{Detail, SeedResult},
     seed,
+    situations::{PREFIX, SITUATIONS},
 };
 
 /// The number of seeds in which each action, fault and phase must occur.
 const ENOUGH_SEEDS: u64 = 200;
-/// The number of seeds whose facts the report shows for each rule.
+/// The number of seeds that the report shows for each rule and each situation.
 const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
@@ -46,6 +54,8 @@ const PHASES: [&str; 23] = [
 pub(super) struct Summary {
     seeds: u64,
     counts: BTreeMap<String, u64>,
+    /// The seeds that have had each situation.
+    situations: BTreeMap<String, BTreeSet<u64>>,
     /// The facts of each seed that fails, by the check and the rule.
     failures: BTreeMap<(u8, &'static str), BTreeMap<u64, String>>,
     /// The lowest seed that fails, with its steps.
@@ -85,6 +95,12 @@ impl Summary {
     fn add(&mut self, seed: u64, result: SeedResult) {
         self.seeds += 1;
         for (what, count) in result.counts {
+            if let Some(name) = what.strip_prefix(PREFIX) {
+                self.situations
+                    .entry(name.to_owned())
+                    .or_default()
+                    .insert(seed);
+            }
             *self.counts.entry(what).or_default() += count;
         }
         if !result.failures.is_empty()
@@ -115,6 +131,27 @@ impl Summary {
         for (what, count) in self.all_counts() {
             println!("{count:>8} {what}");
         }
+        for (name, seeds) in &self.situations {
+            let first: Vec<_> = seeds.iter().take(DESCRIBED_SEEDS).collect();
+            println!("{name}: seeds {first:?}");
+        }
+    }
+
+    /// Checks that each pinned seed has had its situation.
+    pub(super) fn assert_situations(&self) {
+        let lost: Vec<_> = SITUATIONS
+            .iter()
+            .map(|(seed, name, _)| (seed, *name))
+            .filter(|(seed, name)| {
+                self.situations
+                    .get(*name)
+                    .is_none_or(|it| !it.contains(seed))
+            })
+            .collect();
+        assert!(
+            lost.is_empty(),
+            "these seeds have lost their situations, and make simulate lists others: {lost:#?}"
+        );
     }
 
     pub(super) fn assert_complete(&self) {

@@ -27,7 +27,7 @@ pub(super) mod harm;
 mod holds;
 pub(super) mod readiness;
 pub(super) mod settled;
-mod specs;
+pub(super) mod specs;
 mod trials;
 pub(super) mod writes;
 

@@ -25,7 +25,7 @@ const STABLE_REPORT: Duration = Duration::from_secs(290);
 const EDIT_WAIT: Duration = Duration::from_secs(1);
 
 /// The number of a policy, and the settings that it gives a NIC.
-pub(super) type PolicySettings = (usize, NicSettings);
+pub(in crate::simulation) type PolicySettings = (usize, NicSettings);
 
 #[derive(Default)]
 pub(super) struct SpecChecks {
@@ -150,7 +150,7 @@ pub(super) fn reported_nics(world: &World, server: &Server) -> Vec<Nic> {
 }
 
 /// Returns true if a spec or a status has a NIC that a rebuilt server no longer has.
-pub(super) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
+pub(in crate::simulation) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
     let truth = server.truth();
     let exists = |entry: &Value| {
         truth
@@ -162,7 +162,7 @@ pub(super) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
 }
 
 /// Returns true if a spec gives each NIC the settings that the administrator wants now.
-pub(super) fn is_wanted(world: &World, server: &Server, spec: &Value) -> bool {
+pub(in crate::simulation) fn is_wanted(world: &World, server: &Server, spec: &Value) -> bool {
     let intent = world.intent();
     server.truth().nics.iter().all(|nic| {
         entry_settings(interface(spec, &nic.address())) == wanted_settings(&intent, server, nic)
@@ -180,7 +180,7 @@ fn wanted_settings(intent: &Intent, server: &Server, nic: &Nic) -> Option<Policy
 }
 
 /// Returns the settings of all entries of a spec.
-pub(super) fn settings(spec: &Value) -> Vec<PolicySettings> {
+pub(in crate::simulation) fn settings(spec: &Value) -> Vec<PolicySettings> {
     spec["interfaces"]
         .items()
         .iter()
