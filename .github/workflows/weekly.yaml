@@ -34,3 +34,16 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       # Without --keep-going, a failed test would hide a new advisory.
       - run: make long deny --keep-going
+
+  simulation:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      # The range is fixed, so that only a change of the code makes this job fail.
+      - run: make simulate SIM_SEEDS=820000..820500
