@@ -16,17 +16,14 @@ use crate::{
     rules::{
         drain::{DrainRequest, VfResources},
         model::{NodeSummary, drain_timeout::TimeoutAction},
-        rollout::stored::NodeStateSummary,
+        rollout::{
+            drain_request::{
+                RequestDecision, RequestObstacles, RequestWait, decide_request, is_before_cordon,
+            },
+            stored::NodeStateSummary,
+        },
     },
 };
-
-/// Returns true if a drain has not affected its node yet. During the wait for a
-/// MachineConfigPool, the cordon can be that of the pool's update.
-fn is_before_cordon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    state.view().started_by_operator
-        && !node.is_cordoned_by_operator()
-        && (!node.is_cordoned() || state.drain_started().is_none())
-}
 
 impl DrainController {
     /// Continues the drain of a node.
@@ -40,7 +37,13 @@ impl DrainController {
         let mut waits = ReconcileOutcome::Done;
         if is_before_cordon(node, state) {
             let (hold, outcome) = self.find_hold(name, node, state, request).await?;
-            if hold.is_some() || self.is_request_open(name, node, state) {
+            let pending = self.pending_request(name, node, state);
+            let decision = decide_request(&pending, RequestObstacles::default(), || Ok(()));
+            let may_go_on = matches!(
+                decision,
+                RequestDecision::Begin | RequestDecision::Wait(RequestWait::Uninstalled)
+            );
+            if hold.is_some() || !may_go_on {
                 // The request waits again, and the next reconcile names the hold or cancels it.
                 self.writer.end_drain(name, node, state).await?;
                 return Ok(ReconcileOutcome::Done);

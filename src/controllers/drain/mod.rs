@@ -18,8 +18,8 @@
 //! A config daemon that makes no progress delays the drains of other nodes. So this controller also
 //! reports such nodes.
 
-mod begin;
 mod caches;
+mod cancellation;
 mod conditions;
 mod config_status;
 mod draining;
@@ -31,12 +31,12 @@ mod holds;
 mod key;
 mod machine_pools;
 mod moves;
-mod needless;
 mod node;
 mod pod_calls;
 mod reboot_loops;
 mod reboots;
 mod replicas;
+mod request;
 mod stalled;
 mod time_limits;
 mod vf_pods;
@@ -190,7 +190,7 @@ impl Controller for DrainController {
         match key {
             DrainKey::Node(name) => {
                 let outcome = self.reconcile_node(name).await?;
-                Ok(outcome.requeue_within(self.end_needless_drain(name).await?))
+                Ok(outcome.requeue_within(self.follow_cause(name).await?))
             }
             DrainKey::Pool(name) => {
                 self.reconcile_pool(name);

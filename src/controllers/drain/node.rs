@@ -50,7 +50,14 @@ impl DrainController {
             return Ok(ReconcileOutcome::Done);
         }
         match step {
-            DrainStep::Begin(request) => return self.begin(name, &node, state, request).await,
+            DrainStep::Begin(_) => return self.answer_request(name, &node, state).await,
+            // After half a reset, only the node state has the request.
+            DrainStep::Idle | DrainStep::Unknown(_)
+                if !protocol::is_draining_or_drained(state.drain_progress())
+                    && self.pending_request(name, &node, state).is_doubtful() =>
+            {
+                return self.answer_request(name, &node, state).await;
+            }
             DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
             DrainStep::Idle if can_move(&node, state) => {
                 return self.continue_move(name, &node, state).await;

@@ -1,7 +1,5 @@
 //! Applies the time limits that pools set for their drains.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 
 use super::{DrainController, key::DrainKey};
@@ -56,21 +54,13 @@ impl DrainController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Returns how long the node still waits because the operator has given up its drain.
-    pub(super) fn retry_in(
-        &self,
-        name: &str,
-        state: &Cached<NodeStateSummary>,
-    ) -> Option<Duration> {
-        let limit = self.time_limit(name, state.drain_given_up())?;
-        let left = limit.remaining(time::now());
+    /// Returns the time limit for which a node still waits, because the operator has given up its
+    /// drain.
+    pub(super) fn given_up_limit(&self, name: &str, state: &NodeStateSummary) -> Option<TimeLimit> {
+        let limit = self.time_limit(name, Some(state.drain_given_up()?))?;
         // A node does not wait after an administrator has chosen another action.
-        if left.is_zero() || limit.timeout.action != TimeoutAction::GiveUp {
-            return None;
-        }
-        self.events
-            .record_cause(name, state, Reason::DrainBlocked, &limit.given_up());
-        Some(left)
+        let waits = limit.timeout.action == TimeoutAction::GiveUp;
+        (waits && !limit.remaining(time::now()).is_zero()).then_some(limit)
     }
 
     /// Records the invalid annotations of a pool, and reconciles the nodes that its time limit can

@@ -5,7 +5,7 @@
 //! the node again, which repeats the request if it needs the drain.
 //!
 //! ```text
-//! doubtful request that the report does not confirm --+
+//! request that `rollout::drain_request` cancels ------+
 //! drain whose NICs have matched the spec for minutes -+-> record the pod -> delete it -> wait -> reset
 //! ```
 //!
@@ -24,18 +24,16 @@ use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
     base::{fingerprint::fingerprint, time},
     caches::Cached,
-    controllers::{Error, pod_health::ComponentPod},
+    controllers::{Error, ReconcileOutcome, pod_health::ComponentPod},
     k8s::{call::found, pod::why_not_running},
     rules::{
         drain::{
-            DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED,
+            DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED,
             protocol::{has_drain_request, is_draining_or_drained},
         },
-        model::{Cluster, NodeSummary, daemon_settings::DaemonSettings},
-        node::config_daemon::{
-            DrainCause, NodeEffect, ReportedNode, find_drain_cause, is_request_certain, settle_time,
-        },
-        rollout::{status::DaemonReport, stored::NodeStateSummary},
+        model::{Cluster, NodeSummary},
+        node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
+        rollout::{drain_request::has_any_request, status::DaemonReport, stored::NodeStateSummary},
     },
 };
 
@@ -45,37 +43,9 @@ const LIST_CHECK: Duration = Duration::from_secs(2);
 const NO_POD: &str = "none";
 
 impl DrainController {
-    /// Returns true if no drain may begin, because the request is doubtful, incomplete or being
-    /// canceled.
-    pub(super) fn is_request_open(
-        &self,
-        name: &str,
-        node: &NodeSummary,
-        state: &NodeStateSummary,
-    ) -> bool {
-        state.canceled_daemon().is_some()
-            || state.lacks_request(node)
-            || self.has_doubtful_request(name, node, state)
-    }
-
-    fn has_doubtful_request(
-        &self,
-        name: &str,
-        node: &NodeSummary,
-        state: &NodeStateSummary,
-    ) -> bool {
-        (state.has_doubt() || self.caches.reconfigured.lock().contains(name))
-            && has_request(node, state)
-            && self.can_restart_daemon(node, state)
-    }
-
-    fn can_restart_daemon(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
-        can_repeat_request(node, state, self.cluster.read(Cluster::daemon_settings))
-            && !self.caches.is_uninstalled(node)
-    }
-
-    /// Ends the drain of a node if its cause has gone. Returns the pause until the next check.
-    pub(super) async fn end_needless_drain(&self, name: &str) -> Result<Option<Duration>, Error> {
+    /// Continues a cancellation, or ends a drain that has begun if its cause has gone. Returns the
+    /// pause until the next check.
+    pub(super) async fn follow_cause(&self, name: &str) -> Result<Option<Duration>, Error> {
         let node = self.caches.nodes.get("", name);
         let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
             self.histories.lock().remove(name);
@@ -90,15 +60,12 @@ impl DrainController {
                 .continue_cancellation(name, &node, &state, daemon)
                 .await;
         }
-        if can_be_needless(&node, &state) {
+        if can_lose_cause(&node, &state) {
             return self.check_begun_drain(name, &node, &state).await;
         }
         self.histories.lock().remove(name);
-        if !is_draining_or_drained(progress) && self.has_doubtful_request(name, &node, &state) {
-            return self.settle_doubt(name, &node, &state).await;
-        }
         // A later request has another cause than the specs that made the doubt.
-        if state.has_doubt() && !has_request(&node, &state) && self.has_applied(name, &state) {
+        if state.has_doubt() && !has_any_request(&node, &state) && self.has_applied(name, &state) {
             self.writer.end_doubt(name, &state).await?;
         }
         Ok(None)
@@ -112,40 +79,33 @@ impl DrainController {
         })
     }
 
-    /// Cancels a doubtful request, unless the report confirms it.
-    async fn settle_doubt(
+    /// Records which config daemon must stop before the operator resets its request.
+    pub(super) async fn begin_cancellation(
         &self,
         name: &str,
-        node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
-    ) -> Result<Option<Duration>, Error> {
+    ) -> Result<ReconcileOutcome, Error> {
         if !self.component_pods.health().is_filled() {
-            return Ok(Some(LIST_CHECK));
+            return Ok(ReconcileOutcome::RequeueAfter(LIST_CHECK));
         }
-        let Some(read) = self.writer.read_state(name).await? else {
-            return Ok(None);
-        };
-        let requests = [node.daemon_request(), state.drain_request(None)];
-        let requested = if requests.contains(&Some(REBOOT_REQUIRED)) {
-            NodeEffect::Restart
-        } else {
-            NodeEffect::Drain
-        };
-        let settings = self.cluster.read(Cluster::daemon_settings);
-        let reported = reported_node(&read).without_unbound_vfs();
-        // The report of a node that is down shows VFs that its boot removes.
-        let is_certain = !node.is_down
-            && !state.lacks_request(node)
-            && is_request_certain(&reported, &read.spec, settings, requested);
-        if !is_certain {
-            let pod = self.find_daemon(|pod| pod.node.as_deref() == Some(name));
-            let daemon = pod.as_ref().map_or(NO_POD, |(_, pod)| &pod.uid);
-            self.writer.start_cancellation(name, state, daemon).await?;
-        } else if state.has_doubt() {
+        let pod = self.find_daemon(|pod| pod.node.as_deref() == Some(name));
+        let daemon = pod.as_ref().map_or(NO_POD, |(_, pod)| &pod.uid);
+        self.writer.start_cancellation(name, state, daemon).await?;
+        self.caches.reconfigured.lock().remove(name);
+        Ok(ReconcileOutcome::Done)
+    }
+
+    /// Records that a request is no longer doubtful, and lets the controller decide again.
+    pub(super) async fn end_doubt(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<ReconcileOutcome, Error> {
+        if state.has_doubt() {
             self.writer.end_doubt(name, state).await?;
         }
         self.caches.reconfigured.lock().remove(name);
-        Ok(Some(Duration::ZERO))
+        Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO))
     }
 
     /// Restarts the config daemon, and resets its request after it has stopped. The old one would
@@ -304,32 +264,14 @@ impl DrainController {
     }
 }
 
-fn has_request(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    has_drain_request(node.daemon_request()) || state.drain_request(None).is_some()
-}
-
-fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {
+pub(super) fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {
     let status = state.status.as_ref();
     status.map(ReportedNode::from).unwrap_or_default()
 }
 
-/// Returns true if the config daemon only waits for this operator, and a new one would ask again.
-/// Nobody has tried this in systemd mode. Without drains, a restart could interrupt a change.
-fn can_repeat_request(
-    node: &NodeSummary,
-    state: &NodeStateSummary,
-    settings: DaemonSettings,
-) -> bool {
-    !settings.uses_systemd
-        && !settings.disables_drain
-        && !state.view().external
-        && state.written.keep_until.is_none()
-        && node.allocation().step.is_none()
-}
-
 /// Returns true if a node drains or is drained, and its config daemon can answer. The operator
 /// cannot see all causes of a reboot, so it cancels only the evictions of pods with VFs.
-fn can_be_needless(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+fn can_lose_cause(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     let request = node.daemon_request();
     let progress = state.drain_progress();
     let is_present = !node.is_down && state.written.keep_until.is_none() && !state.nics.is_empty();
@@ -362,8 +304,7 @@ mod tests {
 
     use super::*;
     use crate::rules::{
-        drain::{CURRENT_STATE, DRAINING, EXTERNAL_DRAINER, IDLE, STATE},
-        model::allocation::ALLOCATION_MOVE,
+        drain::{CURRENT_STATE, DRAINING, EXTERNAL_DRAINER, IDLE, REBOOT_REQUIRED, STATE},
         rollout::stored::KEEP_UNTIL,
     };
 
@@ -393,42 +334,8 @@ mod tests {
                 "metadata": {"annotations": {CURRENT_STATE: current, other: "true"}},
                 "status": {"interfaces": [{"pciAddress": "a"}]},
             }));
-            let found = can_be_needless(&serde_json::from_value(node).unwrap(), &state.unwrap());
+            let found = can_lose_cause(&serde_json::from_value(node).unwrap(), &state.unwrap());
             assert_eq!(found, expected, "{request} {current} {ready} {other}");
-        }
-    }
-
-    #[test]
-    fn a_doubtful_request_is_canceled_only_where_a_restart_is_known_to_be_safe() {
-        let can_cancel = |of_node: Value, of_state: Value, settings| {
-            let node = json!({"metadata": {"annotations": of_node}});
-            let state = NodeStateSummary::of(&json!({"metadata": {"annotations": of_state}}));
-            can_repeat_request(
-                &serde_json::from_value(node).unwrap(),
-                &state.unwrap(),
-                settings,
-            )
-        };
-        let usual = DaemonSettings::default();
-        assert!(can_cancel(json!({}), json!({}), usual));
-        assert!(!can_cancel(
-            json!({ALLOCATION_MOVE: "Drain"}),
-            json!({}),
-            usual
-        ));
-        assert!(!can_cancel(
-            json!({}),
-            json!({EXTERNAL_DRAINER: "true"}),
-            usual
-        ));
-        assert!(!can_cancel(json!({}), json!({KEEP_UNTIL: "later"}), usual));
-        for (uses_systemd, disables_drain) in [(true, false), (false, true)] {
-            let settings = DaemonSettings {
-                uses_systemd,
-                disables_drain,
-                ..usual
-            };
-            assert!(!can_cancel(json!({}), json!({}), settings));
         }
     }
 

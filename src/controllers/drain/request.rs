@@ -1,0 +1,212 @@
+//! Collects the facts about a drain request, and carries out the decision of
+//! [`crate::rules::rollout::drain_request`].
+
+use std::time::Duration;
+
+use super::{
+    DrainController,
+    cancellation::reported_node,
+    key::{BATCH_DELAY, DrainKey},
+    reboot_loops::find_looping_node,
+};
+use crate::{
+    api::event_reason::Reason,
+    base::time,
+    caches::Cached,
+    controllers::{Error, ReconcileOutcome},
+    rules::{
+        drain::DrainRequest,
+        model::{Cluster, NodeSummary},
+        rollout::{
+            drain_request::{
+                PendingRequest, RequestDecision, RequestObstacles, RequestWait, decide_request,
+            },
+            stored::NodeStateSummary,
+        },
+    },
+};
+
+/// The interval at which the controller checks if a request is still for an earlier spec.
+const OUTDATED_CHECK: Duration = Duration::from_secs(2);
+/// The interval at which the controller checks if the node is compared with the policies.
+const COMPARISON_CHECK: Duration = Duration::from_millis(250);
+
+impl DrainController {
+    /// Returns the facts about a request that the caches have.
+    pub(super) fn pending_request<'a>(
+        &self,
+        name: &str,
+        node: &'a NodeSummary,
+        state: &'a NodeStateSummary,
+    ) -> PendingRequest<'a> {
+        let is_outdated = self.caches.reconfigured.lock().contains(name);
+        PendingRequest {
+            node,
+            state,
+            settings: self.cluster.read(Cluster::daemon_settings),
+            is_uninstalled: self.caches.is_uninstalled(node),
+            is_outdated,
+            evidence: None,
+        }
+    }
+
+    /// Begins the drain of a node, lets its request wait, or cancels it.
+    pub(super) async fn answer_request(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<ReconcileOutcome, Error> {
+        self.evictions.lock().remove(name);
+        let request = self.pending_request(name, node, state);
+        let mut whole = None;
+        if request.is_doubtful() {
+            let Some(read) = self.writer.read_state(name).await? else {
+                return Ok(ReconcileOutcome::Done);
+            };
+            whole = Some((reported_node(&read), read.spec));
+        } else if let Some(requeue) = self.new_leader.catch_up().await? {
+            return Ok(requeue);
+        }
+        let request = PendingRequest {
+            evidence: whole.as_ref().map(|(reported, spec)| (reported, spec)),
+            ..request
+        };
+        let (hold, until_change) = self.find_hold(name, node, state, request.kind()).await?;
+        let obstacles = RequestObstacles {
+            given_up: self.given_up_limit(name, state),
+            hold,
+            is_comparing: self.awaits_comparison(name, state),
+            has_unread_spec: self.delays.has_outdated_request(name),
+            looping_node: find_looping_node(&self.table, name, &state.written),
+        };
+        let claim = || {
+            self.caches.held.lock().remove(name);
+            let given_up = state.drain_given_up();
+            self.caches.budget(|budget| budget.claim(name, given_up))
+        };
+        match decide_request(&request, obstacles, claim) {
+            RequestDecision::Begin => self.begin_drain(name, state, request.kind()).await,
+            RequestDecision::Wait(RequestWait::Confirming) => {
+                self.postpone(name);
+                self.end_doubt(name, state).await
+            }
+            RequestDecision::Wait(wait) => Ok(self.record_wait(name, state, &wait, until_change)),
+            RequestDecision::Cancel => {
+                self.postpone(name);
+                self.begin_cancellation(name, state).await
+            }
+        }
+    }
+
+    /// Records why a request waits. `until_change` ends when a hold can change by itself.
+    fn record_wait(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        wait: &RequestWait,
+        until_change: ReconcileOutcome,
+    ) -> ReconcileOutcome {
+        let hold_for = |reason, note: &str| {
+            self.caches.record_held(name);
+            self.events.record_cause(name, state, reason, note);
+        };
+        match wait {
+            RequestWait::Uninstalled => {
+                let note = "the drain waits, because the SriovOperatorConfig is deleted";
+                hold_for(Reason::DrainWaiting, note);
+                ReconcileOutcome::Done
+            }
+            RequestWait::Canceling | RequestWait::Confirming | RequestWait::Incomplete => {
+                self.postpone(name);
+                ReconcileOutcome::Done
+            }
+            RequestWait::GivenUp(limit) => {
+                let note = limit.given_up();
+                self.events
+                    .record_cause(name, state, Reason::DrainBlocked, &note);
+                self.caches.release_slot(name);
+                ReconcileOutcome::RequeueAfter(limit.remaining(time::now()))
+            }
+            RequestWait::Held(hold) => {
+                hold_for(Reason::DrainWaiting, &hold.text);
+                until_change
+            }
+            RequestWait::Comparison => ReconcileOutcome::RequeueAfter(COMPARISON_CHECK),
+            RequestWait::NewSpec => {
+                let note = "the policies have changed, so the drain waits until the node state has \
+                            the new settings; see: sriov-operator status";
+                hold_for(Reason::DrainWaiting, note);
+                ReconcileOutcome::RequeueAfter(OUTDATED_CHECK)
+            }
+            RequestWait::RebootLoop(other) => {
+                let note = format!(
+                    "node {other} reboots in a loop with the same settings, so this node does not \
+                     begin its reboot; see: sriov-operator explain node/{other}"
+                );
+                hold_for(Reason::DrainBlocked, &note);
+                until_change
+            }
+            RequestWait::Pool(denial) => {
+                let reason = if denial.is_lasting() {
+                    self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
+                    Reason::DrainBlocked
+                } else {
+                    Reason::DrainWaiting
+                };
+                self.events
+                    .record_cause(name, state, reason, &denial.to_string());
+                // The conditions say how many nodes wait for a stalled node.
+                self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+                until_change
+            }
+        }
+    }
+
+    /// Records that a request needs no place in its pool now, and that nothing blocks it.
+    fn postpone(&self, name: &str) {
+        self.caches.record_held(name);
+        self.events.unblock(name);
+    }
+
+    async fn begin_drain(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        request: DrainRequest,
+    ) -> Result<ReconcileOutcome, Error> {
+        match self.writer.start_drain(name, state).await {
+            Ok(()) => {
+                let note = match request {
+                    DrainRequest::Drain => {
+                        "the operator evicts the pods that use virtual functions"
+                    }
+                    DrainRequest::Reboot => {
+                        "the operator evicts all pods, because the node will be rebooted"
+                    }
+                };
+                self.events
+                    .record_step(name, state, Reason::DrainStarted, note);
+                Ok(ReconcileOutcome::Done)
+            }
+            // An earlier attempt may have written the node state. The node counts as draining until
+            // the cache shows the result.
+            Err(error) if error.is_conflict() || error.is_result_unknown() => Err(error),
+            Err(error) => {
+                self.caches.release_slot(name);
+                Err(error)
+            }
+        }
+    }
+
+    /// Returns true if the node may get another spec in a moment, for example after a revert.
+    fn awaits_comparison(&self, name: &str, state: &NodeStateSummary) -> bool {
+        // A subscriber queues the comparison of a new report.
+        self.caches.states.wait_for_subscribers();
+        // The first spec is empty if the operator did not know the NICs. It is no reason to remove
+        // their VFs, even if each comparison fails.
+        let is_new = state.generation <= Some(1) && !state.written.has_settings();
+        self.delays
+            .read(|tracker| tracker.is_comparing(name) || is_new && tracker.is_pending(name))
+    }
+}

@@ -1,0 +1,182 @@
+//! Decides what happens to a drain request: the drain begins, the request waits for a named reason,
+//! or the operator cancels it.
+//!
+//! The controller of drains carries the decision out. A cancellation never decides that a node is
+//! configured. It makes a new config daemon compare the node, which asks again if it needs the drain.
+
+use super::{hold::Hold, stored::NodeStateSummary};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    rules::{
+        drain::{
+            DrainDenial, DrainRequest, REBOOT_REQUIRED, TimeLimit, protocol::has_drain_request,
+        },
+        model::{NodeSummary, daemon_settings::DaemonSettings},
+        node::config_daemon::{NodeEffect, ReportedNode, is_request_certain},
+    },
+};
+
+/// The answer to a request whose drain has not cordoned the node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RequestDecision {
+    Begin,
+    Wait(RequestWait),
+    /// The operator restarts the config daemon, and resets the request.
+    Cancel,
+}
+
+/// The reason why a request waits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RequestWait {
+    /// The config is deleted.
+    Uninstalled,
+    /// A cancellation waits for the end of the old config daemon.
+    Canceling,
+    /// The report confirms a doubtful request, and the operator has yet to store that.
+    Confirming,
+    /// The Node has the request, but the node state lacks it.
+    Incomplete,
+    /// The operator has given up the last drain, and tries again after this limit.
+    GivenUp(TimeLimit),
+    Held(Hold),
+    /// The operator compares the node with the policies.
+    Comparison,
+    /// The config daemon may not know the newest spec.
+    NewSpec,
+    /// This other node reboots in a loop with the same settings.
+    RebootLoop(Box<str>),
+    Pool(DrainDenial),
+}
+
+/// A node with a request.
+#[derive(Clone, Copy)]
+pub(crate) struct PendingRequest<'a> {
+    pub(crate) node: &'a NodeSummary,
+    pub(crate) state: &'a NodeStateSummary,
+    pub(crate) settings: DaemonSettings,
+    pub(crate) is_uninstalled: bool,
+    /// True if the spec or the settings of the config daemon are newer than the request, although
+    /// the node state does not say so.
+    pub(crate) is_outdated: bool,
+    /// The whole report and the spec. Only a doubtful request needs them.
+    pub(crate) evidence: Option<(&'a ReportedNode, &'a SriovNetworkNodeStateSpec)>,
+}
+
+/// The causes of a wait that lie outside the Node and its node state.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RequestObstacles {
+    /// The time limit, if it has not passed again since the operator gave up the last drain.
+    pub(crate) given_up: Option<TimeLimit>,
+    pub(crate) hold: Option<Hold>,
+    pub(crate) is_comparing: bool,
+    pub(crate) has_unread_spec: bool,
+    /// A node that reboots in a loop with the same settings.
+    pub(crate) looping_node: Option<Box<str>>,
+}
+
+/// Decides about a request. `find_place` asks the pool of the node. It is called only if nothing
+/// else is in the way, so that a node which waits for another reason takes no place.
+pub(crate) fn decide_request(
+    request: &PendingRequest<'_>,
+    obstacles: RequestObstacles,
+    find_place: impl FnOnce() -> Result<(), DrainDenial>,
+) -> RequestDecision {
+    let wait = if request.is_uninstalled {
+        RequestWait::Uninstalled
+    } else if request.state.canceled_daemon().is_some() {
+        RequestWait::Canceling
+    } else if request.is_doubtful() {
+        if !request.is_confirmed() {
+            return RequestDecision::Cancel;
+        }
+        RequestWait::Confirming
+    } else if request.state.lacks_request(request.node) {
+        RequestWait::Incomplete
+    } else if let Some(wait) = obstacles.first(request.kind()) {
+        wait
+    } else if let Err(denial) = find_place() {
+        RequestWait::Pool(denial)
+    } else {
+        return RequestDecision::Begin;
+    };
+    RequestDecision::Wait(wait)
+}
+
+impl RequestObstacles {
+    fn first(self, kind: DrainRequest) -> Option<RequestWait> {
+        let looping_node = self.looping_node.filter(|_| kind == DrainRequest::Reboot);
+        self.given_up
+            .map(RequestWait::GivenUp)
+            .or(self.hold.map(RequestWait::Held))
+            .or(self.is_comparing.then_some(RequestWait::Comparison))
+            .or(self.has_unread_spec.then_some(RequestWait::NewSpec))
+            .or(looping_node.map(RequestWait::RebootLoop))
+    }
+}
+
+impl PendingRequest<'_> {
+    /// Returns the larger one of the requests on the Node and in the node state.
+    pub(crate) fn kind(&self) -> DrainRequest {
+        let requests = [self.node.daemon_request(), self.state.drain_request(None)];
+        if requests.contains(&Some(REBOOT_REQUIRED)) {
+            DrainRequest::Reboot
+        } else {
+            DrainRequest::Drain
+        }
+    }
+
+    /// Returns true if the request can be for an earlier spec or config, and the operator can ask a
+    /// new config daemon.
+    pub(crate) fn is_doubtful(&self) -> bool {
+        (self.state.has_doubt() || self.is_outdated)
+            && self.state.canceled_daemon().is_none()
+            && self.can_cancel()
+    }
+
+    /// Returns true if the config daemon only waits for this operator, and a new one would ask again.
+    fn can_cancel(&self) -> bool {
+        has_any_request(self.node, self.state)
+            && !self.is_uninstalled
+            && allows_cancellation(self.settings)
+            && !self.state.view().external
+            && self.state.written.keep_until.is_none()
+            && self.node.allocation().step.is_none()
+    }
+
+    /// Returns true if a new config daemon would make the same request.
+    fn is_confirmed(&self) -> bool {
+        let requested = match self.kind() {
+            DrainRequest::Drain => NodeEffect::Drain,
+            DrainRequest::Reboot => NodeEffect::Restart,
+        };
+        // The report of a node that is down shows VFs that its boot removes.
+        !self.node.is_down
+            && !self.state.lacks_request(self.node)
+            && self.evidence.is_some_and(|(reported, spec)| {
+                let reported = reported.clone().without_unbound_vfs();
+                is_request_certain(&reported, spec, self.settings, requested)
+            })
+    }
+}
+
+/// Returns true if the operator may restart a config daemon that waits. Nobody has tried this in
+/// systemd mode. Without drains, a restart could interrupt a change.
+pub(crate) fn allows_cancellation(settings: DaemonSettings) -> bool {
+    !settings.uses_systemd && !settings.disables_drain
+}
+
+/// Returns true if the Node or the node state has a request of the config daemon.
+pub(crate) fn has_any_request(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    has_drain_request(node.daemon_request()) || state.drain_request(None).is_some()
+}
+
+/// Returns true if a drain has not affected its node yet. During the wait for a
+/// MachineConfigPool, the cordon can be that of the pool's update.
+pub(crate) fn is_before_cordon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    state.view().started_by_operator
+        && !node.is_cordoned_by_operator()
+        && (!node.is_cordoned() || state.drain_started().is_none())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,152 @@
+use serde_json::{Value, json};
+
+use super::{
+    RequestDecision::{Begin, Cancel, Wait},
+    *,
+};
+use crate::{
+    api::SriovNetworkNodeStateStatus,
+    rules::{
+        drain::{DESIRED_STATE, DRAIN_DOUBT, DRAIN_REQUIRED, EXTERNAL_DRAINER, IDLE, STATE},
+        model::allocation::ALLOCATION_MOVE,
+        rollout::stored::KEEP_UNTIL,
+    },
+    testing::merged,
+};
+
+/// The differences from a node with two VFs that has its spec, and requests a drain.
+#[derive(Default)]
+struct Case {
+    of_node: Option<Value>,
+    of_state: Option<Value>,
+    pf: Option<Value>,
+    settings: DaemonSettings,
+    obstacles: RequestObstacles,
+    is_pool_full: bool,
+}
+
+impl Case {
+    fn with_state(annotations: Value) -> Self {
+        Self {
+            of_state: Some(annotations),
+            ..Self::default()
+        }
+    }
+
+    fn doubtful() -> Self {
+        Self::with_state(json!({ DRAIN_DOUBT: "true" }))
+    }
+
+    fn decide(self) -> RequestDecision {
+        let with = |usual, change: Option<Value>| merged(usual, &change.unwrap_or(json!({})));
+        let annotations = with(json!({ STATE: DRAIN_REQUIRED }), self.of_node);
+        let node = serde_json::from_value(json!({"metadata": {"annotations": annotations}}));
+        let vfs = [0, 1].map(|id| json!({"vfID": id, "pciAddress": "v", "driver": "iavf"}));
+        let pf = json!({"name": "ens1", "pciAddress": "a", "numVfs": 2, "totalvfs": 8, "Vfs": vfs});
+        let annotations = with(json!({ DESIRED_STATE: DRAIN_REQUIRED }), self.of_state);
+        let state = json!({
+            "metadata": {"generation": 2, "annotations": annotations},
+            "spec": {"interfaces": [{"pciAddress": "a", "numVfs": 2, "vfGroups": [{"vfRange": "0-1"}]}]},
+            "status": {"syncStatus": "InProgress", "interfaces": [with(pf, self.pf)]},
+        });
+        let status: SriovNetworkNodeStateStatus =
+            serde_json::from_value(state["status"].clone()).unwrap();
+        let spec = serde_json::from_value(state["spec"].clone()).unwrap();
+        let request = PendingRequest {
+            node: &node.unwrap(),
+            state: &NodeStateSummary::of(&state).unwrap(),
+            settings: self.settings,
+            is_uninstalled: false,
+            is_outdated: false,
+            evidence: Some((&ReportedNode::from(&status), &spec)),
+        };
+        let place = if self.is_pool_full {
+            Err(full())
+        } else {
+            Ok(())
+        };
+        decide_request(&request, self.obstacles, || place)
+    }
+}
+
+fn full() -> DrainDenial {
+    DrainDenial::Never("pool".into())
+}
+
+fn pause() -> Hold {
+    Hold::paused("paused".to_owned())
+}
+
+fn paused(case: Case) -> Case {
+    let obstacles = RequestObstacles {
+        hold: Some(pause()),
+        ..RequestObstacles::default()
+    };
+    Case { obstacles, ..case }
+}
+
+fn in_full_pool(case: Case) -> Case {
+    Case {
+        is_pool_full: true,
+        ..case
+    }
+}
+
+#[test]
+fn a_request_waits_for_its_first_obstacle() {
+    let beside_loop = |request| {
+        let mut case = Case::with_state(json!({ DESIRED_STATE: request }));
+        case.obstacles.looping_node = Some("other".into());
+        case
+    };
+    for (case, expected) in [
+        (Case::default(), Begin),
+        (
+            in_full_pool(Case::default()),
+            Wait(RequestWait::Pool(full())),
+        ),
+        (
+            paused(in_full_pool(Case::default())),
+            Wait(RequestWait::Held(pause())),
+        ),
+        (
+            paused(Case::with_state(json!({ DESIRED_STATE: IDLE }))),
+            Wait(RequestWait::Incomplete),
+        ),
+        (
+            Case::with_state(json!({ DRAIN_DOUBT: "uid" })),
+            Wait(RequestWait::Canceling),
+        ),
+        (beside_loop(DRAIN_REQUIRED), Begin),
+        (
+            beside_loop(REBOOT_REQUIRED),
+            Wait(RequestWait::RebootLoop("other".into())),
+        ),
+    ] {
+        assert_eq!(case.decide(), expected);
+    }
+}
+
+#[test]
+fn neither_a_hold_nor_the_pool_delays_the_cancellation_of_a_doubtful_request() {
+    assert_eq!(paused(in_full_pool(Case::doubtful())).decide(), Cancel);
+}
+
+#[test]
+fn a_doubtful_request_is_canceled_only_where_a_restart_is_known_to_be_safe() {
+    let moving = Case {
+        of_node: Some(json!({ALLOCATION_MOVE: "Drain"})),
+        ..Case::doubtful()
+    };
+    assert_eq!(moving.decide(), Begin);
+    for other in [EXTERNAL_DRAINER, KEEP_UNTIL] {
+        let case = Case::with_state(json!({DRAIN_DOUBT: "true", other: "true"}));
+        assert_ne!(case.decide(), Cancel, "{other}");
+    }
+    for (uses_systemd, disables_drain) in [(true, false), (false, true)] {
+        let mut case = Case::doubtful();
+        case.settings.uses_systemd = uses_systemd;
+        case.settings.disables_drain = disables_drain;
+        assert_eq!(case.decide(), Begin);
+    }
+}
