@@ -31,6 +31,10 @@ fn settings_of<'a>(nic: &Value, interfaces: &'a [Value]) -> &'a Value {
     found.unwrap_or(&Value::Null)
 }
 
+fn is_vfio(interface: &Value) -> bool {
+    interface["vfGroups"][0]["deviceType"] == "vfio-pci"
+}
+
 /// Returns true if new interfaces change a NIC that has VFs.
 pub(super) fn changes_vfs(applied: &[Value], wanted: &[Value]) -> bool {
     applied.iter().filter(|old| num_vfs(old) > 0).any(|old| {
@@ -39,6 +43,7 @@ pub(super) fn changes_vfs(applied: &[Value], wanted: &[Value]) -> bool {
         num_vfs(new) != num_vfs(old)
             || new["mtu"].as_i64() > old["mtu"].as_i64()
             || is_switchdev(new) != is_switchdev(old)
+            || is_vfio(new) != is_vfio(old)
     })
 }
 
@@ -58,6 +63,13 @@ pub(super) fn reported(nics: &Value, interfaces: &[Value]) -> Vec<Value> {
             nic,
             &json!({ "numVfs": count, "eSwitchMode": settings["eSwitchMode"] }),
         );
+        // To keep the node states small, the report lists only VFs with `vfio-pci`.
+        if is_vfio(settings) {
+            let vf = |id| json!({ "vfID": id, "pciAddress": format!("0000:18:02.{id}"), "driver": "vfio-pci" });
+            nic["Vfs"] = (0..count).map(vf).collect();
+        } else if nic["Vfs"][0]["driver"] == "vfio-pci" {
+            json_patch::merge(nic, &json!({ "Vfs": null }));
+        }
         if let Some(mtu) = settings.get("mtu") {
             nic["mtu"] = mtu.clone();
         }

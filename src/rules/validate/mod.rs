@@ -22,6 +22,7 @@ mod rollout;
 mod rollout_annotations;
 mod size;
 mod subject;
+mod undrained;
 pub mod validation;
 
 pub(crate) use self::{

@@ -1,6 +1,6 @@
 //! Rules of `SriovNetworkPoolConfig`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
@@ -27,7 +27,7 @@ use crate::{
             pool::{Pool, common_drain_limit},
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
-        rollout::plan::AffectedNodes,
+        rollout::{drain_request::allows_cancellation, plan::AffectedNodes},
     },
     settings::ClusterType,
 };
@@ -141,6 +141,8 @@ pub(super) fn warn_about_restarts(
     }
     let mut affected = AffectedNodes::default();
     let mut drained = Vec::new();
+    let can_cancel = allows_cancellation(view.cluster.daemon_settings());
+    let in_progress: HashSet<&str> = view.cluster.in_progress().collect();
     let mut by_new_mode: BTreeMap<&str, Vec<&Node>> = BTreeMap::new();
     for (index, node) in view.cluster.daemon_nodes().enumerate() {
         if index == MAX_COMPARED {
@@ -153,8 +155,14 @@ pub(super) fn warn_about_restarts(
         let is_ignored = is_virtual(node, view) && !view.cluster.daemon_settings().uses_systemd;
         if old != new && !is_ignored {
             let text = format!("rdmaMode: {old} -> {new}, if no other pool selects them");
-            affected.add(1, &[NodeChange::of_node(NodeEffect::Restart, text)]);
-            drained.push(node);
+            let change = NodeChange::of_node(NodeEffect::Restart, text);
+            // After a revert, the operator cancels the request of a node that still waits.
+            if can_cancel && in_progress.contains(node.name()) {
+                affected.add(1, &[change.uncertain()]);
+            } else {
+                affected.add(1, &[change]);
+                drained.push(node);
+            }
             if !is_virtual(node, view) {
                 by_new_mode.entry(new).or_default().push(node);
             }

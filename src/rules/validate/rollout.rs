@@ -7,6 +7,7 @@ use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
     node_groups::{NodeGroup, NodeGroups},
+    undrained::UndrainedNodes,
     validation::Validation,
 };
 use crate::{
@@ -21,7 +22,9 @@ use crate::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
         },
         node_state::{self, refusal::remove_refused, waiting_nics},
-        rollout::{firmware_risks::FirmwareRisks, plan::AffectedNodes},
+        rollout::{
+            drain_request::allows_cancellation, firmware_risks::FirmwareRisks, plan::AffectedNodes,
+        },
     },
 };
 
@@ -148,7 +151,7 @@ impl<'a> Rollout<'a> {
         changes
     }
 
-    /// Adds a warning if a node drains or restarts.
+    /// Adds a warning if a node drains or restarts, or if its pods are harmed without a drain.
     pub(crate) fn report(&self, validation: &mut Validation) {
         let mut affected = AffectedNodes::default();
         let mut drained: Vec<&Node> = Vec::new();
@@ -158,6 +161,11 @@ impl<'a> Rollout<'a> {
         }
         let in_progress: HashSet<&str> = self.cluster.in_progress().collect();
         let mut risks = FirmwareRisks::default();
+        let mut undrained = UndrainedNodes::default();
+        let with_drains = DaemonSettings {
+            disables_drain: false,
+            ..self.settings
+        };
         for change in compared {
             let specs = change.specs(self.settings_before, self.settings);
             // A change that leaves the nodes alone adds no risk.
@@ -171,8 +179,18 @@ impl<'a> Rollout<'a> {
                 if nodes.is_empty() {
                     continue;
                 }
-                let changes =
-                    change.changes(&specs, self.settings_before, self.settings, is_in_progress);
+                let mut changes =
+                    change.changes(&specs, self.settings_before, with_drains, is_in_progress);
+                if is_in_progress && allows_cancellation(self.settings) {
+                    change.doubt_drains(&specs.1, self.settings, &mut changes);
+                }
+                if change.has_vfs() {
+                    undrained.add(nodes.len(), &specs, &changes, self.settings);
+                }
+                let changes: Vec<_> = changes
+                    .into_iter()
+                    .map(|it| it.with_settings(self.settings))
+                    .collect();
                 affected.add(nodes.len(), &changes);
                 if matches!(
                     certain_effect(&changes),
@@ -188,6 +206,7 @@ impl<'a> Rollout<'a> {
         }
         validation.warn_about_risks(&risks);
         validation.warn_about_nodes(&affected);
+        undrained.warn(validation);
     }
 }
 
@@ -223,6 +242,42 @@ impl GroupChange<'_> {
             node_state::nic_settings(nics, &policies, settings)
         };
         (spec(self.old, settings_before), spec(self.new, settings))
+    }
+
+    fn has_vfs(&self) -> bool {
+        let nics = self.group.nics.unwrap_or_default();
+        nics.iter().any(|nic| nic.num_vfs > 0)
+    }
+
+    /// Marks the drains that come only if the nodes have applied their stored spec. A node in
+    /// progress can still wait for its drain, and the operator then cancels that request.
+    fn doubt_drains(
+        &self,
+        after: &SriovNetworkNodeStateSpec,
+        settings: DaemonSettings,
+        changes: &mut [NodeChange],
+    ) {
+        let nics = self.group.nics.unwrap_or_default();
+        let mut reported =
+            ReportedNode::assumed(nics, after.interfaces.as_deref().unwrap_or_default());
+        reported.is_synced = false;
+        let unavoidable = certain_effect(&predict_changes(&RolloutView {
+            reported: &reported,
+            before: after,
+            after,
+            is_spec_changed: false,
+            settings_before: settings,
+            settings,
+        }));
+        for change in changes {
+            let is_drain = matches!(change.effect, NodeEffect::Drain | NodeEffect::Restart);
+            if is_drain && change.is_certain && change.effect > unavoidable {
+                change.is_certain = false;
+                change
+                    .text
+                    .push_str(", if the node has applied the last change");
+            }
+        }
     }
 
     fn changes(

@@ -1,19 +1,22 @@
 //! Reverts of a wrong edit, with config daemons that never withdraw a request.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::harness::{Rollout, WORKER};
+use super::harness::{Rollout, WORKER, policy};
 use crate::support::{
-    NAMESPACE,
+    NAMESPACE, cli,
     config_daemons::{COMPLETE, CURRENT, DESIRED, DRAIN, DaemonBehavior, IDLE, annotation},
-    kinds::{DAEMON_SET, NODE_STATE, POD, POLICY, text},
+    kinds::{DAEMON_SET, NODE_STATE, POD, POLICY, POOL, text},
     scene::PATIENCE,
     wait::eventually,
 };
 
 const COUNT: usize = 20;
 const DAEMON: &str = "sriov-network-config-daemon";
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const DOUBT: &str = "sriovnetwork.openshift.io/drain-doubt";
 
 fn names() -> impl Iterator<Item = String> {
@@ -45,8 +48,7 @@ impl Rollout {
             let mut daemon = pod(NAMESPACE, DAEMON, &node, &json!({}));
             daemon["metadata"]["ownerReferences"] = json!([owner]);
             admin.create(&daemon).await?;
-            let vf = json!({ "openshift.io/fast": "1" });
-            admin.create(&pod("default", "user", &node, &vf)).await?;
+            rollout.create_user_pod(&node).await?;
         }
         rollout.until_ready().await?;
         Ok(rollout)
@@ -59,6 +61,71 @@ impl Rollout {
             count += usize::from(self.admin.get(POD, &key).await?.is_some());
         }
         Ok(count)
+    }
+
+    /// Returns the nodes whose pod with a VF is gone.
+    async fn nodes_without_pod(&self) -> Result<BTreeSet<String>> {
+        let mut nodes = BTreeSet::new();
+        for node in names() {
+            if self
+                .admin
+                .get(POD, &format!("default/user-{node}"))
+                .await?
+                .is_none()
+            {
+                nodes.insert(node);
+            }
+        }
+        Ok(nodes)
+    }
+
+    async fn create_user_pod(&self, node: &str) -> Result<()> {
+        let vf = json!({ "openshift.io/fast": "1" });
+        self.admin
+            .create(&pod("default", "user", node, &vf))
+            .await
+            .map(drop)
+    }
+
+    async fn set_limit(&self, max_unavailable: usize) -> Result<()> {
+        let patch = json!({ "spec": { "maxUnavailable": max_unavailable } });
+        self.admin.merge(POOL, "workers", &patch).await.map(drop)
+    }
+
+    fn set_behavior(&mut self, behavior: DaemonBehavior) {
+        for node in names() {
+            self.daemons.set_behavior(&node, behavior);
+        }
+    }
+
+    async fn run_command(&self, arguments: &[&str]) -> Result<String> {
+        let kubeconfig = self.scene.cluster.admin_kubeconfig();
+        cli::run(&kubeconfig, arguments).await?.succeeded()
+    }
+
+    /// Applies a mistake, until one node has it and runs a new pod, the next node is drained, and
+    /// all others wait.
+    async fn roll_out_to_two_nodes(&mut self, mistake: &Value) -> Result<()> {
+        self.set_limit(0).await?;
+        let mut wrong = policy(4);
+        json_patch::merge(&mut wrong["spec"], mistake);
+        let metadata = json!({ "annotations": { LAST_APPLIED: wrong.to_string() } });
+        let patch = json!({ "metadata": metadata, "spec": mistake });
+        self.admin.merge(POLICY, "fast", &patch).await?;
+        self.until_states(COUNT, |state| annotation(state, DESIRED) != IDLE)
+            .await?;
+        self.set_limit(1).await?;
+        self.until_states(1, |state| annotation(state, DESIRED) == IDLE)
+            .await?;
+        let changed = eventually(PATIENCE, "the second drain", async || {
+            let states = self.admin.list(NODE_STATE).await?;
+            let (changed, asking): (Vec<_>, Vec<_>) = states
+                .iter()
+                .partition(|it| annotation(it, DESIRED) == IDLE);
+            ensure!(asking.iter().any(|it| annotation(it, CURRENT) == COMPLETE));
+            Ok(text(changed[0], "/metadata/name").to_owned())
+        });
+        self.create_user_pod(&changed.await?).await
     }
 
     async fn set_daemon_finalizers(&self, finalizers: &[&str]) -> Result<()> {
@@ -90,10 +157,7 @@ impl Rollout {
 async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_changes() -> Result<()>
 {
     let mut rollout = Rollout::with_pods().await?;
-    for node in names() {
-        let slow = DaemonBehavior::HangWith(0);
-        rollout.daemons.set_behavior(&node, slow);
-    }
+    rollout.set_behavior(DaemonBehavior::HangWith(0));
     rollout.select("typo").await?;
     let asks = |state: &Value| annotation(state, DESIRED) == DRAIN;
     rollout.until_states(COUNT, asks).await?;
@@ -103,10 +167,7 @@ async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_chan
     // The first node finishes while no leader knows of the revert.
     rollout.scene.operator.kill();
     rollout.select("").await?;
-    for node in names() {
-        let usual = DaemonBehavior::Configure;
-        rollout.daemons.set_behavior(&node, usual);
-    }
+    rollout.set_behavior(DaemonBehavior::Configure);
     let is_idle = |state: &Value| annotation(state, DESIRED) == IDLE;
     rollout.until_states(1, is_idle).await?;
     // With pods that end at once, all cancellations can begin and end between two looks.
@@ -128,9 +189,7 @@ async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_chan
 async fn an_ordinary_rollout_restarts_no_config_daemon_although_the_leader_changes() -> Result<()> {
     let mut rollout = Rollout::with_pods().await?;
     // The report confirms neither a reboot nor the removal of VFs.
-    for node in names() {
-        rollout.daemons.set_behavior(&node, DaemonBehavior::Reboot);
-    }
+    rollout.set_behavior(DaemonBehavior::Reboot);
     rollout.select("other").await?;
     let has_finished = |state: &Value| {
         text(state, "/status/syncStatus") == "Succeeded"
@@ -141,5 +200,56 @@ async fn an_ordinary_rollout_restarts_no_config_daemon_although_the_leader_chang
     rollout.until(&[0; COUNT]).await?;
     ensure!(rollout.count_pods("default", "user").await? == 0);
     ensure!(rollout.count_pods(NAMESPACE, DAEMON).await? == COUNT);
+    rollout.scene.was_allowed_everything()
+}
+
+/// Takes the steps of "Stop a bad rollout" in the manual.
+#[tokio::test]
+async fn the_plan_of_a_revert_names_exactly_the_nodes_that_lose_pods() -> Result<()> {
+    let mut rollout = Rollout::with_pods().await?;
+    let metadata = json!({ "name": "supported-nic-ids", "namespace": NAMESPACE });
+    let data = json!({ "Intel_XXV710": "8086 158b 154c" });
+    let nics =
+        json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data });
+    rollout.admin.create(&nics).await?;
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, policy(4).to_string())?;
+    let path = file.path().to_string_lossy();
+    for (mistake, behavior) in [
+        (json!({ "numVfs": 1 }), DaemonBehavior::Configure),
+        (json!({ "deviceType": "vfio-pci" }), DaemonBehavior::Reboot),
+    ] {
+        rollout.set_behavior(behavior);
+        rollout.roll_out_to_two_nodes(&mistake).await?;
+        rollout.run_command(&["rollout", "pause"]).await?;
+        let plan = rollout
+            .run_command(&["plan", "-f", &path, "-o", "json"])
+            .await?;
+        let plan: Value = serde_json::from_str(&plan)?;
+        let nodes_with = |test: fn(&Value) -> bool| -> BTreeSet<String> {
+            let nodes = plan["nodes"].as_array().into_iter().flatten();
+            nodes
+                .filter(|it| test(it))
+                .map(|it| text(it, "/name").to_owned())
+                .collect()
+        };
+        let drained =
+            nodes_with(|it| it["effect"] != "configure" || !it["possibleEffect"].is_null());
+        let canceled = nodes_with(|it| it["cancelsRequest"] == true);
+        ensure!(
+            (drained.len(), canceled.len()) == (2, COUNT - 2),
+            "{plan:#}"
+        );
+
+        let revert = json!({ "spec": { "numVfs": 4, "deviceType": null } });
+        rollout.admin.merge(POLICY, "fast", &revert).await?;
+        rollout.run_command(&["rollout", "resume"]).await?;
+        rollout.until_ready().await?;
+        let lost = rollout.nodes_without_pod().await?;
+        ensure!(lost == drained, "{lost:?} have lost pods: {plan:#}");
+        for node in &lost {
+            rollout.create_user_pod(node).await?;
+        }
+    }
     rollout.scene.was_allowed_everything()
 }

@@ -83,6 +83,7 @@ impl DiffCluster {
         if cluster.state.settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(&reader).await?;
         }
+        live::read_version(connected, &mut cluster.state).await;
         deletions.apply(&mut cluster.state)?;
         let mut checker = Checker::new(cluster.state).applying(apply);
         checker.accept_all(documents)?;

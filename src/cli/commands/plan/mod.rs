@@ -10,6 +10,7 @@ mod moved_vf_pods;
 mod nodes;
 mod protected_pods;
 mod report;
+mod requests;
 mod screen;
 #[cfg(test)]
 mod tests;

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde::Serialize;
 
+use super::requests::{cancellation, is_canceled, requested_change};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::fingerprint, time},
@@ -12,11 +13,10 @@ use crate::{
         cluster_state::ClusterState,
     },
     rules::{
-        drain::{DRAIN_REQUIRED, REBOOT_REQUIRED},
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
-                NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
+                NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, possible_effect,
                 predict_changes_on,
             },
             device_plugin::restart::PluginEffect,
@@ -101,6 +101,9 @@ pub(super) struct PlannedNode {
     pub(super) changes: Vec<NodeChange>,
     #[serde(skip_serializing_if = "Option::is_none")]
     device_plugin: Option<PluginEffect>,
+    /// True if the operator cancels the drain that the config daemon has requested.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    cancels_request: bool,
     /// The resources whose VFs move to another resource without a drain.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) moved_resources: BTreeSet<String>,
@@ -143,7 +146,11 @@ impl<'a> NodeEffects<'a> {
                 Some(self.planned(name, changes, Some(PluginEffect::Stop)))
             }
             NodeOutcome::Blocked { .. } => {
-                let cause = &node.hold.as_ref()?.text;
+                let hold = node.hold.as_ref()?;
+                if hold.reason == WaitReason::NoPolicy {
+                    return Some(self.planned(name, Vec::new(), None));
+                }
+                let cause = &hold.text;
                 let text = format!("the node keeps its settings: {cause}");
                 let failure = NodeChange::of_node(NodeEffect::Fail, text);
                 Some(self.planned(name, vec![failure], None))
@@ -157,7 +164,15 @@ impl<'a> NodeEffects<'a> {
         let empty = SriovNetworkNodeStateSpec::default();
         let stored = self.state.node_state_spec(name).unwrap_or(&empty);
         let was_enabled = stored.interfaces.as_ref().is_some_and(|it| !it.is_empty());
-        let mut changes = self.daemon_changes(name, stored, planned);
+        let cancels_request = is_canceled(self.state, name, planned, self.before.settings);
+        // A node that waits for its drain has not applied the stored spec.
+        let applied = if cancels_request && planned.is_restoration {
+            &plan.spec
+        } else {
+            stored
+        };
+        let mut changes = Vec::from_iter(cancels_request.then(cancellation));
+        changes.extend(self.daemon_changes(name, applied, planned, cancels_request));
         let earlier = self.before.after_deletions.get(name);
         if let Some(earlier) = earlier.filter(|it| certain_effect(it) > certain_effect(&changes)) {
             changes.splice(..0, earlier.iter().cloned());
@@ -172,15 +187,11 @@ impl<'a> NodeEffects<'a> {
         self.notes
             .extend(refusals.map(|text| format!("node {name}: {text}")));
 
-        let stored_state = self.state.node_state(name);
         let node = self.state.nodes.get(name);
         let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
-        // A move requests its own drain, so count only the request of the config daemon then.
-        let request = match node {
-            Some(node) if allocation.step.is_some() => node.daemon_request(),
-            _ => stored_state.and_then(|state| state.drain_request(node)),
-        };
-        changes.extend(request.and_then(|request| requested_change(request, &changes)));
+        if !cancels_request {
+            changes.extend(requested_change(self.state, name, &changes));
+        }
         let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;
         let mut plugin = if is_applied {
             PluginEffect::predict(was_enabled, plan.enabled)
@@ -199,8 +210,9 @@ impl<'a> NodeEffects<'a> {
         let mut node = self.planned(name, changes, plugin);
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {
-            node.moved_resources = moved_resources(stored, &plan.spec);
+            node.moved_resources = moved_resources(applied, &plan.spec);
         }
+        node.cancels_request = cancels_request;
         node
     }
 
@@ -233,12 +245,14 @@ impl<'a> NodeEffects<'a> {
     }
 
     /// Returns the changes that the config daemon makes, with their drains also if the config
-    /// disables drains.
+    /// disables drains. After a cancellation, a new config daemon finds the NICs as they are
+    /// reported, because the old one has only waited.
     fn daemon_changes(
         &self,
         name: &str,
         stored: &SriovNetworkNodeStateSpec,
         planned: &PlannedState,
+        cancels_request: bool,
     ) -> Vec<NodeChange> {
         let cluster = &self.state.cluster;
         let reported = self.state.reported(name);
@@ -257,10 +271,13 @@ impl<'a> NodeEffects<'a> {
         predict_changes_on(
             system,
             &RolloutView {
-                reported,
+                reported: &ReportedNode {
+                    is_synced: reported.is_synced && !cancels_request,
+                    ..reported.clone()
+                },
                 before: stored,
                 after: &planned.plan.spec,
-                is_spec_changed: planned.next == NextChange::Spec,
+                is_spec_changed: planned.next == NextChange::Spec && !cancels_request,
                 settings_before: self.before.settings,
                 settings: DaemonSettings {
                     disables_drain: false,
@@ -304,23 +321,11 @@ impl<'a> NodeEffects<'a> {
             possible_effect: possible_effect(&changes),
             changes,
             device_plugin,
+            cancels_request: false,
             moved_resources: BTreeSet::new(),
             disturbs_pods,
         }
     }
-}
-
-/// Returns the drain or reboot that the config daemon has requested, unless the changes explain it.
-fn requested_change(request: &str, changes: &[NodeChange]) -> Option<NodeChange> {
-    let (effect, text) = match request {
-        DRAIN_REQUIRED => (NodeEffect::Drain, "the config daemon has requested a drain"),
-        REBOOT_REQUIRED => (
-            NodeEffect::Restart,
-            "the config daemon has requested a reboot",
-        ),
-        _ => return None,
-    };
-    (certain_effect(changes) < effect).then(|| NodeChange::of_node(effect, text))
 }
 
 fn plugin_config(plan: &NodePlan) -> Option<String> {

@@ -119,6 +119,10 @@ async fn pods_of(
             return;
         };
         let pod = DrainedPod::new(pod, resources);
+        // The drain deletes a replica of the operator, or leaves it, if its budget is in the way.
+        if pod.has_operator_label && *pod.namespace == *reader.cluster.namespace {
+            return;
+        }
         let request = evictions.get(&*pod.node);
         let is_evicted = |view| request.is_some_and(|request| should_evict(view, *request));
         let has_daemon_set = pod.daemon_set.is_some();

@@ -17,7 +17,7 @@ use crate::{
     cli::snapshot::{
         cluster_state::ClusterState, input::Document, taken_names, workload::Workload,
     },
-    k8s::{apply::Kind, collection::Collection},
+    k8s::{apply::Kind, collection::Collection, connect::check_version},
     rules::{
         inject::Nad,
         render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
@@ -56,6 +56,7 @@ pub(crate) async fn read(
         }
     }
     state.plugin_volume = read_plugin_volume(cluster).await;
+    read_version(cluster, &mut state).await;
     Ok(state)
 }
 
@@ -90,6 +91,16 @@ pub(crate) async fn read_workload_networks(
                 state.ignored.push(note);
             }
         }
+    }
+}
+
+/// Reads the version of Kubernetes, which decides if a node can use the DRA driver. Without it, the
+/// last decision of the operator stays.
+pub(crate) async fn read_version(cluster: &ConnectedCluster, state: &mut ClusterState) {
+    if state.node_state_names().next().is_some() {
+        let mut installation = state.cluster.installation().clone();
+        installation.kubernetes_minor = check_version(&cluster.client).await.ok().flatten();
+        state.cluster.set_installation(installation);
     }
 }
 

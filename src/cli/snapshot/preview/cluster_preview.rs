@@ -1,5 +1,5 @@
 //! The one prediction that `plan`, `check` and `diff` print. It takes the steps of the controller
-//! of policies, and shows the result after the waits for everything that is missing.
+//! of policies, and shows the result after each wait that a time ends.
 //!
 //! ```text
 //! each node: placement, plan --> all nodes: room in the ConfigMaps
@@ -28,9 +28,12 @@ use crate::{
             refusal::refused_policies,
         },
         rollout::{
-            change::next::{ComparedNode, NextChange, SpecEffect},
+            change::{
+                next::{ComparedNode, NextChange, SpecEffect},
+                waits::find_wait_for_policy,
+            },
             hold::{
-                HoldDecision, NodeWait, RolloutInput, RolloutMember, decide_rollout,
+                HoldDecision, NodeWait, RolloutInput, RolloutMember, WaitReason, decide_rollout,
                 rollout_settings,
             },
             moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode},
@@ -77,6 +80,8 @@ pub(crate) enum NodeOutcome {
 pub(crate) struct PlannedState {
     pub(crate) plan: NodePlan,
     pub(crate) next: NextChange,
+    /// True if the node gets back the spec that it last applied.
+    pub(crate) is_restoration: bool,
     /// The change of the key of the node in the ConfigMaps of the device plugin.
     pub(crate) plugin_edit: Option<PluginEdit>,
     /// `None` without a node state.
@@ -97,6 +102,7 @@ struct NodeDraft<'a> {
     selected: Box<SelectedNode>,
     plan: NodePlan,
     plugin_edit: Option<PluginEdit>,
+    wait: Option<NodeWait>,
 }
 
 /// The input of the prediction.
@@ -123,8 +129,8 @@ impl ClusterPreview {
             let outcome = match predictor.placement(name) {
                 DaemonPlacement::Selected(selected) => {
                     let draft = predictor.draft(name, selected);
-                    // The key of a node with an invalid policy stays, so it frees no room.
-                    if draft.member.node.policy_hold.is_none() {
+                    // The key of a node with an invalid or missing policy stays, so it frees no room.
+                    if draft.member.node.policy_hold.is_none() && draft.wait.is_none() {
                         edits.extend(draft.plugin_edit.clone());
                     }
                     drafts.push(draft);
@@ -233,7 +239,18 @@ impl<'a> Predictor<'a> {
             selected,
             plan,
             plugin_edit,
+            wait: self.find_wait_for_policy(name),
         }
+    }
+
+    /// Returns the wait of a node whose settings are older than the installation. Only the operator
+    /// knows the installation, so its condition decides.
+    fn find_wait_for_policy(&self, name: &str) -> Option<NodeWait> {
+        let state = self.node_state(name);
+        if state.conditions.verdict.wait != Some(WaitReason::NoPolicy) {
+            return None;
+        }
+        find_wait_for_policy(&state.origin.selected_by, &self.state.cluster, &self.pools)
     }
 
     /// Finds the next change of a node. The preview has no hold yet, unless the node is blocked.
@@ -247,6 +264,7 @@ impl<'a> Predictor<'a> {
             selected,
             plan,
             plugin_edit,
+            wait,
         } = draft;
         let name = member.node.name;
         let stored = self.state.node_state(name);
@@ -263,7 +281,7 @@ impl<'a> Predictor<'a> {
             lack_of_room,
             can_be_held: true,
             mode: mode.as_ref().map(|choice| choice.mode),
-            wait: None,
+            wait: wait.as_ref(),
         };
         let next = compared.next_change();
         let wanted_move = compared.wanted_move();
@@ -285,6 +303,7 @@ impl<'a> Predictor<'a> {
             NodeOutcome::Planned(Box::new(PlannedState {
                 plan,
                 next,
+                is_restoration: member.content.is_restoration,
                 plugin_edit,
                 mode,
                 wanted_move,

@@ -92,7 +92,7 @@ impl NodeChange {
     }
 
     /// Returns the change with an effect that is possible but not certain.
-    pub(super) fn uncertain(self) -> Self {
+    pub(crate) fn uncertain(self) -> Self {
         Self {
             is_certain: false,
             ..self

@@ -60,7 +60,7 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) can_be_held: bool,
     /// The desired mode. `None` without a node state.
     pub(crate) mode: Option<AllocationMode>,
-    /// The wait for something that is missing. Previews pass `None`, to show the result after it.
+    /// The wait for something that is missing. Previews pass only one that no time ends.
     pub(crate) wait: Option<&'a NodeWait>,
 }
 

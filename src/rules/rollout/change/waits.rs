@@ -29,6 +29,9 @@ use crate::{
     settings::format_duration,
 };
 
+const POLICY: &str = "SriovNetworkNodePolicy";
+const POOL: &str = "SriovNetworkPoolConfig";
+
 /// The time without an edit after which one `kubectl apply` has ended.
 const EDITS_END_AFTER: Duration = Duration::from_secs(1);
 const LONGEST_WAIT_FOR_EDITS: Duration = Duration::from_secs(5);
@@ -62,6 +65,31 @@ impl Absence {
         };
         Self { wait, limit }
     }
+
+    fn without_policy(kind: &str, name: &str) -> Self {
+        let text = format!(
+            "{kind} {name} is missing since the installation, and no policy exists; the node keeps its \
+             settings until you apply a policy or delete its SriovNetworkNodeState, which drains a node \
+             with VFs"
+        );
+        Self::new(WaitReason::NoPolicy, text, None)
+    }
+}
+
+/// Returns the wait of a node that objects of an earlier installation have selected, unless a policy
+/// exists.
+pub(crate) fn find_wait_for_policy(
+    stored: &SelectedBy,
+    cluster: &Cluster,
+    pools: &[Pool],
+) -> Option<NodeWait> {
+    if cluster.has_any_policy() {
+        return None;
+    }
+    let policies = stored.policies.iter().map(|name| (POLICY, &**name));
+    let pools = stored.missing_pools(pools).map(|name| (POOL, name));
+    let (kind, name) = policies.chain(pools).max()?;
+    Some(Absence::without_policy(kind, name).wait)
 }
 
 /// The current objects with which [`SelectedBy`] is compared.
@@ -79,11 +107,11 @@ impl CurrentObjects<'_> {
         let mut absences = Vec::new();
         for name in &stored.policies {
             if !self.cluster.has_policy(name) {
-                absences.push(self.missing_object(stored, "SriovNetworkNodePolicy", name));
+                absences.push(self.missing_object(stored, POLICY, name));
             }
         }
         for name in stored.missing_pools(self.pools) {
-            absences.push(self.missing_object(stored, "SriovNetworkPoolConfig", name));
+            absences.push(self.missing_object(stored, POOL, name));
         }
         let delay = self.cluster.installation().missing_label_delay;
         if delay.is_zero() {
@@ -108,10 +136,7 @@ impl CurrentObjects<'_> {
             return Absence::new(WaitReason::ObjectMissing, text, Some(REPLACED_WITHIN));
         }
         if !self.cluster.has_any_policy() {
-            let text = format!(
-                "{text} since the installation, and no policy exists; the node keeps its settings until you apply a policy or delete its SriovNetworkNodeState, which drains a node with VFs"
-            );
-            return Absence::new(WaitReason::NoPolicy, text, None);
+            return Absence::without_policy(kind, name);
         }
         let delay = self.cluster.installation().missing_label_delay;
         Absence::new(

@@ -76,7 +76,12 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
                 "12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)",
             ][..],
         ),
-        (json!({"resourceName": "s"}), &[]),
+        (
+            json!({"resourceName": "s"}),
+            &[
+                "VFs move to another resource on 12 nodes without a drain, so delete the pods of r after the change",
+            ],
+        ),
         // The stored version selects the other nodes.
         (
             json!({"nodeSelector": {"rack": "a"}}),
@@ -101,7 +106,10 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
     });
     assert_eq!(
         warnings(&cluster, &json!({"numVfs": 16})),
-        ["3 nodes will reboot (ConnectX firmware: 8 -> 16 VFs)"]
+        [
+            "3 nodes will reboot (ConnectX firmware: 8 -> 16 VFs)",
+            "running pods can lose their VFs on 12 nodes, because spec.disableDrain of the SriovOperatorConfig is true"
+        ]
     );
 }
 
@@ -225,5 +233,35 @@ fn a_restart_of_the_config_daemon_compares_all_nodes() {
     assert!(
         restarts[0].starts_with("12 nodes will reboot"),
         "{restarts:?}"
+    );
+}
+
+#[test]
+fn a_drain_that_the_operator_can_cancel_is_not_certain() {
+    let mut cluster = cluster(2, |_| json!({}));
+    let interfaces = [reported_nic(&json!({"numVfs": 8}))];
+    let state = json!({"interfaces": interfaces, "syncStatus": "InProgress"});
+    cluster.insert_state("node-1", serde_json::from_value(state).unwrap());
+    let vfio = spec(&json!({"deviceType": "vfio-pci"}));
+    let revert = TestObject::update(ResourceKind::NodePolicy, "p", vfio, spec(&json!({})));
+    assert_eq!(
+        warnings_of(&cluster, &revert),
+        [
+            "1 node will be drained, 1 node may be drained (driver of VFs 0-7: vfio-pci -> netdevice, \
+          if the node has applied the last change)"
+        ]
+    );
+    // A new config daemon would request this drain again.
+    assert_eq!(
+        warnings(&cluster, &json!({"numVfs": 16})),
+        ["2 nodes will be drained one at a time"]
+    );
+
+    let mode = json!({"rdmaMode": "exclusive"});
+    let revert = TestObject::update(ResourceKind::PoolConfig, "pool", mode, json!({}));
+    let warning = &warnings_of(&cluster, &revert)[0];
+    assert!(
+        warning.starts_with("1 node will reboot, 1 node may reboot"),
+        "{warning}"
     );
 }

@@ -3,6 +3,7 @@
 mod firmware;
 mod pruning;
 mod recordings;
+mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -185,6 +186,17 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         });
         api.put("/api/v1/namespaces/apps/pods", pod);
     }
+    let cluster = ConnectedCluster::fake(&api);
+    let labels = json!({"app.kubernetes.io/name": "sriov-operator"});
+    let metadata = json!({"name": "operator", "namespace": cluster.namespace, "labels": labels});
+    let budget = json!({"metadata": metadata, "spec": {"selector": {"matchLabels": labels}}});
+    api.put("/apis/policy/v1/poddisruptionbudgets", budget);
+    let replica =
+        json!({"metadata": metadata, "spec": {"nodeName": "restarted", "containers": []}});
+    api.put(
+        &format!("/api/v1/namespaces/{}/pods", cluster.namespace),
+        replica,
+    );
     let evictions = BTreeMap::from([
         ("drained", DrainRequest::Drain),
         ("restarted", DrainRequest::Reboot),
@@ -196,7 +208,6 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
         )
     });
     let resources = BTreeMap::from(resources);
-    let cluster = ConnectedCluster::fake(&api);
     let reader = FactReader::new(&cluster);
     let found = protected_pods::find(&reader, &evictions, &resources).await;
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();
@@ -209,7 +220,7 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     assert_eq!(none, []);
     assert_eq!(
         api.requests("").len(),
-        2,
+        3,
         "without a drain, nothing is read"
     );
 }
