@@ -21,7 +21,11 @@ impl DrainController {
     pub(super) fn expects_reboot(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
         let settings = self.cluster.read(Cluster::daemon_settings);
         let has_work = state.is_in_progress || has_drain_request(node.daemon_request());
-        has_work && state.details.pending_reboot.is_expected(settings)
+        // The drain of a move does not wait for the request of the config daemon, and the operator
+        // cannot cancel it. So a possible reboot counts too.
+        let is_unasked =
+            node.allocation().step.is_some() && state.details.reboot_causes.is_possible(settings);
+        has_work && (is_unasked || state.details.pending_reboot.is_expected(settings))
     }
 
     pub(super) fn has_only_one_node(&self) -> bool {

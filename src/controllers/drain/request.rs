@@ -60,12 +60,14 @@ impl DrainController {
         self.evictions.lock().remove(name);
         let request = self.pending_request(name, node, state);
         let mut whole = None;
-        if request.is_doubtful() {
+        if request.is_doubtful() && request.kind() == DrainRequest::Reboot {
             let Some(read) = self.writer.read_state(name).await? else {
                 return Ok(ReconcileOutcome::Done);
             };
             whole = Some((reported_node(&read), read.spec));
-        } else if let Some(requeue) = self.new_leader.catch_up().await? {
+        } else if !request.is_doubtful()
+            && let Some(requeue) = self.new_leader.catch_up().await?
+        {
             return Ok(requeue);
         }
         let request = PendingRequest {
@@ -134,8 +136,8 @@ impl DrainController {
             }
             RequestWait::Comparison => ReconcileOutcome::RequeueAfter(COMPARISON_CHECK),
             RequestWait::NewSpec => {
-                let note = "the policies have changed, so the drain waits until the node state has \
-                            the new settings; see: sriov-operator status";
+                let note = "the policies have changed, so the drain waits until the config daemon \
+                            has read the new settings; see: sriov-operator status";
                 hold_for(Reason::DrainWaiting, note);
                 ReconcileOutcome::RequeueAfter(OUTDATED_CHECK)
             }

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::support::kinds::{CONFIG, POLICY};
-use crate::support::world::custom;
+use crate::support::world::{condition, custom};
 
 /// Starts an operator with these arguments. The config daemon runs on the nodes with the label
 /// `driver: ready`.
@@ -44,6 +44,21 @@ pub(super) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result
         }
     }
     Ok(())
+}
+
+/// Lets the config daemon answer its spec, so that the next spec makes no request doubtful.
+pub(super) async fn apply_spec(admin: &User, node: &str) -> Result<()> {
+    for sync_status in ["InProgress", "Succeeded"] {
+        report(admin, node, sync_status, &json!({})).await?;
+    }
+    eventually(PATIENCE, "a ready node state", async || {
+        let state = admin.must_get(NODE_STATE, node).await?;
+        let ready = condition(&state, "Ready")?;
+        let is_current = ready["observedGeneration"] == state["metadata"]["generation"];
+        ensure!(ready["status"] == "True" && is_current, "{ready}");
+        Ok(())
+    })
+    .await
 }
 
 /// Reports a PF with four VFs. `change` replaces fields of the PF.

@@ -29,6 +29,7 @@ pub(super) async fn starts(admin: &User, name: &str) -> Result<()> {
 async fn a_new_device_plugin_starts_during_a_pause_if_pods_can_use_the_vfs() -> Result<()> {
     let mut scene = configured(&["one"], &[]).await?;
     let admin = &scene.admin().clone();
+    apply_spec(admin, "one").await?;
     change_policy(admin, &json!({ "numVfs": 8 })).await?;
     has_spec(admin, "one", "/numVfs", &json!(8)).await?;
     scene.operator.stop().await?;

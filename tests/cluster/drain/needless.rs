@@ -18,6 +18,7 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     let admin = scene.admin();
     admin.create(&component_pod("old", "one", DAEMON)).await?;
     admin.create(&unkillable_pod("slow", "one")).await?;
+    apply_spec(admin, "one").await?;
     change_policy(admin, &json!({ "numVfs": 8 })).await?;
     has_spec(admin, "one", "/numVfs", &json!(8)).await?;
     let drains = async || {

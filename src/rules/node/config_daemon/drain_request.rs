@@ -124,7 +124,7 @@ mod tests {
     use super::*;
     use crate::{
         api::SriovNetworkNodeStateStatus,
-        rules::node::config_daemon::{find_drain_cause, is_request_certain},
+        rules::node::config_daemon::{find_drain_cause, is_reboot_certain},
     };
 
     /// Returns a node with one PF and two VFs, and its spec. The patches change the PF and its
@@ -186,24 +186,18 @@ mod tests {
     }
 
     #[test]
-    fn only_the_report_and_the_present_spec_make_a_request_certain() {
+    fn only_the_report_and_the_present_spec_make_a_reboot_certain() {
         let vfio = json!({"vfGroups": [{"vfRange": "0-1", "deviceType": "vfio-pci"}]});
-        let without_vfs = json!({"numVfs": 0, "Vfs": null});
-        for (status, settings, drain, reboot) in [
-            (json!({}), json!({}), false, false),
-            (json!({}), json!({"numVfs": 4}), true, false),
-            (without_vfs, json!({}), false, false),
+        for (status, settings, expected) in [
+            (json!({}), json!({}), false),
+            (json!({}), json!({"numVfs": 4}), false),
             // The report does not show the kernel arguments.
-            (json!({}), vfio, true, false),
-            (json!({"vendor": "15b3"}), json!({}), true, true),
-            // Another program can have created the VFs of a NIC that the spec lacks.
-            (json!({}), json!({"pciAddress": "other"}), false, false),
+            (json!({}), vfio, false),
+            (json!({"vendor": "15b3"}), json!({}), true),
         ] {
             let (reported, spec) = node(&status, &settings);
-            let found = [NodeEffect::Drain, NodeEffect::Restart].map(|requested| {
-                is_request_certain(&reported, &spec, DaemonSettings::default(), requested)
-            });
-            assert_eq!(found, [drain, reboot], "{status} {settings}");
+            let found = is_reboot_certain(&reported, &spec, DaemonSettings::default());
+            assert_eq!(found, expected, "{status} {settings}");
         }
     }
 

@@ -108,17 +108,16 @@ pub(crate) fn find_drain_cause(
     drain_request::find_cause(reported, spec, settings, predict_changes)
 }
 
-/// Returns true if the report and the spec alone show that a new config daemon would request a drain
-/// or a restart too. An earlier spec is no evidence, because the node may never have applied it.
-pub(crate) fn is_request_certain(
+/// Returns true if the report and the spec alone show that a new config daemon would request a
+/// reboot too. An earlier spec is no evidence, because the node may never have applied it.
+pub(crate) fn is_reboot_certain(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,
     settings: DaemonSettings,
-    requested: NodeEffect,
 ) -> bool {
     drain_request::remaining_changes(reported, spec, settings, predict_changes)
         .iter()
-        .any(|it| it.is_certain && (requested..NodeEffect::Fail).contains(&it.effect))
+        .any(|it| it.is_certain && it.effect == NodeEffect::Restart)
 }
 
 #[cfg(test)]

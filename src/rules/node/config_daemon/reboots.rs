@@ -75,6 +75,14 @@ impl RebootCauses {
         }
     }
 
+    /// Returns true if the config daemon may reboot the node for its spec.
+    pub(crate) fn is_possible(&self, settings: DaemonSettings) -> bool {
+        self.needs_firmware && !settings.disables_mellanox_plugin
+            || self.needs_iommu
+            || self.needs_offload
+            || self.rdma_step.is_some()
+    }
+
     /// Returns the steps that end a loop of reboots. The firmware comes first, because only its
     /// difference shows in the report.
     pub(crate) fn remedy(&self) -> String {

@@ -12,7 +12,7 @@ use crate::{
             DrainDenial, DrainRequest, REBOOT_REQUIRED, TimeLimit, protocol::has_drain_request,
         },
         model::{NodeSummary, daemon_settings::DaemonSettings},
-        node::config_daemon::{NodeEffect, ReportedNode, is_request_certain},
+        node::config_daemon::{ReportedNode, is_reboot_certain},
     },
 };
 
@@ -32,7 +32,7 @@ pub(crate) enum RequestWait {
     Uninstalled,
     /// A cancellation waits for the end of the old config daemon.
     Canceling,
-    /// The report confirms a doubtful request, and the operator has yet to store that.
+    /// The report confirms a doubtful reboot, and the operator has yet to store that.
     Confirming,
     /// The Node has the request, but the node state lacks it.
     Incomplete,
@@ -58,7 +58,7 @@ pub(crate) struct PendingRequest<'a> {
     /// True if the spec or the settings of the config daemon are newer than the request, although
     /// the node state does not say so.
     pub(crate) is_outdated: bool,
-    /// The whole report and the spec. Only a doubtful request needs them.
+    /// The whole report and the spec. Only a doubtful request for a reboot needs them.
     pub(crate) evidence: Option<(&'a ReportedNode, &'a SriovNetworkNodeStateSpec)>,
 }
 
@@ -143,19 +143,17 @@ impl PendingRequest<'_> {
             && self.node.allocation().step.is_none()
     }
 
-    /// Returns true if a new config daemon would make the same request.
+    /// Returns true if a new config daemon would request a reboot too. No report confirms a smaller
+    /// request, because it does not show each cause of a reboot, such as the kernel arguments. A
+    /// slow config daemon would raise its request only after the drain, and reboot with the pods.
     fn is_confirmed(&self) -> bool {
-        let requested = match self.kind() {
-            DrainRequest::Drain => NodeEffect::Drain,
-            DrainRequest::Reboot => NodeEffect::Restart,
-        };
-        // The report of a node that is down shows VFs that its boot removes.
-        !self.node.is_down
+        // The report of a node that is down can be older than its firmware.
+        self.kind() == DrainRequest::Reboot
+            && !self.node.is_down
             && !self.state.lacks_request(self.node)
-            && self.evidence.is_some_and(|(reported, spec)| {
-                let reported = reported.clone().without_unbound_vfs();
-                is_request_certain(&reported, spec, self.settings, requested)
-            })
+            && self
+                .evidence
+                .is_some_and(|(reported, spec)| is_reboot_certain(reported, spec, self.settings))
     }
 }
 

@@ -150,3 +150,18 @@ fn a_doubtful_request_is_canceled_only_where_a_restart_is_known_to_be_safe() {
         assert_eq!(case.decide(), Begin);
     }
 }
+
+#[test]
+fn the_report_confirms_only_a_doubtful_reboot() {
+    let mellanox = json!({"vendor": "15b3"});
+    for (request, pf, expected) in [
+        (DRAIN_REQUIRED, json!({"numVfs": 1}), Cancel),
+        (DRAIN_REQUIRED, mellanox.clone(), Cancel),
+        (REBOOT_REQUIRED, json!({"numVfs": 1}), Cancel),
+        (REBOOT_REQUIRED, mellanox, Wait(RequestWait::Confirming)),
+    ] {
+        let mut case = Case::with_state(json!({DRAIN_DOUBT: "true", DESIRED_STATE: request}));
+        case.pf = Some(pf.clone());
+        assert_eq!(case.decide(), expected, "{request} {pf}");
+    }
+}

@@ -8,8 +8,8 @@ use crate::rules::rollout::{
     status::NodeHold,
 };
 
-/// The time in which config daemon 1.5 can withdraw its request after a new spec. It does not
-/// report which spec it has read. Newer config daemons keep their request.
+/// The time in which a config daemon usually corrects its request after a new spec, and in which
+/// version 1.5 withdraws it. No config daemon reports which spec it has read.
 pub(super) const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
 
 /// The facts about one node.
