@@ -10,6 +10,7 @@ use super::{
     cluster::in_virtual_time,
     installation,
     intent::{Intent, NodeChoice},
+    nic::NicGlitch,
     objects::{
         CONFIG_DAEMON, CURRENT_STATE, DRAIN_COMPLETE, DRAIN_REQUIRED, NODE_REQUEST, NODES,
         ObjectFields, PODS, STATES, annotation_patch, is_workload,
@@ -314,5 +315,57 @@ fn the_deletion_of_a_kept_node_state_ends_the_wait_for_a_policy() {
         assert_eq!(wanted_vfs(&world, server), 0);
         let is_reported = || world.state(server)["status"]["interfaces"].is_array();
         wait_for(&world, "the report for the next policy", is_reported).await;
+    });
+}
+
+fn set_unbound(server: &Server, is_unbound: bool) {
+    let glitch = is_unbound.then_some(NicGlitch::VfWithoutDriver);
+    server.change_host(|truth| truth.nics[0].glitch = glitch);
+}
+
+#[test]
+fn a_vf_that_has_its_driver_again_costs_no_pod_however_often_that_happens() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |intent| add_pool(intent, 1)).await;
+        let server = &world.servers[0];
+        let before = workload(&world, server);
+        for _ in 0..2 {
+            let daemon = daemons(&world);
+            set_limit(&world, 0);
+            set_unbound(server, true);
+            let waits = || world.state(server).reason("Phase") == "WaitingForDrain";
+            wait_for(&world, "the request", waits).await;
+            sleep(minutes(2)).await;
+            assert_eq!(daemons(&world), daemon, "the drain could not begin yet");
+            set_unbound(server, false);
+            set_limit(&world, 1);
+            wait_until_settled(&world).await;
+            assert_eq!(workload(&world, server), before);
+        }
+    });
+}
+
+#[test]
+fn a_vf_that_stays_without_a_driver_gets_its_drain_after_one_restart() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let old = daemons(&world);
+        set_unbound(server, true);
+        wait_for(&world, "the drain", || is_drained(&world, server)).await;
+        let new = daemons(&world);
+        assert_ne!(new, old);
+
+        // The config daemon reports success, but the VF loses its driver again each time.
+        for _ in 0..3 {
+            wait_for(&world, "the change", || {
+                server.truth().nics[0].glitch.is_none()
+            })
+            .await;
+            set_unbound(server, true);
+            wait_for(&world, "the uncordon", || is_idle(&world, server)).await;
+            wait_for(&world, "the next drain", || is_drained(&world, server)).await;
+            assert_eq!(daemons(&world), new);
+        }
     });
 }

@@ -9,8 +9,9 @@
 //! drain whose NICs have matched the spec for minutes -+-> record the pod -> delete it -> wait -> reset
 //! ```
 //!
-//! The write of a spec marks a request as doubtful, and the reset removes the mark. So the operator
-//! cancels a request at most once for each spec.
+//! The write of a spec marks a request as doubtful, and the reset removes the mark. The reset also
+//! records the generation. So between two successes, the operator cancels a request at most once for
+//! each spec.
 
 use std::{sync::Arc, time::Duration};
 
@@ -28,7 +29,7 @@ use crate::{
     k8s::{call::found, pod::why_not_running},
     rules::{
         drain::{
-            DRAIN_CANCELED, DRAIN_COMPLETE, DRAIN_REQUIRED,
+            DRAIN_COMPLETE, DRAIN_REQUIRED,
             protocol::{has_drain_request, is_draining_or_drained},
         },
         model::{Cluster, NodeSummary},
@@ -64,9 +65,14 @@ impl DrainController {
             return self.check_begun_drain(name, &node, &state).await;
         }
         self.histories.lock().remove(name);
-        // A later request has another cause than the specs that made the doubt.
-        if state.has_doubt() && !has_any_request(&node, &state) && self.has_applied(name, &state) {
+        if has_any_request(&node, &state) || !self.has_applied(name, &state) {
+            return Ok(None);
+        }
+        // A later request has another cause, unless a VF has stayed without its driver.
+        if state.has_doubt() {
             self.writer.end_doubt(name, &state).await?;
+        } else if state.has_canceled_request() && !state.details.has_only_unbound_vfs {
+            self.writer.forget_cancellation(name, &state).await?;
         }
         Ok(None)
     }
@@ -227,10 +233,10 @@ impl DrainController {
         read: &SriovNetworkNodeState,
         history: DrainHistory,
     ) -> Result<(), Error> {
-        let reported = reported_node(read);
+        // The report does not show that a VF has its driver again.
+        let reported = reported_node(read).without_unbound_vfs();
         let settings = self.cluster.read(Cluster::daemon_settings);
         let is_drained = state.drain_progress() == Some(DRAIN_COMPLETE);
-        let generation = read.metadata.generation.unwrap_or_default().to_string();
         let may_end = match find_drain_cause(&reported, &read.spec, settings) {
             DrainCause::Present => false,
             // A restart must not interrupt slow hardware.
@@ -239,9 +245,7 @@ impl DrainController {
             }
             // If the config daemon has repeated a canceled request, it knows a cause that the node
             // state does not show.
-            DrainCause::Gone => {
-                is_drained || read.annotations().get(DRAIN_CANCELED) != Some(&generation)
-            }
+            DrainCause::Gone => is_drained || !state.has_canceled_generation(),
         };
         if !may_end || read.metadata.generation != state.generation {
             return Ok(());

@@ -201,8 +201,7 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations =
-            json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_CANCELED: null, DRAIN_DOUBT: null });
+        let annotations = json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_DOUBT: null });
         self.patch_state(name, state, annotations).await
     }
 
@@ -257,6 +256,17 @@ impl DrainWriter {
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
         self.patch_state(name, state, json!({ DRAIN_DOUBT: null }))
+            .await
+    }
+
+    /// Removes the record of the last cancellation, so that the operator can cancel another request
+    /// for the same spec.
+    pub(crate) async fn forget_cancellation(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<(), Error> {
+        self.patch_state(name, state, json!({ DRAIN_CANCELED: null }))
             .await
     }
 

@@ -22,6 +22,7 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     change_policy(admin, &json!({ "numVfs": 8 })).await?;
     has_spec(admin, "one", "/numVfs", &json!(8)).await?;
     let drains = async || {
+        report(admin, "one", "InProgress", &json!({})).await?;
         set_drain_request(admin, "one", DRAIN).await?;
         wait_for_drain_state(admin, "one", DRAINING, true).await?;
         throughout(A_WHILE, "the drain to last", async || {

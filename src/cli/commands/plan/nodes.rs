@@ -16,7 +16,7 @@ use crate::{
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
-                NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, possible_effect,
+                NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
                 predict_changes_on,
             },
             device_plugin::restart::PluginEffect,
@@ -171,7 +171,11 @@ impl<'a> NodeEffects<'a> {
         } else {
             stored
         };
-        let mut changes = Vec::from_iter(cancels_request.then(cancellation));
+        let mut changes = if cancels_request {
+            cancellation(self.state, name)
+        } else {
+            Vec::new()
+        };
         changes.extend(self.daemon_changes(name, applied, planned, cancels_request));
         let earlier = self.before.after_deletions.get(name);
         if let Some(earlier) = earlier.filter(|it| certain_effect(it) > certain_effect(&changes)) {
@@ -268,13 +272,15 @@ impl<'a> NodeEffects<'a> {
             .get(name)
             .map(|node| node.operating_system)
             .unwrap_or_default();
+        let mut reported = reported.clone();
+        if cancels_request {
+            reported.is_synced = false;
+            reported = reported.without_unbound_vfs();
+        }
         predict_changes_on(
             system,
             &RolloutView {
-                reported: &ReportedNode {
-                    is_synced: reported.is_synced && !cancels_request,
-                    ..reported.clone()
-                },
+                reported: &reported,
                 before: stored,
                 after: &planned.plan.spec,
                 is_spec_changed: planned.next == NextChange::Spec && !cancels_request,

@@ -51,9 +51,15 @@ pub(super) fn is_canceled(
     }
 }
 
-/// Returns the row of a canceled request.
-pub(super) fn cancellation() -> NodeChange {
-    NodeChange::of_node(NodeEffect::Configure, CANCELED)
+/// Returns the rows of a canceled request.
+pub(super) fn cancellation(cluster: &ClusterState, name: &str) -> Vec<NodeChange> {
+    let mut changes = vec![NodeChange::of_node(NodeEffect::Configure, CANCELED)];
+    let pfs = cluster.reported(name).into_iter().flat_map(|it| &it.pfs);
+    if pfs.flat_map(|pf| &pf.vfs).any(|vfs| vfs.driver.is_empty()) {
+        let text = "if a VF still lacks its driver";
+        changes.push(NodeChange::of_node(NodeEffect::Drain, text).uncertain());
+    }
+    changes
 }
 
 /// Returns the drain or reboot that the config daemon has requested, unless the changes explain it.

@@ -96,6 +96,9 @@ pub(crate) fn decide_request(
         wait
     } else if let Err(denial) = find_place() {
         RequestWait::Pool(denial)
+    } else if request.is_only_for_unbound_vfs() {
+        // This comes last, so that the VFs have as much time as possible to get their drivers back.
+        return RequestDecision::Cancel;
     } else {
         return RequestDecision::Begin;
     };
@@ -130,6 +133,15 @@ impl PendingRequest<'_> {
     pub(crate) fn is_doubtful(&self) -> bool {
         (self.state.has_doubt() || self.is_outdated)
             && self.state.canceled_daemon().is_none()
+            && self.can_cancel()
+    }
+
+    /// Returns true if the only visible cause of the request is a VF without a driver, and no new
+    /// config daemon has confirmed it. The config daemon does not report the return of a driver.
+    fn is_only_for_unbound_vfs(&self) -> bool {
+        self.kind() == DrainRequest::Drain
+            && self.state.details.has_only_unbound_vfs
+            && !self.state.has_canceled_generation()
             && self.can_cancel()
     }
 

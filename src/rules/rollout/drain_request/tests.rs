@@ -7,7 +7,10 @@ use super::{
 use crate::{
     api::SriovNetworkNodeStateStatus,
     rules::{
-        drain::{DESIRED_STATE, DRAIN_DOUBT, DRAIN_REQUIRED, EXTERNAL_DRAINER, IDLE, STATE},
+        drain::{
+            DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_REQUIRED, EXTERNAL_DRAINER, IDLE,
+            STATE,
+        },
         model::allocation::ALLOCATION_MOVE,
         rollout::stored::KEEP_UNTIL,
     },
@@ -163,5 +166,30 @@ fn the_report_confirms_only_a_doubtful_reboot() {
         let mut case = Case::with_state(json!({DRAIN_DOUBT: "true", DESIRED_STATE: request}));
         case.pf = Some(pf.clone());
         assert_eq!(case.decide(), expected, "{request} {pf}");
+    }
+}
+
+#[test]
+fn a_request_for_an_unbound_vf_is_canceled_once_when_its_drain_could_begin() {
+    let unbound = |annotations, num_vfs| Case {
+        pf: Some(json!({"numVfs": num_vfs, "Vfs": [{"vfID": 0, "pciAddress": "v"}]})),
+        ..Case::with_state(annotations)
+    };
+    for (case, expected) in [
+        (unbound(json!({}), 2), Cancel),
+        (unbound(json!({}), 1), Begin),
+        (
+            paused(unbound(json!({}), 2)),
+            Wait(RequestWait::Held(pause())),
+        ),
+        (
+            in_full_pool(unbound(json!({}), 2)),
+            Wait(RequestWait::Pool(full())),
+        ),
+        (unbound(json!({DRAIN_CANCELED: "1"}), 2), Cancel),
+        (unbound(json!({DRAIN_CANCELED: "2"}), 2), Begin),
+        (unbound(json!({DESIRED_STATE: REBOOT_REQUIRED}), 2), Begin),
+    ] {
+        assert_eq!(case.decide(), expected);
     }
 }

@@ -5,8 +5,8 @@ use jiff::Timestamp;
 use crate::{
     base::{names::MAX_SUBDOMAIN, text::shorten},
     rules::drain::{
-        CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_STARTED,
-        EXTERNAL_DRAINER, IDLE,
+        CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL,
+        DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
     },
 };
 
@@ -26,6 +26,7 @@ pub(super) struct DrainAnnotations {
     pub(super) given_up_at: Option<Timestamp>,
     pub(super) left_pool: Option<Box<str>>,
     pub(super) doubt: Option<Box<str>>,
+    pub(super) canceled_generation: Option<i64>,
 }
 
 impl DrainAnnotations {
@@ -42,6 +43,7 @@ impl DrainAnnotations {
             started_at: time(DRAIN_STARTED),
             given_up_at: time(DRAIN_GIVEN_UP),
             left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_SUBDOMAIN).into()),
+            canceled_generation: annotation(DRAIN_CANCELED).and_then(|it| it.parse().ok()),
             doubt: annotation(DRAIN_DOUBT).map(|doubt| shorten(doubt, MAX_REQUEST_BYTES).into()),
         }
     }

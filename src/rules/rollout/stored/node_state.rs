@@ -256,6 +256,16 @@ impl NodeStateSummary {
         doubt.filter(|doubt| *doubt != DOUBTFUL)
     }
 
+    /// Returns true if the operator has canceled a request since the last success.
+    pub(crate) fn has_canceled_request(&self) -> bool {
+        self.drain.canceled_generation.is_some()
+    }
+
+    /// Returns true if that request was for the present spec.
+    pub(crate) fn has_canceled_generation(&self) -> bool {
+        self.has_canceled_request() && self.drain.canceled_generation == self.generation
+    }
+
     /// Returns the time when the operator began to drain the node.
     pub fn drain_started(&self) -> Option<Timestamp> {
         self.drain.started_at

@@ -33,6 +33,8 @@ pub(crate) struct NodeDetails {
     pub(crate) report_id: u64,
     /// The settings that the NICs lack.
     pub(crate) differences: Option<Box<str>>,
+    /// True if VFs lack their drivers, and the node has all other settings.
+    pub(crate) has_only_unbound_vfs: bool,
     /// The names of the NICs that have no link.
     pub(crate) without_link: Option<Box<str>>,
     /// The names of the InfiniBand NICs whose VFs lack GUIDs.
@@ -101,6 +103,7 @@ impl ReportedStatus {
         let reported = reported.map(ReportedNode::without_unbound_vfs);
         let is_compared = reported.as_ref().is_some_and(|it| !it.pfs.is_empty());
         let difference = reported.and_then(|reported| first_difference(&reported, spec));
+        details.has_only_unbound_vfs = details.differences.is_some() && difference.is_none();
         (self.report(is_compared, difference), details)
     }
 
