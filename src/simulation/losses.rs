@@ -179,3 +179,36 @@ fn a_canary_that_loses_vfs_of_another_resource_fails() {
         assert_eq!(wanted_vfs(&world, other), 4);
     });
 }
+
+#[test]
+fn a_server_that_is_switched_off_does_not_stop_the_trials_of_its_pool() {
+    in_virtual_time(async {
+        let world = ready_cluster(2, |intent| {
+            add_second_policy(intent);
+            intent.policies.get_mut(&1).unwrap().nodes = NodeChoice::Node("n1".to_owned());
+        })
+        .await;
+        let (healthy, off) = (&world.servers[0], &world.servers[1]);
+        sleep(minutes(10)).await;
+        off.cut_power();
+        off.change(|truth| truth.is_unplugged = true);
+        for number in [1, 0] {
+            sleep(minutes(2)).await;
+            act(&world, "request more VFs", |_, intent| {
+                intent.policies.get_mut(&number).unwrap().settings.num_vfs = 6;
+            });
+        }
+        let has_changed = || healthy.truth().nics[0].num_vfs() == 6;
+        wait_for(&world, "the healthy node", has_changed).await;
+        assert!(has_message(
+            &world.state(off),
+            "Progressing",
+            "the node is down"
+        ));
+        off.change(|truth| truth.is_unplugged = false);
+        wait_for(&world, "the other node", || {
+            off.truth().nics[1].num_vfs() == 6
+        })
+        .await;
+    });
+}

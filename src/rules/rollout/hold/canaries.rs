@@ -18,6 +18,9 @@ use crate::{
     settings::format_duration,
 };
 
+const DOWN: &str = "the node is down (NotReady), so it cannot be a canary, and waits until it is back or the \
+                    canaries have proven the change";
+
 impl<'m, 'a> TrialPool<'m, 'a> {
     /// Releases or holds the nodes in `free`, which have a new spec that nothing else holds.
     pub(super) fn release(
@@ -41,6 +44,10 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             // The node may need the change to end its drain, and the canaries may need its share of
             // `maxUnavailable`.
             let is_exempt = member.node.is_draining_or_drained;
+            if !is_exempt && !unproven.is_empty() && is_down_before_trial(member, trials) {
+                decisions.nodes.insert(name, self.hold_while_down());
+                continue;
+            }
             let full = unproven.iter().find(|it| !self.has_place(name, it, trials));
             if !is_exempt && let Some(change) = full {
                 waiting.push((name, change.clone()));
@@ -99,6 +106,17 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             taken.extend(unfinished.iter().map(|member| member.node.name));
         }
         taken.len() < self.canary.nodes
+    }
+
+    fn hold_while_down(&self) -> HoldDecision {
+        let hold = Hold {
+            reason: HoldReason::WaitingForCanary,
+            text: DOWN.into(),
+        };
+        HoldDecision::Hold {
+            hold,
+            pool: self.name.map(Into::into),
+        }
     }
 
     /// Returns why the other nodes wait for a change.
@@ -200,6 +218,15 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             _ => member.passes_at(self.canary).filter(|at| *at > self.now),
         }
     }
+}
+
+/// Returns true if a node is down, and has no place as a canary yet. It would fail without having
+/// read the change, and stop its pool.
+fn is_down_before_trial(member: &RolloutMember<'_>, trials: &PoolTrials) -> bool {
+    // The operator stores a canary before it writes the mark.
+    let record = trials.canaries.get(member.node.name);
+    let awaits_mark = record.is_some_and(|it| it.changes.iter().any(|change| member.wants(change)));
+    member.is_down && !member.is_marked() && !awaits_mark
 }
 
 /// Returns true if a canary tests a version of the subject of a change.

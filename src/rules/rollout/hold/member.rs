@@ -40,6 +40,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) has_partial_drain: bool,
     /// True if the node runs no config daemon, or if its pool is missing.
     pub(crate) is_outside: bool,
+    /// True if the Node is not ready.
+    pub(crate) is_down: bool,
     /// True if the cluster autoscaler is about to delete the Node.
     pub(crate) is_leaving: bool,
 }

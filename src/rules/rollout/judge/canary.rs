@@ -31,6 +31,7 @@ impl NodeVerdict {
                 policy_hold: policies.find_node_hold(cluster, name, &state.nics),
                 ..self.without_holds(name, state)
             },
+            is_down: node.is_down,
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),
             origin: Arc::clone(&state.origin),

@@ -470,3 +470,32 @@ fn the_stored_format_stays_readable() {
     pool.want("a b c d", "x2 y1");
     assert_eq!(pool.decide(), "CanaryFailed abcd");
 }
+
+#[test]
+fn a_node_that_is_down_takes_no_place_and_waits_for_its_return_or_for_the_proof() {
+    let mut pool = TestPool::new();
+    pool.member("a").is_down = true;
+    pool.fail("a");
+    pool.want("a", "x2 y1");
+    assert_eq!(pool.decide(), "WaitingForCanary a");
+    assert!(pool.text.contains("the node is down"), "{}", pool.text);
+    pool.want("b", "x1 y2");
+    assert_eq!(pool.decide(), "WaitingForCanary a, canary b");
+    pool.decide_later();
+    pool.member("a").is_down = false;
+    assert_eq!(pool.decide(), "canary a");
+
+    let mut pool = TestPool::new();
+    pool.member("a").is_down = true;
+    pool.want("a b c d", "x2 y1");
+    assert_eq!(pool.decide(), "WaitingForCanary acd, canary b");
+    assert_eq!(pool.decide_later(), "release acd");
+}
+
+#[test]
+fn a_canary_that_is_down_still_gets_a_correction() {
+    let mut pool = TestPool::with_failed_canary();
+    pool.member("a").is_down = true;
+    pool.want("a b c d", "x3 y1");
+    assert_eq!(pool.decide(), "canary a, WaitingForCanary bcd");
+}
