@@ -9,6 +9,7 @@ use super::{
     cluster::in_virtual_time,
     installation,
     intent::{Intent, NodeChoice},
+    nic::NicGlitch,
     objects::{CANARY_SINCE, FEATURE_LABEL, NODES, ObjectFields, POLICIES, STATES},
     script::{
         ADMIN, LONG, POLICY, PROGRESS_TIMEOUT, assert_stays, has_message, is_degraded_by,
@@ -210,5 +211,57 @@ fn a_server_that_is_switched_off_does_not_stop_the_trials_of_its_pool() {
             off.truth().nics[1].num_vfs() == 6
         })
         .await;
+    });
+}
+
+#[test]
+fn the_death_of_all_cards_is_a_loss_that_a_user_can_accept() {
+    let set_cards = |server: &Server, glitch| {
+        server.cut_power();
+        server.change(|truth| truth.nics.iter_mut().for_each(|nic| nic.glitch = glitch));
+    };
+    for is_repaired in [true, false] {
+        in_virtual_time(async {
+            let world = ready_cluster(2, |_| {}).await;
+            let server = &world.servers[0];
+            set_cards(server, Some(NicGlitch::Missing));
+            wait_for(&world, "a failure", || world.state(server).is("Degraded")).await;
+            for part in [
+                "0 of its former 4 VFs of fast",
+                "NIC ens1 ",
+                "accept the loss",
+            ] {
+                assert!(
+                    has_message(&world.state(server), "Degraded", part),
+                    "{part}"
+                );
+            }
+            world.operator.stop();
+            assert_stays(&world, "the loss", || has_loss(&world, server)).await;
+            if is_repaired {
+                set_cards(server, None);
+            } else {
+                world.api.delete(STATES, &server.name);
+            }
+            sleep(LONG).await;
+            assert!(world.state(server).is("Ready") && policy(&world).is("Ready"));
+        });
+    }
+}
+
+#[test]
+fn an_edit_of_the_mtu_does_not_hide_a_dead_card() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |it| it.policies.get_mut(&0).unwrap().nic = None).await;
+        let server = &world.servers[0];
+        server.cut_power();
+        server.change(|truth| truth.nics[1].glitch = Some(NicGlitch::Missing));
+        wait_for(&world, "the loss", || has_loss(&world, server)).await;
+        act(&world, "raise the MTU", |_, intent| {
+            intent.policies.get_mut(&0).unwrap().settings.mtu = Some(9000);
+        });
+        sleep(minutes(10)).await;
+        assert_eq!(server.truth().nics[0].mtu, 9000);
+        assert!(has_loss(&world, server) && is_degraded_by(&world, server));
     });
 }

@@ -190,7 +190,7 @@ impl ComparedNode<'_> {
         if self.has_new_spec() {
             let next = ResourceNames::new(self.spec);
             let nics = ConfiguredNics::new(self.spec);
-            self.record_shrunk(&mut origin, &next, &nics);
+            self.record_shrunk(&mut origin, &nics);
             self.update_shrunk(&mut origin, &next, &nics);
             origin.replace(self.spec, self.versions(), self.is_applied());
             if let Some(stored) = self.stored
@@ -225,16 +225,14 @@ impl ComparedNode<'_> {
         self.with_selection(origin, installation, pools)
     }
 
-    /// Records the resources that the new spec reduces for a missing NIC, and forgets those that it
-    /// changes for a user.
-    fn record_shrunk(&self, origin: &mut SpecOrigin, next: &ResourceNames, nics: &ConfiguredNics) {
+    /// Records the resources that the new spec reduces for a missing NIC.
+    fn record_shrunk(&self, origin: &mut SpecOrigin, nics: &ConfiguredNics) {
         let Some(stored) = self.stored else {
             return;
         };
         let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
         for resource in stored.written.resources.iter() {
             let before = stored.written.resources.settings(resource);
-            let after = next.settings(resource);
             let own = || policies_of(resource, &policies);
             let is_edited = own().any(|policy| origin.versions.has_earlier_version(policy));
             let mut lost: Vec<_> = stored
@@ -247,9 +245,6 @@ impl ComparedNode<'_> {
                     is_edited && own().all(|policy| nic.is_omitted_by(&policy.spec().nic_selector));
                 !is_given_up && !nics.has_nic(resource, nic)
             });
-            if lost.is_empty() && after != before && is_edited {
-                origin.shrunk.remove(resource);
-            }
             for nic in lost {
                 origin
                     .shrunk

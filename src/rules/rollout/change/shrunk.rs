@@ -73,10 +73,6 @@ impl ShrunkResources {
         shrunk.selectors = selectors;
     }
 
-    pub(super) fn remove(&mut self, resource: &str) {
-        self.0.remove(resource);
-    }
-
     /// Forgets the resources that have their VFs or their NICs again, or for which a user has chosen
     /// other NICs.
     pub(super) fn update(

@@ -432,3 +432,14 @@ fn a_nic_that_returns_for_the_policy_of_another_resource_is_no_loss() {
     test.write(DaemonReport::Applied);
     assert_eq!(missing_nics(&test), [""; 0]);
 }
+
+#[test]
+fn an_edit_of_the_mtu_does_not_end_the_loss_of_a_nic() {
+    let mut test = node_without_second_nic();
+    test.write(DaemonReport::Applied);
+    let mut edited = two_nics(4);
+    edited["mtu"] = 9000.into();
+    test.policy("fast", &edited);
+    test.write(DaemonReport::Applied);
+    assert_eq!(missing_nics(&test), ["ens2"]);
+}

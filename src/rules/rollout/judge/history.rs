@@ -81,6 +81,11 @@ fn needs_other_spec(state: &NodeStateSummary) -> bool {
     !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
 }
 
+/// Returns true if the report is empty. For a canary, the change can be the cause.
+fn has_lost_all_nics(state: &NodeStateSummary) -> bool {
+    state.nics.is_empty() && state.written.canary.is_none()
+}
+
 fn awaits_daemon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     state.canceled_daemon().is_some() || state.lacks_request(node)
 }
@@ -184,13 +189,25 @@ impl NodeHistory {
 
         let short = short_resources(node, state, settings.prefix);
         let has_lost_vfs = self.lost_vfs.record(&before, &seen, node, state);
-        let activity = match self.find_activity(node, state, &report, &short, now) {
+        let mut view = OfferView {
+            node,
+            state,
+            report: &report,
+            activity: self.find_activity(node, state, &report, &short, now),
+            prefix: settings.prefix,
+        };
+        view.activity = match view.activity {
+            // The spec stays, but the config daemon has finished, and the loss has its own limit.
+            NodePhase::Differing if has_lost_all_nics(state) && self.offers.has_loss(view) => {
+                NodePhase::Incomplete
+            }
             NodePhase::WaitingForDrain if has_lost_vfs && state.conditions.verdict.is_held() => {
                 NodePhase::VfsLost
             }
             NodePhase::WaitingForDrain if has_lost_vfs => NodePhase::WaitingWithoutVfs,
             activity => activity,
         };
+        let activity = view.activity;
         let awaits_offer = activity == NodePhase::Moving
             && seen.allocation.step == Some(MoveStep::Start)
             && report == DaemonReport::Applied
@@ -209,13 +226,6 @@ impl NodeHistory {
         self.activity = Some(activity);
         let phase = self.advance(activity, has_step, awaits_offer, settings.timeout, now);
 
-        let view = OfferView {
-            node,
-            state,
-            report: &report,
-            activity,
-            prefix: settings.prefix,
-        };
         let losses = self.offers.record(view, settings.timeout, now);
         // `Offering` has its own time limit, which begins again after each boot and each change.
         let shows_loss = view.is_resting() && activity != NodePhase::Offering;

@@ -128,6 +128,17 @@ impl OfferHistory {
         }
     }
 
+    /// Returns true if the node offers fewer VFs of a resource than it must.
+    pub(super) fn has_loss(&self, view: OfferView<'_>) -> bool {
+        let own = self
+            .record
+            .iter()
+            .filter(|record| record.node == view.node.identity);
+        let mut offers = own.flat_map(|record| &record.offers);
+        view.node.devices.is_some()
+            && offers.any(|it| view.offered(&it.resource) < view.expected(it))
+    }
+
     /// Records a version of the node, and returns its losses.
     pub(super) fn record(
         &mut self,

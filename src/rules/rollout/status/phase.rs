@@ -133,7 +133,7 @@ impl NodePhase {
                 "the NICs do not have the new settings yet",
             ),
             // The return of the NIC, or a spec without it after 5 minutes. `Progressing` names a
-            // hold of that spec.
+            // hold of that spec. After an empty report, the loss makes it `OfferLost`.
             Self::Incomplete => (
                 "Incomplete",
                 Open,
