@@ -15,7 +15,7 @@
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
 //! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
-//! | `script`, `timers`, `reverts`, `reboots`, `losses`, `large_pool` | scripted tests, with exact limits |
+//! | `script`, `timers`, `reverts`, `reboots`, `pools`, `losses`, `large_pool` | scripted tests, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -57,6 +57,7 @@ mod nic;
 mod objects;
 mod offers;
 mod operator;
+mod pools;
 mod random;
 mod reboots;
 mod recordings;

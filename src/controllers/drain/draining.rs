@@ -17,9 +17,7 @@ use crate::{
         drain::{DrainRequest, VfResources},
         model::{NodeSummary, drain_timeout::TimeoutAction},
         rollout::{
-            drain_request::{
-                RequestDecision, RequestObstacles, RequestWait, decide_request, is_before_cordon,
-            },
+            drain_request::{RequestDecision, RequestObstacles, decide_request, is_before_cordon},
             stored::NodeStateSummary,
         },
     },
@@ -38,13 +36,13 @@ impl DrainController {
         if is_before_cordon(node, state) {
             let (hold, outcome) = self.find_hold(name, node, state, request).await?;
             let pending = self.pending_request(name, node, state);
-            let decision = decide_request(&pending, RequestObstacles::default(), || Ok(()));
-            let may_go_on = matches!(
-                decision,
-                RequestDecision::Begin | RequestDecision::Wait(RequestWait::Uninstalled)
-            );
-            if hold.is_some() || !may_go_on {
-                // The request waits again, and the next reconcile names the hold or cancels it.
+            let obstacles = RequestObstacles {
+                hold,
+                ..RequestObstacles::default()
+            };
+            let confirm = || self.caches.budget(|budget| budget.confirm(name));
+            if decide_request(&pending, obstacles, confirm) != RequestDecision::Begin {
+                // The request waits again, and the next reconcile names the reason or cancels it.
                 self.writer.end_drain(name, node, state).await?;
                 return Ok(ReconcileOutcome::Done);
             }

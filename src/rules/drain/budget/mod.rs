@@ -227,7 +227,7 @@ impl DrainBudget {
             return Ok(());
         }
         let name = Arc::clone(name);
-        let decision = self.decide(&node.groups, given_up);
+        let decision = self.decide(node, given_up);
         if decision.is_ok() {
             self.waiting.remove(&name);
             self.change(&name, |node| node.is_granted = true);
@@ -235,6 +235,13 @@ impl DrainBudget {
             self.waiting.insert(name, given_up);
         }
         decision
+    }
+
+    /// Checks that a node whose drain has begun would still get its place. The pools can change
+    /// before the cordon.
+    pub(crate) fn confirm(&self, name: &str) -> Result<(), DrainDenial> {
+        let node = self.nodes.get(name).filter(|node| node.labels.is_some());
+        self.decide(node.ok_or(DrainDenial::NoNode)?, None)
     }
 
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
@@ -315,8 +322,9 @@ impl DrainBudget {
         groups
     }
 
-    /// Decides whether one more node of these groups may drain.
-    fn decide(&self, groups: &[usize], given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+    /// Decides whether a node may drain beside the other nodes of its group.
+    fn decide(&self, node: &DrainNode, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+        let groups = &*node.groups;
         let [index] = groups else {
             let pools = groups.iter().filter_map(|index| self.pools.get(*index));
             let names = pools.map(|pool| Arc::clone(pool.name())).collect();
@@ -331,7 +339,8 @@ impl DrainBudget {
             return Err(DrainDenial::NoNode);
         };
         let limit = drain_limit(self.pools.get(*index), group.size)?;
-        if group.draining.len() + ahead < limit {
+        let own = usize::from(node.is_draining || node.is_granted);
+        if group.draining.len().saturating_sub(own) + ahead < limit {
             return Ok(());
         }
         let draining = group.draining.iter().take(LISTED_NAMES);
