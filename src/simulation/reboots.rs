@@ -1,5 +1,4 @@
-//! Scripted tests of reboots: all pods leave before one, and only those of the config daemon show a
-//! loop.
+//! Scripted tests of reboots: all pods leave before one.
 
 use std::time::Duration;
 

@@ -121,7 +121,7 @@ impl FailureEvidence {
         if seen.has_booted(before) && seen.may_reboot() {
             if self.skips_boot {
                 self.skips_boot = false;
-            } else {
+            } else if !seen.lacks_drain_for_reboot() {
                 self.reboots = self.reboots.saturating_add(1);
             }
         }

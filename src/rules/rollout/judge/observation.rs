@@ -87,6 +87,12 @@ impl NodeObservation {
             && (self.awaited_drain() == DrainPhase::Idle || self.is_drained_for_reboot)
     }
 
+    /// Returns true if the config is known to make the config daemon wait for a drain that it lacks.
+    /// Then somebody else has caused a boot.
+    pub(super) fn lacks_drain_for_reboot(&self) -> bool {
+        self.has_config() && !self.skips_drains && !self.is_drained_for_reboot
+    }
+
     pub(super) fn has_new_spec(&self, before: &Self) -> bool {
         let generations = before.generation.zip(self.generation);
         generations.is_some_and(|(before, after)| before != after)

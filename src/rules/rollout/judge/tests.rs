@@ -701,3 +701,15 @@ fn a_move_whose_new_program_offers_nothing_fails_after_the_timeout() {
     node.offer(2000, 4);
     assert_eq!(node.degraded(2000), None);
 }
+
+#[test]
+fn a_reboot_without_the_drain_that_the_config_demands_is_no_part_of_a_loop() {
+    let mut node = Followed::working();
+    node.settings.daemon = Some(DaemonSettings::default());
+    node.boot(100);
+    node.drain(110, REBOOT_REQUIRED, "DrainComplete");
+    node.boot(200);
+    assert_eq!(node.degraded(201), None);
+    node.boot(300);
+    assert_eq!(node.phase(301), NodePhase::RebootLoop);
+}
