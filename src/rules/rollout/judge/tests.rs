@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::rules::{
-    drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED, STATE},
+    drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, REBOOT_REQUIRED, STATE},
     model::{NodeSummary, allocation::ALLOCATION_MOVE, daemon_settings::DaemonSettings},
     node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
     rollout::{
@@ -712,4 +712,22 @@ fn a_reboot_without_the_drain_that_the_config_demands_is_no_part_of_a_loop() {
     assert_eq!(node.degraded(201), None);
     node.boot(300);
     assert_eq!(node.phase(301), NodePhase::RebootLoop);
+}
+
+#[test]
+fn the_drain_after_the_success_for_an_earlier_spec_is_no_part_of_a_loop() {
+    let doubt = |value: Value| json!({"metadata": {"annotations": {DRAIN_DOUBT: value}}});
+    let mut node = Followed::working();
+    node.state["metadata"]["generation"] = 3.into();
+    node.change(5, &doubt("true".into()));
+    node.report(20, "Succeeded");
+    node.change(20, &doubt(Value::Null));
+    for seconds in (100..).step_by(100).take(LOOP_DRAINS as usize + 1) {
+        assert_eq!(node.degraded(seconds), None, "{seconds}");
+        node.report(seconds + 1, "InProgress");
+        node.drain(seconds + 2, "Drain_Required", "DrainComplete");
+        node.drain(seconds + 3, "Idle", "Idle");
+        node.report(seconds + 4, "Succeeded");
+    }
+    assert_eq!(node.phase(500), NodePhase::DrainLoop);
 }
