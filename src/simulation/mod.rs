@@ -26,14 +26,6 @@
 //! | `SIM_SEED` | runs one seed, and prints each step and each write |
 //! | `SIM_LOG` | with `SIM_SEED`, also prints the log of the operator with this filter, such as `debug` |
 //! | `SIM_THREADS` | the number of seeds that run side by side. The default is the number of CPUs |
-//!
-//! These seeds show known faults, none of which harms a pod:
-//!
-//! | seeds | check | fault |
-//! | --- | --- | --- |
-//! | 200012, 300267, 300820 | 5 | A foreign reboot during a change counts toward `RebootLoop`, so the node is `Degraded` until its next report. |
-//! | 300247 | 5 | After lost answers, the config names a blocked drain for some seconds after its end. |
-//! | 300711 | 1 | A drain that waits for its MachineConfigPool begins, although a second pool has selected the node meanwhile. |
 
 mod accidents;
 mod activity;

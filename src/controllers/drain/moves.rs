@@ -105,6 +105,8 @@ impl DrainController {
             Err(wait) => wait,
         };
         if wait != MoveWait::Users && !facts.is_late {
+            // The write that has ended an earlier obstacle can have lost its answer.
+            self.events.unblock(name);
             return Ok(ReconcileOutcome::RequeueAfter(PAUSE));
         }
         let mode = allocation.mode;
