@@ -18,6 +18,8 @@ pub(super) struct TrialPool<'m, 'a> {
     pub(super) members: BTreeMap<&'a str, &'m RolloutMember<'a>>,
     /// The members with the mark of a canary.
     pub(super) marked: Vec<&'m RolloutMember<'a>>,
+    /// The members that have got their mark in another pool which still exists.
+    pub(super) moved: BTreeSet<&'a str>,
     pub(super) now: Timestamp,
 }
 
@@ -114,6 +116,10 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     fn adopt_canaries(&self, trials: &mut PoolTrials, wanted: &BTreeSet<&Change>) {
         for (name, member) in &self.members {
             if !member.is_marked() || member.is_uncompared || trials.canaries.contains_key(*name) {
+                continue;
+            }
+            // The trial of another pool says nothing about the hardware of this one.
+            if self.moved.contains(name) {
                 continue;
             }
             // The mark does not say which change it tests, so it counts for all that the node has.

@@ -159,15 +159,29 @@ fn decide_pool<'m, 'a>(
         }
         return;
     };
+    let marked: Vec<_> = group
+        .all
+        .values()
+        .copied()
+        .filter(|it| it.is_marked())
+        .collect();
+    let other_keys = || {
+        input
+            .pools
+            .iter()
+            .map(|pool| &**pool.name())
+            .chain([key_of(None)])
+    };
+    let has_moved = |name: &&str| other_keys().any(|key| trials.has_marked(key, name));
     let pool = TrialPool {
         name: settings.pool.as_deref(),
         canary,
-        marked: group
-            .all
-            .values()
-            .copied()
-            .filter(|it| it.is_marked())
+        moved: marked
+            .iter()
+            .map(|it| it.node.name)
+            .filter(has_moved)
             .collect(),
+        marked,
         members: group.all,
         now: input.now,
     };

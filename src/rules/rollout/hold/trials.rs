@@ -56,6 +56,12 @@ impl Trials {
             .map(AsRef::as_ref)
     }
 
+    /// Returns true if the pool with this key has given a node its mark.
+    pub(super) fn has_marked(&self, key: &str, node: &str) -> bool {
+        let record = self.0.get(key).and_then(|pool| pool.canaries.get(node));
+        record.is_some_and(|record| record.marked_node.is_some())
+    }
+
     /// Returns the keys of the ConfigMap that differ from `stored`. `None` removes a key.
     pub(crate) fn changed_keys<'a>(
         &'a self,

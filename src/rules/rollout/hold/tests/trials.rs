@@ -22,6 +22,8 @@ use crate::{
 /// A pool with one canary. Its nodes `a` to `d` have version 1 of the policies `x` and `y`.
 struct TestPool {
     annotations: BTreeMap<String, String>,
+    /// The holds of the nodes without a pool.
+    config: RolloutSettings,
     members: Vec<RolloutMember<'static>>,
     wanted: BTreeMap<&'static str, Versions>,
     trials: Trials,
@@ -47,6 +49,7 @@ impl TestPool {
     fn new() -> Self {
         let mut pool = Self {
             annotations: [(CANARY_NODES.to_owned(), "1".to_owned())].into(),
+            config: RolloutSettings::of_config(|_| None),
             members: Vec::new(),
             wanted: BTreeMap::new(),
             trials: Trials::default(),
@@ -121,7 +124,7 @@ impl TestPool {
         let pool = Pool::new("bm", &object(json!({}))).unwrap();
         let input = RolloutInput {
             pools: &[pool.with_annotations(&self.annotations)],
-            config: &RolloutSettings::of_config(|_| None),
+            config: &self.config,
             members: &self.members.clone(),
             is_complete: true,
             now: self.now,
@@ -498,4 +501,22 @@ fn a_canary_that_is_down_still_gets_a_correction() {
     pool.member("a").is_down = true;
     pool.want("a b c d", "x3 y1");
     assert_eq!(pool.decide(), "canary a, WaitingForCanary bcd");
+}
+
+#[test]
+fn a_canary_proves_nothing_in_the_pool_to_which_it_moves() {
+    let mut pool = TestPool::new();
+    pool.config = RolloutSettings::of_config(|key| (key == CANARY_NODES).then_some("1"));
+    pool.member("a").node.pools.clear();
+    pool.want("a", "x2 y1");
+    assert_eq!(pool.decide(), "canary a");
+    pool.decide();
+
+    pool.member("a").node.pools = vec![0];
+    pool.want("b c d", "x2 y1");
+    assert_eq!(pool.decide(), "WaitingForCanary bcd");
+    assert_eq!(pool.decide_later(), "canary b, WaitingForCanary cd");
+    assert_eq!(pool.decide_later(), "release cd");
+    pool.decide_later();
+    assert_eq!(pool.member("a").node.canary, None);
 }
