@@ -92,8 +92,9 @@ impl DrainController {
         let mut evictions = self.take_evictions(name, node, state);
         let widened = evictions.widen(request);
         if widened == DrainRequest::Reboot && evictions.has_replica() {
-            let is_late = exceeded.is_some() || evictions.is_slow();
-            evictions.replicas = self.plan_replicas(name, is_late).await;
+            evictions.replicas = self
+                .plan_replicas(name, evictions.is_slow(), exceeded.is_some())
+                .await;
         }
         let progress = evictions
             .advance(

@@ -10,6 +10,7 @@ use crate::{
     k8s::pod::{is_ready, node_of},
     rules::{
         drain::{
+            DRAIN_COMPLETE, DRAINING, REBOOT_REQUIRED,
             protocol::is_draining_or_drained,
             replicas::{Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps},
         },
@@ -19,10 +20,12 @@ use crate::{
 
 impl DrainController {
     /// Returns the step for each replica on a node, by uid. A failed list delays only the replicas.
+    /// `is_overdue` is true if the drain has exceeded the time limit of its pool.
     pub(super) async fn plan_replicas(
         &self,
         name: &str,
-        is_late: bool,
+        is_slow: bool,
+        is_overdue: bool,
     ) -> BTreeMap<Box<str>, ReplicaStep> {
         let pods = match self.pod_calls.list_replicas(&self.namespace).await {
             Ok(pods) => pods,
@@ -34,16 +37,17 @@ impl DrainController {
         let replicas: Vec<_> = pods
             .iter()
             .filter_map(|pod| self.replica_of(pod, name))
+            .filter(|replica| !is_overdue || replica.place != ReplicaPlace::Ahead)
             .collect();
         let has_other_node = pods
             .iter()
             .filter(|pod| node_of(pod) == Some(name))
             .filter_map(|pod| pod.spec.as_ref())
             .all(|spec| self.has_node_for(spec));
-        replica_steps(&replicas, has_other_node, is_late)
+        replica_steps(&replicas, has_other_node, is_slow || is_overdue)
     }
 
-    /// Returns `None` for a pod that has stopped, or that another drain can stop at any moment.
+    /// Returns `None` for a pod that has stopped, or that a later drain can stop at any moment.
     fn replica_of<'a>(&self, pod: &'a Pod, draining: &str) -> Option<Replica<'a>> {
         let phase = pod
             .status
@@ -54,6 +58,9 @@ impl DrainController {
         }
         let is_stopping = pod.metadata.deletion_timestamp.is_some();
         let place = match node_of(pod) {
+            Some(node) if node != draining && self.reboots_before(node, draining) => {
+                ReplicaPlace::Ahead
+            }
             // Count a stopping pod as its replacement on another node, which may not exist yet.
             _ if is_stopping => ReplicaPlace::Elsewhere,
             Some(node) if node == draining => ReplicaPlace::Here,
@@ -66,6 +73,29 @@ impl DrainController {
             place,
             is_ready: is_ready(pod) && !is_stopping,
         })
+    }
+
+    /// Returns true if the reboot of `other` comes first. Nobody waits for a node that has failed, or
+    /// whose drain is blocked.
+    fn reboots_before(&self, other: &str, draining: &str) -> bool {
+        let Some(state) = self.caches.states.get(&self.namespace, other) else {
+            return false;
+        };
+        let is_first = match state.drain_progress() {
+            Some(DRAIN_COMPLETE) => true,
+            Some(DRAINING) => {
+                other < draining
+                    && state.drain_started().is_some()
+                    && self.delays.get(other).blocked_drain.is_none()
+            }
+            _ => false,
+        };
+        is_first
+            && state.drain_request(None) == Some(REBOOT_REQUIRED)
+            && self
+                .table
+                .get(other)
+                .is_some_and(|it| !it.verdict.phase.is_failure())
     }
 
     fn has_node_for(&self, pod: &PodSpec) -> bool {

@@ -1,7 +1,8 @@
 //! Decides about the operator's own pods on a node that drains for a reboot.
 //!
 //! One replica must survive to end the drain, and the disruption budget of the operator must not
-//! wait for a successor that cannot start.
+//! wait for a successor that cannot start. Nodes that each keep a replica reboot in turn, so that
+//! one replica serves the webhooks.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,8 @@ pub(crate) enum ReplicaPlace {
     Here,
     /// The replica is on another node that does not drain, or the scheduler has yet to place it.
     Elsewhere,
+    /// The replica is on another draining node, which reboots before this one.
+    Ahead,
     /// The scheduler has found no node.
     Nowhere,
 }
@@ -65,9 +68,11 @@ pub(crate) fn replica_steps(
     }
     if let Some(last) = at(ReplicaPlace::Here).max_by_key(|replica| (replica.is_ready, replica.uid))
     {
-        let step = if lacks_successor || !has_other_node {
+        let ahead = at(ReplicaPlace::Ahead).count();
+        let cannot_leave = lacks_successor || !has_other_node;
+        let step = if cannot_leave && ahead == 0 {
             ReplicaStep::Stay
-        } else if replicas.len() > 1 {
+        } else if cannot_leave || replicas.len() - ahead > 1 {
             ReplicaStep::Wait
         } else {
             ReplicaStep::Evict
@@ -140,7 +145,7 @@ mod tests {
     use serde_json::json;
 
     use super::{
-        ReplicaPlace::{Elsewhere, Here, Nowhere},
+        ReplicaPlace::{Ahead, Elsewhere, Here, Nowhere},
         ReplicaStep::{Delete, Evict, Stay, Wait},
         *,
     };
@@ -159,6 +164,8 @@ mod tests {
             (vec![here, starting], true, false, vec![Wait]),
             (vec![here, starting], true, true, vec![Stay]),
             (vec![here, pending], true, false, vec![Stay]),
+            (vec![here, (Ahead, false)], false, true, vec![Wait]),
+            (vec![here, (Ahead, true)], true, false, vec![Evict]),
             (vec![here, ready], false, false, vec![Evict]),
             (vec![here, ready, pending], true, false, vec![Delete]),
             (vec![here, here, pending], false, false, vec![Delete, Stay]),

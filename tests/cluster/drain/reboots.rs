@@ -1,6 +1,7 @@
 //! No ordinary pod runs when a config daemon reboots its node, and the operator survives the drain.
 
 use super::{configured::*, *};
+use crate::support::{kinds::POOL, world::custom};
 
 #[tokio::test]
 async fn a_spec_with_a_reboot_takes_a_finished_drain_back_across_a_failover() -> Result<()> {
@@ -84,5 +85,37 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
         set_drain_request(admin, "worker", IDLE).await?;
         wait_for_drain_state(admin, "worker", IDLE, false).await?;
     }
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    let pool = json!({ "maxUnavailable": 2, "nodeSelector": { "matchLabels": { "kubernetes.io/os": "linux" } } });
+    admin.create(&custom(POOL, "both", &pool)).await?;
+    for node in ["a", "b"] {
+        join(admin, node, &json!({})).await?;
+        let mut pod = plain_pod(node, node);
+        pod["metadata"]["namespace"] = NAMESPACE.into();
+        pod["metadata"]["labels"] = json!({ "app.kubernetes.io/name": "sriov-operator" });
+        admin.create(&pod).await?;
+    }
+    for node in ["a", "b"] {
+        set_drain_request(admin, node, REBOOT).await?;
+    }
+    wait_for_drain_state(admin, "a", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "b", DRAINING, true).await?;
+    throughout(A_WHILE, "b to wait", async || {
+        is(admin, "b", DRAINING, true).await
+    })
+    .await?;
+
+    let ready = json!({ "conditions": [{ "type": "Ready", "status": "True" }] });
+    admin
+        .merge_status(POD, &format!("{NAMESPACE}/a"), &ready)
+        .await?;
+    set_drain_request(admin, "a", IDLE).await?;
+    wait_for_drain_state(admin, "b", COMPLETE, true).await?;
     scene.was_allowed_everything()
 }
