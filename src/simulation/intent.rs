@@ -172,8 +172,8 @@ impl Intent {
         self.pool_of(node).is_some_and(|pool| pool.uses_dra)
     }
 
-    /// Returns true if the objects keep a node from the device allocation of its pool. `runs_dra` is
-    /// true if the node uses the DRA driver now.
+    /// Returns true if the objects keep a node from the device allocation of its pool. `runs_dra`
+    /// is true if the node uses the DRA driver now.
     pub(super) fn blocks_move(&self, node: &str, runs_dra: bool) -> bool {
         if self.group_of(node) == NodeGroup::SeveralPools {
             let names = ["all", self.zones[node]];

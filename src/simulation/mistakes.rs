@@ -82,7 +82,8 @@ pub(super) async fn make_and_revert(world: &Rc<World>) {
     }
 }
 
-/// Changes the number of VFs, and requests `vfio-pci` as soon as a slow config daemon works on that.
+/// Changes the number of VFs, and requests `vfio-pci` as soon as a slow config daemon works on
+/// that.
 pub(super) async fn edit_twice(world: &World) {
     let mut changes = world.api.observe();
     perform(world, "request one more VF", |_, intent| {

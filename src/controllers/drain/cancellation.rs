@@ -10,8 +10,8 @@
 //! ```
 //!
 //! The write of a spec marks a request as doubtful, and the reset removes the mark. The reset also
-//! records the generation. So between two successes, the operator cancels a request at most once for
-//! each spec.
+//! records the generation. So between two successes, the operator cancels a request at most once
+//! for each spec.
 
 use std::{sync::Arc, time::Duration};
 

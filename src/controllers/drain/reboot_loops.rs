@@ -5,7 +5,8 @@ use crate::{
     rules::rollout::{status::NodePhase, stored::WrittenState},
 };
 
-/// Returns another node that reboots in a loop with one of the policies or the RDMA mode of this one.
+/// Returns another node that reboots in a loop with one of the policies or the RDMA mode of this
+/// one.
 pub(super) fn find_looping_node(
     table: &NodeTable,
     node: &str,

@@ -75,8 +75,8 @@ impl DrainController {
         })
     }
 
-    /// Returns true if the reboot of `other` comes first. Nobody waits for a node that has failed, or
-    /// whose drain is blocked.
+    /// Returns true if the reboot of `other` comes first. Nobody waits for a node that has failed,
+    /// or whose drain is blocked.
     fn reboots_before(&self, other: &str, draining: &str) -> bool {
         let Some(state) = self.caches.states.get(&self.namespace, other) else {
             return false;

@@ -115,8 +115,8 @@ pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue
     if change.has_changed(|node| node) {
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
-    // With other labels, a canary can leave its pool. A taint can announce its deletion. A node that
-    // is back can become a canary.
+    // With other labels, a canary can leave its pool. A taint can announce its deletion. A node
+    // that is back can become a canary.
     if change.has_changed(|node| (&node.labels, node.is_leaving(), node.is_down)) {
         queue.decide_soon();
     }

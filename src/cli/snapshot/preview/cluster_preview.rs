@@ -129,7 +129,8 @@ impl ClusterPreview {
             let outcome = match predictor.placement(name) {
                 DaemonPlacement::Selected(selected) => {
                     let draft = predictor.draft(name, selected);
-                    // The key of a node with an invalid or missing policy stays, so it frees no room.
+                    // The key of a node with an invalid or missing policy stays, so it frees no
+                    // room.
                     if draft.member.node.policy_hold.is_none() && draft.wait.is_none() {
                         edits.extend(draft.plugin_edit.clone());
                     }

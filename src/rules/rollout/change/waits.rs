@@ -76,8 +76,8 @@ impl Absence {
     }
 }
 
-/// Returns the wait of a node that objects of an earlier installation have selected, unless a policy
-/// exists.
+/// Returns the wait of a node that objects of an earlier installation have selected, unless a
+/// policy exists.
 pub(crate) fn find_wait_for_policy(
     stored: &SelectedBy,
     cluster: &Cluster,

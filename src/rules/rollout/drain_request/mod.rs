@@ -2,7 +2,8 @@
 //! or the operator cancels it.
 //!
 //! The controller of drains carries the decision out. A cancellation never decides that a node is
-//! configured. It makes a new config daemon compare the node, which asks again if it needs the drain.
+//! configured. It makes a new config daemon compare the node, which asks again if it needs the
+//! drain.
 
 use super::{hold::Hold, stored::NodeStateSummary};
 use crate::{
@@ -145,7 +146,8 @@ impl PendingRequest<'_> {
             && self.can_cancel()
     }
 
-    /// Returns true if the config daemon only waits for this operator, and a new one would ask again.
+    /// Returns true if the config daemon only waits for this operator, and a new one would ask
+    /// again.
     fn can_cancel(&self) -> bool {
         has_any_request(self.node, self.state)
             && !self.is_uninstalled

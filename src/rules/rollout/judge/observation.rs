@@ -87,8 +87,8 @@ impl NodeObservation {
             && (self.awaited_drain() == DrainPhase::Idle || self.is_drained_for_reboot)
     }
 
-    /// Returns true if the config is known to make the config daemon wait for a drain that it lacks.
-    /// Then somebody else has caused a boot.
+    /// Returns true if the config is known to make the config daemon wait for a drain that it
+    /// lacks. Then somebody else has caused a boot.
     pub(super) fn lacks_drain_for_reboot(&self) -> bool {
         self.has_config() && !self.skips_drains && !self.is_drained_for_reboot
     }
