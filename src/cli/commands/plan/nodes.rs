@@ -193,8 +193,12 @@ impl<'a> NodeEffects<'a> {
 
         let node = self.state.nodes.get(name);
         let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
+        let requested = requested_change(self.state, name, &changes);
         if !cancels_request {
-            changes.extend(requested_change(self.state, name, &changes));
+            changes.extend(requested);
+        } else if !planned.is_restoration {
+            // The report does not show each cause, so the new config daemon may ask again.
+            changes.extend(requested.map(NodeChange::uncertain));
         }
         let is_applied = has_new_plugin || certain_effect(&changes) != NodeEffect::Nothing;
         let mut plugin = if is_applied {

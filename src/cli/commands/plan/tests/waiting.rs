@@ -6,7 +6,13 @@ use crate::rules::drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT
 /// Returns the plan of a revert for `worker-1`, which has four VFs and requests a reboot for the
 /// stored spec with eight. The arguments are further annotations of its Node and its node state.
 fn plan_revert(of_node: &Value, of_state: &Value) -> Value {
+    plan_after_request(of_node, of_state, &json!({}))
+}
+
+/// Like [`plan_revert`], with this change of the policies.
+fn plan_after_request(of_node: &Value, of_state: &Value, of_policies: &Value) -> Value {
     let (command, state) = dump_with(|items| {
+        each(items, "SriovNetworkNodePolicy", of_policies);
         for item in items
             .iter_mut()
             .filter(|it| it["metadata"]["name"] == "worker-1")
@@ -22,7 +28,10 @@ fn plan_revert(of_node: &Value, of_state: &Value) -> Value {
         }
     })
     .unwrap();
-    plan_of(state, &command, &[]).unwrap()["nodes"][0].take()
+    let plan = plan_of(state, &command, &[]).unwrap();
+    let mut nodes = plan["nodes"].as_array().unwrap().iter();
+    let node = nodes.find(|it| it["name"] == "worker-1");
+    node.unwrap_or_else(|| panic!("{plan:#}")).clone()
 }
 
 #[test]
@@ -34,6 +43,14 @@ fn a_canceled_request_is_named_and_counts_as_no_drain() {
         assert_eq!(node["cancelsRequest"], true);
         assert!(node["changes"][0]["text"].to_string().contains("cancels"));
     }
+}
+
+#[test]
+fn a_canceled_reboot_can_return_after_another_edit() {
+    let edit = json!({"spec": {"mtu": 4000}});
+    let node = plan_after_request(&json!({}), &json!({}), &edit);
+    assert_eq!(node["cancelsRequest"], true, "{node:#}");
+    assert_eq!(node["possibleEffect"], "restart", "{node:#}");
 }
 
 #[test]
