@@ -76,7 +76,7 @@ impl DrainController {
     }
 
     /// Returns true if the reboot of `other` comes first. Nobody waits for a node that has failed,
-    /// or whose drain is blocked.
+    /// that its config daemon has left, or whose drain is blocked.
     fn reboots_before(&self, other: &str, draining: &str) -> bool {
         let Some(state) = self.caches.states.get(&self.namespace, other) else {
             return false;
@@ -91,11 +91,12 @@ impl DrainController {
             _ => false,
         };
         is_first
+            && !state.is_daemon_away()
             && state.drain_request(None) == Some(REBOOT_REQUIRED)
             && self
                 .table
                 .get(other)
-                .is_some_and(|it| !it.verdict.phase.is_failure())
+                .is_some_and(|it| it.verdict.phase.is_changing())
     }
 
     fn has_node_for(&self, pod: &PodSpec) -> bool {
