@@ -67,7 +67,10 @@ impl CauseChecks {
         let is_exempt = seen.has_drain_acted
             || causes.excused_until >= Some(Instant::now())
             || world.possible_intents().iter().any(|it| {
-                it.disables_drain || it.uses_dra(&server.name) != server.truth().runs_dra
+                let runs_dra = server.truth().runs_dra;
+                let is_moving = it.uses_dra(&server.name) != runs_dra
+                    && !it.blocks_move(&server.name, runs_dra);
+                it.disables_drain || is_moving
             });
         if !has_cause && !is_exempt {
             let rule = "a node drains although a new config daemon would not request that drain";
