@@ -130,7 +130,9 @@ impl DrainController {
     ) -> Result<(), Error> {
         self.stop(name);
         if state.is_daemon_away() && !state.view().is_stale {
-            let note = "the node stays drained until its config daemon is back, but spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to end the drain, delete the SriovNetworkNodeState";
+            let note = "the node stays drained until its config daemon is back, but \
+                spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node \
+                now; to end the drain, delete the SriovNetworkNodeState";
             self.events
                 .record_cause(name, state, Reason::DrainWaiting, note);
         }

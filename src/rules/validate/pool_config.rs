@@ -58,7 +58,8 @@ pub(crate) fn validate(
             ("spec.nodeSelector", spec.node_selector.is_some()),
         ];
         for (field, _) in excluded.into_iter().filter(|(_, is_set)| *is_set) {
-            let detail = "must not be set together with ovsHardwareOffloadConfig, because its MachineConfigPool selects the nodes";
+            let detail = "must not be set together with ovsHardwareOffloadConfig, because its \
+                MachineConfigPool selects the nodes";
             validation.add_error(FieldError::forbidden(field, detail));
         }
     }
@@ -209,7 +210,8 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
 fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
     if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
         validation.add_warning(format!(
-            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig; set it in another pool that selects the nodes",
+            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig; set it in \
+             another pool that selects the nodes",
             quote(mode)
         ));
     }

@@ -42,7 +42,9 @@ use crate::{
 
 /// Exit code if a file is not usable.
 const UNUSABLE: u8 = 2;
-const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does within one sync wave. Flux, Helm and PruneLast fail instead";
+const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
+    that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
+    within one sync wave. Flux, Helm and PruneLast fail instead";
 const NETWORK_KINDS: [ResourceKind; 3] = [
     ResourceKind::Network,
     ResourceKind::IbNetwork,

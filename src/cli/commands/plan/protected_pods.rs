@@ -91,7 +91,8 @@ impl ListedBudget {
             .map(|selector| selector.to_string());
         let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
             print_warning(format!(
-                "ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid or longer than {MAX_SELECTOR} bytes"
+                "ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid \
+                 or longer than {MAX_SELECTOR} bytes"
             ));
             return None;
         };

@@ -89,7 +89,9 @@ impl RebootCauses {
         let mut steps = Vec::new();
         if self.needs_firmware {
             steps.push(
-                "set NUM_OF_VFS and the link type in the firmware of the Mellanox NIC, power the node off and on, and add mellanox to spec.disablePlugins of the SriovOperatorConfig"
+                "set NUM_OF_VFS and the link type in the firmware of the Mellanox NIC, power the \
+                 node off and on, and add mellanox to spec.disablePlugins of the \
+                 SriovOperatorConfig"
                     .to_owned(),
             );
         }
@@ -102,7 +104,8 @@ impl RebootCauses {
             ));
         }
         if steps.is_empty() {
-            return "the usual cause is a kernel argument or a firmware setting that does not survive the reboot, and the log of the config daemon names it"
+            return "the usual cause is a kernel argument or a firmware setting that does not \
+                survive the reboot, and the log of the config daemon names it"
                 .to_owned();
         }
         steps.join("; ")

@@ -152,7 +152,10 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             });
         let (reason, text) = if let Some((node, reason)) = failure {
             let text = format!(
-                "node {node} of {owner} changed first and has failed: {reason}. To continue, correct the policy, or remove the annotation {CANARY_NODES}. If the node itself is defective, remove the annotation {CANARY_SINCE} of its node state, and another node takes its place"
+                "node {node} of {owner} changed first and has failed: {reason}. To continue, \
+                 correct the policy, or remove the annotation {CANARY_NODES}. If the node itself \
+                 is defective, remove the annotation {CANARY_SINCE} of its node state, and \
+                 another node takes its place"
             );
             (HoldReason::CanaryFailed, text)
         } else if canaries.is_empty() && !is_full {
@@ -163,7 +166,9 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             (HoldReason::WaitingForCanary, text)
         } else if canaries.is_empty() {
             let text = format!(
-                "the canaries of {owner} for {change} were deleted, relabeled or given another policy before they passed: {}. Correct the change, or remove the key {} from the ConfigMap {TRIALS} to start a new trial",
+                "the canaries of {owner} for {change} were deleted, relabeled or given another \
+                 policy before they passed: {}. Correct the change, or remove the key {} from the \
+                 ConfigMap {TRIALS} to start a new trial",
                 trials.testers(change).collect::<ShortList>().join(", "),
                 key_of(self.name)
             );

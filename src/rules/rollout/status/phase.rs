@@ -154,7 +154,9 @@ impl NodePhase {
             Self::Away => (
                 "Away",
                 Open,
-                "the node waits for its config daemon, because spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node now; to stop waiting, delete its SriovNetworkNodeState",
+                "the node waits for its config daemon, because spec.configDaemonNodeSelector of \
+                 the SriovOperatorConfig does not select the node now; to stop waiting, delete \
+                 its SriovNetworkNodeState",
             ),
             // The return of the label, or the deletion of the node state.
             Self::Unselected => (
