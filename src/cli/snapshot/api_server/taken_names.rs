@@ -7,7 +7,7 @@ use crate::{
     api::API_VERSION,
     cli::snapshot::input::Document,
     rules::network::{
-        NetworkKind, NetworkSettings, StoredNad, WantedNad, taken_name::name_conflict,
+        NetworkKind, NetworkRef, NetworkSettings, StoredNad, WantedNad, taken_name::name_conflict,
     },
 };
 
@@ -47,20 +47,29 @@ pub(super) fn find(
     settings: &NetworkSettings,
 ) -> Option<String> {
     let nad = state.changed(&reference(&wanted.namespace, &wanted.network.name))?;
-    conflict_with(nad, wanted, settings).filter(|_| !is_abandoned(state, nad, settings))
+    let conflict = conflict_with(nad, wanted, settings)?;
+    let stored = StoredNad::decode(&nad.to_string(), &settings.resource_name_keys).ok()?;
+    // The operator deletes the definition of a network that has moved to another namespace.
+    let is_abandoned = stored
+        .marked_network()
+        .and_then(|owner| stored_network(state, owner))
+        .is_some_and(|owner| target_namespace(owner) != Some(&wanted.namespace));
+    // Older upstream operators wrote no annotation, and a dump lacks their field manager.
+    let may_be_of_upstream = stored.is_unclaimed()
+        && !has_managers(nad)
+        && wanted.network.namespace == settings.operator_namespace
+        && stored_network(state, &wanted.network).is_some();
+    (!is_abandoned && !may_be_of_upstream).then_some(conflict)
 }
 
-/// Returns true if the network of a definition has moved to another namespace. The operator then
-/// deletes the definition.
-fn is_abandoned(state: &ClusterState, nad: &Value, settings: &NetworkSettings) -> bool {
-    let stored = StoredNad::decode(&nad.to_string(), &settings.resource_name_keys);
-    let owner = stored.as_ref().ok().and_then(StoredNad::marked_network);
-    let network = owner.and_then(|owner| {
-        let metadata = json!({"namespace": owner.namespace, "name": owner.name});
-        let kind = owner.kind.as_str();
-        state.stored(&json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata}))
-    });
-    network.is_some_and(|it| target_namespace(it) != nad["metadata"]["namespace"].as_str())
+fn stored_network<'a>(state: &'a ClusterState, network: &NetworkRef) -> Option<&'a Value> {
+    let metadata = json!({"namespace": network.namespace, "name": network.name});
+    let kind = network.kind.as_str();
+    state.stored(&json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata}))
+}
+
+fn has_managers(nad: &Value) -> bool {
+    nad["metadata"]["managedFields"].is_array()
 }
 
 /// Returns the conflict of a network with this definition of its name.
@@ -69,16 +78,11 @@ pub(crate) fn conflict_with(
     wanted: &WantedNad,
     settings: &NetworkSettings,
 ) -> Option<String> {
-    let uid = wanted.owner_uid.as_deref().unwrap_or_default();
     let stored = StoredNad::decode(&nad.to_string(), &settings.resource_name_keys).ok()?;
-    // kubectl leaves the field managers out of a dump, so only the annotation shows the owner. Older
-    // upstream operators wrote none.
-    let has_managers = nad["metadata"]["managedFields"].is_array();
-    let may_be_of_upstream = !uid.is_empty()
-        && wanted.network.namespace == settings.operator_namespace
-        && stored.is_unclaimed();
-    if !has_managers && (may_be_of_upstream || stored.marked_network() == Some(&wanted.network)) {
+    // kubectl leaves the field managers out of a dump, so only the annotation shows the owner.
+    if !has_managers(nad) && stored.marked_network() == Some(&wanted.network) {
         return None;
     }
+    let uid = wanted.owner_uid.as_deref().unwrap_or_default();
     name_conflict(&stored, wanted, uid, &settings.operator_namespace)
 }
