@@ -1,7 +1,14 @@
 //! The plan for nodes that wait for a drain or for a policy.
 
 use super::*;
-use crate::rules::drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE};
+use crate::{
+    api::annotations::SPEC_ORIGIN,
+    rules::{
+        drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE},
+        rollout::change::origin::SpecOrigin,
+    },
+    testing::object,
+};
 
 /// Returns the plan of a revert for `worker-1`, which has four VFs and requests a reboot for the
 /// stored spec with eight. The arguments are further annotations of its Node and its node state.
@@ -20,7 +27,13 @@ fn plan_after_request(of_node: &Value, of_state: &Value, of_policies: &Value) ->
             let annotations = if item["kind"] == "Node" {
                 merged(json!({STATE: "Reboot_Required"}), of_node)
             } else {
+                let applied = object(item["spec"].clone());
                 item["spec"]["interfaces"][0]["numVfs"] = 8.into();
+                let mut origin = SpecOrigin::of_spec(&applied);
+                let versions = origin.versions.clone();
+                origin.confirm(&applied, versions.clone());
+                origin.replace(&object(item["spec"].clone()), versions, true);
+                item["metadata"]["annotations"][SPEC_ORIGIN] = origin.annotation().into();
                 item["status"]["syncStatus"] = "InProgress".into();
                 merged(json!({DESIRED_STATE: "Reboot_Required"}), of_state)
             };
