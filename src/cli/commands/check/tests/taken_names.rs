@@ -90,7 +90,7 @@ fn a_stored_network_keeps_the_unmarked_definition_of_an_older_upstream_operator(
     let metadata = json!({"namespace": "default", "name": "fast"});
     let nad = json!({"kind": "NetworkAttachmentDefinition", "metadata": metadata});
     let mut stored = network("SriovNetwork", "a");
-    stored["metadata"]["uid"] = "1".into();
+    stored["metadata"]["namespace"] = NAMESPACE.into();
     for (dump, expected) in [(vec![&nad, &stored], false), (vec![&nad], true)] {
         let changed = network("SriovNetwork", "changed");
         let mut state = ClusterState::new(settings(&[])).expecting(&[document(&nad)]);

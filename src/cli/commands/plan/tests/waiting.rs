@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::{
-    api::annotations::SPEC_ORIGIN,
+    api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
+    base::time,
+    cli::snapshot::cluster_preview::{ClusterPreview, NodeOutcome},
     rules::{
         drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE},
         rollout::change::origin::SpecOrigin,
@@ -16,8 +18,19 @@ fn plan_revert(of_node: &Value, of_state: &Value) -> Value {
     plan_after_request(of_node, of_state, &json!({}))
 }
 
+/// Returns the spec that the operator writes for `worker-1` and the unchanged policy.
+fn written_spec() -> SriovNetworkNodeStateSpec {
+    let (_, state) = dump_with(|_| {}).unwrap();
+    let preview = ClusterPreview::new(&state, time::now());
+    let NodeOutcome::Planned(planned) = &preview.nodes["worker-1"].outcome else {
+        panic!("the node has no plan");
+    };
+    planned.plan.spec.clone()
+}
+
 /// Like [`plan_revert`], with this change of the policies.
 fn plan_after_request(of_node: &Value, of_state: &Value, of_policies: &Value) -> Value {
+    let applied = written_spec();
     let (command, state) = dump_with(|items| {
         each(items, "SriovNetworkNodePolicy", of_policies);
         for item in items
@@ -27,7 +40,6 @@ fn plan_after_request(of_node: &Value, of_state: &Value, of_policies: &Value) ->
             let annotations = if item["kind"] == "Node" {
                 merged(json!({STATE: "Reboot_Required"}), of_node)
             } else {
-                let applied = object(item["spec"].clone());
                 item["spec"]["interfaces"][0]["numVfs"] = 8.into();
                 let mut origin = SpecOrigin::of_spec(&applied);
                 let versions = origin.versions.clone();
