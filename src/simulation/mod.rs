@@ -84,6 +84,19 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     summary.assert_situations();
 }
 
+/// If a seed passes, make sure that its fault is gone, and remove it here.
+#[test]
+fn seeds_with_known_faults_fail_only_the_check_of_holds() {
+    for (seed, fault) in [
+        (820_013, "a hold keeps a node from its applied spec"),
+        (820_017, "a new config forgets the canary of a deletion"),
+    ] {
+        let failures = seed::run(seed, Detail::Steps).failures;
+        let checks: BTreeSet<u8> = failures.keys().map(|(check, _)| *check).collect();
+        assert_eq!(checks, BTreeSet::from([2]), "{fault}: {failures:#?}");
+    }
+}
+
 #[test]
 fn a_seed_gives_the_same_writes_each_time() {
     for seed in FIXED_SEEDS.skip(1).take(2) {
