@@ -38,7 +38,7 @@ const CREATION_WAIT: Duration = Duration::from_secs(3);
 /// controller that creates the pod waits too.
 const CLAIMS_WAIT: Duration = Duration::from_secs(2);
 
-/// Shortens a wait to two thirds of the time until the deadline, so that the next step has time too.
+/// Shortens a wait to two thirds of the time until the deadline, to leave time for the rest.
 /// After a timeout, the API server can admit the pod without its VFs.
 fn shorten(wait: Duration, deadline: Option<Instant>) -> Duration {
     deadline.map_or(wait, |deadline| {

@@ -147,8 +147,8 @@ struct CheckedWebhook {
     certificate: CheckResult,
 }
 
-/// Decides if a replica is ready. It must serve one of the enabled webhooks. A new replica must also
-/// serve each one with a `caBundle`, so that a rollout never replaces a replica that serves more.
+/// Decides if a replica is ready. It must serve one of the enabled webhooks. A new replica must
+/// also serve each one with a `caBundle`, so that it never replaces a replica that serves more.
 fn judge(webhooks: impl Iterator<Item = CheckedWebhook>, has_been_ready: bool) -> CheckResult {
     let mut serves_one = false;
     let mut first_error = None;

@@ -1,4 +1,4 @@
-//! Predicts if a webhook gets a working certificate while a replica with these settings leads. Pure.
+//! Predicts if a leader with these settings gives a webhook a working certificate. Pure.
 
 use jiff::Timestamp;
 use k8s_openapi::{api::core::v1::Secret, apimachinery::pkg::apis::meta::v1::OwnerReference};

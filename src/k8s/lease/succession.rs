@@ -40,8 +40,8 @@ impl Successor {
         };
     }
 
-    /// Returns true if a leader must pass the Lease to this replica. A leader without a fault has no
-    /// standing, and stays.
+    /// Returns true if a leader must pass the Lease to this replica. A leader without a fault has
+    /// no standing, and stays.
     pub(super) fn outranks(&self, leader: Option<Standing>) -> bool {
         leader.is_some_and(|leader| self.rank > leader.rank)
     }

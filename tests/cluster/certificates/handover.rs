@@ -1,4 +1,4 @@
-//! A rollout that repairs the certificates ends by itself, and one that breaks them replaces nothing.
+//! A rollout that repairs the certificates ends by itself. One that breaks them replaces nothing.
 
 use std::time::Duration;
 

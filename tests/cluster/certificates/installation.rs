@@ -45,7 +45,7 @@ impl Installation {
         Ok(this)
     }
 
-    /// Waits until both webhooks answer, and a failed call of the operator webhook denies a request.
+    /// Waits until both webhooks answer, and the operator webhook has the policy `Fail`.
     pub(super) async fn is_working(&mut self) -> Result<()> {
         self.scene.is_ready().await?;
         eventually(PATIENCE, "the usual failure policy", async || {

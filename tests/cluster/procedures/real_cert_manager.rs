@@ -1,5 +1,5 @@
-//! The real cert-manager: its controller, its CA injector and its webhook, each as a process with the
-//! permissions of an administrator.
+//! The real cert-manager: its controller, its CA injector and its webhook, each as a process with
+//! the permissions of an administrator.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
