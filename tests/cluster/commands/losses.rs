@@ -156,6 +156,6 @@ async fn check_reads_the_pools_for_a_network_and_the_networks_for_a_workload() -
     let file = write(&scene, &list)?;
     let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &["check", &file]).await?;
     ensure!(outcome.out.contains("no RDMA device"), "{outcome:?}");
-    ensure!(outcome.err.contains("the injector skips"), "{outcome:?}");
+    ensure!(outcome.out.contains("the injector skips"), "{outcome:?}");
     Ok(())
 }
