@@ -86,14 +86,19 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 
 /// If a seed passes, make sure that its fault is gone, and remove it here.
 #[test]
-fn seeds_with_known_faults_fail_only_the_check_of_holds() {
-    for (seed, fault) in [
-        (820_013, "a hold keeps a node from its applied spec"),
-        (820_017, "a new config forgets the canary of a deletion"),
+fn seeds_with_known_faults_fail_only_their_check() {
+    for (seed, check, fault) in [
+        (820_013, 2, "a hold keeps a node from its applied spec"),
+        (820_017, 2, "a new config forgets the canary of a deletion"),
+        (830_117, 8, "rollout status misses a Degraded node"),
+        (830_240, 6, "a held node offers less, and is not Degraded"),
+        (830_318, 2, "too many nodes get an unproven change"),
+        (830_420, 2, "a hold keeps a node from its applied spec"),
+        (830_498, 2, "too many nodes test changes at one time"),
     ] {
         let failures = seed::run(seed, Detail::Steps).failures;
         let checks: BTreeSet<u8> = failures.keys().map(|(check, _)| *check).collect();
-        assert_eq!(checks, BTreeSet::from([2]), "{fault}: {failures:#?}");
+        assert_eq!(checks, BTreeSet::from([check]), "{fault}: {failures:#?}");
     }
 }
 
