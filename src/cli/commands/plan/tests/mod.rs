@@ -3,6 +3,7 @@
 mod firmware;
 mod pruning;
 mod recordings;
+mod version;
 mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
