@@ -345,6 +345,32 @@ fn a_vf_that_has_its_driver_again_costs_no_pod_however_often_that_happens() {
     });
 }
 
+/// A new resource name needs no drain, so the VF is the only cause although the spec is new.
+#[test]
+fn a_vf_that_has_its_driver_again_costs_no_pod_before_the_node_has_applied_its_spec() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |intent| add_pool(intent, 0)).await;
+        let server = &world.servers[0];
+        let generation = world.state(server).generation();
+        act(&world, "rename the resource", |_, intent| {
+            "other".clone_into(&mut intent.policies.get_mut(&0).unwrap().settings.resource);
+        });
+        let has_spec = || world.state(server).generation() > generation;
+        wait_for(&world, "the spec", has_spec).await;
+        set_unbound(server, true);
+        let daemon = daemons(&world);
+        let waits = || world.state(server).reason("Phase") == "WaitingForDrain";
+        wait_for(&world, "the request", waits).await;
+        sleep(minutes(2)).await;
+        assert_eq!(daemons(&world), daemon, "the spec casts no doubt");
+        assert_ne!(server.truth().applied_spec, world.state(server)["spec"]);
+        set_unbound(server, false);
+        set_limit(&world, 1);
+        assert_stays(&world, "the schedulable node", || is_idle(&world, server)).await;
+        assert!(is_rolled_out(&world));
+    });
+}
+
 #[test]
 fn a_vf_that_stays_without_a_driver_gets_its_drain_after_one_restart() {
     in_virtual_time(async {
