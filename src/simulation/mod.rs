@@ -91,7 +91,6 @@ fn seeds_with_known_faults_fail_only_their_check() {
         (820_013, 2, "a hold keeps a node from its applied spec"),
         (820_017, 2, "a new config forgets the canary of a deletion"),
         (830_117, 8, "rollout status misses a Degraded node"),
-        (830_240, 6, "a held node offers less, and is not Degraded"),
         (830_318, 2, "too many nodes get an unproven change"),
         (830_420, 2, "a hold keeps a node from its applied spec"),
         (830_498, 2, "too many nodes test changes at one time"),

@@ -14,7 +14,9 @@ use super::{
     checks::specs,
     intent::{Intent, NodeGroup},
     kubelet::requested_resource,
-    objects::{CANARY_SINCE, CONFIGS, CORDONED_BY, CURRENT_STATE, DRAIN_COMPLETE, ObjectFields},
+    objects::{
+        CANARY_SINCE, CONFIGS, CORDONED_BY, CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, interface,
+    },
     server::{Server, ServerFault},
     world::World,
 };
@@ -26,7 +28,7 @@ type Situation = (u64, &'static str, fn(&Moment<'_>) -> bool);
 /// The start of the name under which the journal counts a situation.
 pub(super) const PREFIX: &str = "situation: ";
 
-pub(super) const SITUATIONS: [Situation; 16] = [
+pub(super) const SITUATIONS: [Situation; 17] = [
     (16, "a policy and the config are created again", |it| {
         it.has_had("fault: accident: a policy is created again")
             && it.has_had("fault: accident: the config is created again")
@@ -137,6 +139,18 @@ pub(super) const SITUATIONS: [Situation; 16] = [
         |it| {
             it.intent.exceeds(&it.server.name, &it.server.truth().nics)
                 && it.state.is("DrainDegraded")
+        },
+    ),
+    (
+        830_240,
+        "a held node offers nothing, and has VFs only on a NIC of an earlier spec",
+        |it| {
+            let reported = it.state["status"]["interfaces"].items().iter();
+            let mut with_vfs = reported.filter(|nic| nic["numVfs"].number() > 0).peekable();
+            it.state.reason("Phase") == "OfferLost"
+                && with_vfs.peek().is_some()
+                && with_vfs
+                    .all(|nic| interface(&it.state["spec"], nic["pciAddress"].text()).is_null())
         },
     ),
 ];

@@ -38,7 +38,14 @@ pub(super) struct NodeObservation {
 /// Returns true if a node has VFs, or can have some, and offers none. A new pod of the device
 /// plugin can wait for the drain.
 fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    let may_have_vfs = state.vfs.iter().any(|(_, count)| *count > 0) || state.has_report_gaps();
+    // The VFs can be on a NIC of an earlier spec. Those of a node that never offered any can belong
+    // to another program.
+    let offers = state.conditions.verdict.offers.as_ref();
+    let has_earlier_vfs = state.written.configures
+        && state.has_vfs()
+        && offers.is_some_and(|it| it.node == node.identity);
+    let may_have_vfs =
+        state.vfs.iter().any(|(_, count)| *count > 0) || state.has_report_gaps() || has_earlier_vfs;
     let mut resources = state.written.resources.with_former(node.former_resources());
     may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }
