@@ -28,7 +28,7 @@ type Situation = (u64, &'static str, fn(&Moment<'_>) -> bool);
 /// The start of the name under which the journal counts a situation.
 pub(super) const PREFIX: &str = "situation: ";
 
-pub(super) const SITUATIONS: [Situation; 17] = [
+pub(super) const SITUATIONS: [Situation; 18] = [
     (16, "a policy and the config are created again", |it| {
         it.has_had("fault: accident: a policy is created again")
             && it.has_had("fault: accident: the config is created again")
@@ -139,6 +139,16 @@ pub(super) const SITUATIONS: [Situation; 17] = [
         |it| {
             it.intent.exceeds(&it.server.name, &it.server.truth().nics)
                 && it.state.is("DrainDegraded")
+        },
+    ),
+    (
+        820_017,
+        "the node state of a canary is deleted with the config",
+        |it| {
+            it.writes("sriovnetworknodestates")
+                && it.write.after.is_null()
+                && it.write.before.has_annotation(CANARY_SINCE)
+                && it.world.api.read(CONFIGS, "default").is_none()
         },
     ),
     (

@@ -44,6 +44,16 @@ impl DeletedStates {
     pub(super) fn forget(&self, node: &str) {
         self.0.lock().remove(node);
     }
+
+    /// Forgets a node state, except that of a canary without settings, which Kubernetes deletes
+    /// with the config. If the next node state lacked the mark, another node would take its place.
+    pub(super) fn forget_unless_empty_canary(&self, node: &str) {
+        let mut states = self.0.lock();
+        let written = states.get(node).map(|state| &state.written);
+        if written.is_some_and(|it| it.canary.is_none() || it.has_settings()) {
+            states.remove(node);
+        }
+    }
 }
 
 /// Returns an empty placeholder for a deleted node state that this leader has not seen.

@@ -201,7 +201,10 @@ impl PolicyController {
         } else {
             // The config daemon reports the NICs only if there is a node state.
             let spec = SriovNetworkNodeStateSpec::default();
-            let written = WrittenState::new(&spec, hash_spec(&spec), owner);
+            let written = WrittenState {
+                canary: known.and_then(|known| known.written.canary),
+                ..WrittenState::new(&spec, hash_spec(&spec), owner)
+            };
             let write = self.spec_write(target, &spec);
             let written = self.writer.write_state(name, None, write, written, origin);
             if let Some(state) = written.await? {

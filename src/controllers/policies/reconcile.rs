@@ -104,7 +104,7 @@ impl PolicyController {
             // ours.
             NoSnapshot::NoConfig => {
                 self.drift.forget(&name.into());
-                self.deleted_states.forget(name);
+                self.deleted_states.forget_unless_empty_canary(name);
                 Ok(ReconcileOutcome::Done)
             }
             NoSnapshot::Unselected { has_label } => {
