@@ -89,7 +89,6 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 fn seeds_with_known_faults_fail_only_their_check() {
     for (seed, check, fault) in [
         (820_013, 2, "a hold keeps a node from its applied spec"),
-        (830_117, 8, "rollout status misses a Degraded node"),
         (830_318, 2, "too many nodes get an unproven change"),
         (830_420, 2, "a hold keeps a node from its applied spec"),
         (830_498, 2, "too many nodes test changes at one time"),

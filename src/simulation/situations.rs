@@ -28,7 +28,7 @@ type Situation = (u64, &'static str, fn(&Moment<'_>) -> bool);
 /// The start of the name under which the journal counts a situation.
 pub(super) const PREFIX: &str = "situation: ";
 
-pub(super) const SITUATIONS: [Situation; 18] = [
+pub(super) const SITUATIONS: [Situation; 19] = [
     (16, "a policy and the config are created again", |it| {
         it.has_had("fault: accident: a policy is created again")
             && it.has_had("fault: accident: the config is created again")
@@ -149,6 +149,19 @@ pub(super) const SITUATIONS: [Situation; 18] = [
                 && it.write.after.is_null()
                 && it.write.before.has_annotation(CANARY_SINCE)
                 && it.world.api.read(CONFIGS, "default").is_none()
+        },
+    ),
+    (
+        830_117,
+        "a held node fails to offer the resource of a policy that has left it",
+        |it| {
+            let has_left = |(number, _): &(usize, _)| {
+                let policy = it.intent.policies.get(number);
+                policy.is_none_or(|policy| !it.intent.selects(policy, &it.server.name))
+            };
+            it.state.reason("Phase") == "NotOffered"
+                && it.intent.is_held(&it.server.name, true, time::now())
+                && specs::settings(&it.state["spec"]).iter().any(has_left)
         },
     ),
     (

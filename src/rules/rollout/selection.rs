@@ -55,6 +55,17 @@ fn has_lost(policy: &ParsedPolicy, verdict: &NodeVerdict) -> bool {
     verdict.lost.iter().any(|it| **it == *resource)
 }
 
+/// Returns true if the spec has a resource whose failure no other policy would report, because its
+/// policy no longer selects the node, or because this policy has another resource now.
+fn has_former_resource(policy: &ParsedPolicy, state: &NodeStateSummary) -> bool {
+    let resource = policy.spec().resource_name.as_str();
+    let is_renamed = state.written.policies.contains(policy.name())
+        && state.written.resources.iter().all(|it| it != resource);
+    let selecting = &state.origin.selected_by.policies;
+    let mut used = state.origin.versions.policies();
+    is_renamed || used.any(|name| !selecting.contains(name))
+}
+
 /// Returns true if a node is down, and no rollout has to wait for it.
 fn is_idle_and_down(node: &LabeledNode<'_>) -> bool {
     node.judged.is_some_and(|(state, verdict)| {
@@ -92,7 +103,7 @@ impl<'a> SelectionSummary<'a> {
     fn add(&mut self, node: &LabeledNode<'_>) {
         let (readiness, text) = match node.judged {
             Some((state, verdict)) if !node.is_pending || !verdict.readiness().is_ready() => {
-                self.progress_of(node.name, state, verdict)
+                self.progress_of(node, state, verdict)
             }
             _ => (
                 NodeReadiness::UNCHECKED,
@@ -114,11 +125,11 @@ impl<'a> SelectionSummary<'a> {
     /// Returns the readiness of a node for this policy or pool, and what the node lacks.
     fn progress_of<'v>(
         &mut self,
-        name: &str,
+        node: &LabeledNode<'_>,
         state: &NodeStateSummary,
         verdict: &'v NodeVerdict,
     ) -> (NodeReadiness, Cow<'v, str>) {
-        let own = (verdict.readiness(), verdict.text_with_advice(name));
+        let own = (verdict.readiness(), verdict.text_with_advice(node.name));
         let Some(policy) = self.policy else {
             return own;
         };
@@ -138,6 +149,7 @@ impl<'a> SelectionSummary<'a> {
                 NodeReadiness::UNCHECKED,
                 format!("the node offers fewer VFs of the resource {resource} than before").into(),
             ),
+            _ if node.hold.is_some() && has_former_resource(policy, state) => own,
             // The resource of another policy is missing.
             NodePhase::NotOffered if !is_missing && !is_lost => {
                 (NodeReadiness::READY, Cow::default())
