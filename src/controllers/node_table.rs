@@ -209,6 +209,15 @@ impl NodeTable {
         self.rows.lock().get(name)
     }
 
+    /// Returns true if this leader has seen a success for the spec of this node state.
+    pub(super) fn was_applied(&self, name: &str, state: &Cached<NodeStateSummary>) -> bool {
+        self.rows.lock().by_name.get(name).is_some_and(|row| {
+            row.state.uid == state.uid
+                && row.state.generation == state.generation
+                && row.judged.as_ref().is_some_and(|it| it.0.was_applied())
+        })
+    }
+
     /// Returns the nodes whose phase is a failure, sorted by name.
     pub(super) fn failed(&self) -> Vec<(Box<str>, StateWithVerdict)> {
         let rows = self.rows.lock();

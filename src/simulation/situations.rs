@@ -28,7 +28,7 @@ type Situation = (u64, &'static str, fn(&Moment<'_>) -> bool);
 /// The start of the name under which the journal counts a situation.
 pub(super) const PREFIX: &str = "situation: ";
 
-pub(super) const SITUATIONS: [Situation; 19] = [
+pub(super) const SITUATIONS: [Situation; 20] = [
     (16, "a policy and the config are created again", |it| {
         it.has_had("fault: accident: a policy is created again")
             && it.has_had("fault: accident: the config is created again")
@@ -174,6 +174,17 @@ pub(super) const SITUATIONS: [Situation; 19] = [
                 && with_vfs.peek().is_some()
                 && with_vfs
                     .all(|nic| interface(&it.state["spec"], nic["pciAddress"].text()).is_null())
+        },
+    ),
+    (
+        830_420,
+        "a node gets a new spec while it applies its spec again",
+        |it| {
+            let before = &it.write.before;
+            it.write.after.generation() > before.generation()
+                && before["status"]["syncStatus"] == "InProgress"
+                && before["spec"]["interfaces"].is_array()
+                && before["spec"] == it.server.truth().applied_spec
         },
     ),
 ];

@@ -95,6 +95,7 @@ impl PolicyController {
         let compared = ComparedNode {
             node: &snapshot.node,
             stored: known.map(|known| &known.body),
+            was_applied: state.is_some_and(|state| self.table.was_applied(name, state)),
             selected,
             spec: &plan.spec,
             spec_hash,

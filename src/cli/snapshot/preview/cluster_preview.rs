@@ -279,6 +279,7 @@ impl<'a> Predictor<'a> {
             selected: &selected,
             spec: &plan.spec,
             spec_hash: hash_spec(&plan.spec),
+            was_applied: false,
             is_drifted: false,
             has_other_plugin_config: has_plugin_config && plugin_edit.is_some(),
             lack_of_room,

@@ -42,10 +42,14 @@ pub(crate) enum NextChange {
 }
 
 /// The stored and the desired state of a node.
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ComparedNode<'a> {
     pub(crate) node: &'a NodeSummary,
     /// The node state, or the deleted one. `None` if its content is unknown.
     pub(crate) stored: Option<&'a NodeStateSummary>,
+    /// True if the judge has seen a success for the stored spec. The report does not show that
+    /// success while the config daemon applies the spec again, for example after a boot.
+    pub(crate) was_applied: bool,
     pub(crate) selected: &'a SelectedNode,
     /// The desired spec, and its [`hash_spec`].
     pub(crate) spec: &'a SriovNetworkNodeStateSpec,
@@ -192,7 +196,8 @@ impl ComparedNode<'_> {
             let nics = ConfiguredNics::new(self.spec);
             self.record_shrunk(&mut origin, &nics);
             self.update_shrunk(&mut origin, &next, &nics);
-            origin.replace(self.spec, self.versions(), self.is_applied());
+            let was_applied = self.was_applied || self.is_applied();
+            origin.replace(self.spec, self.versions(), was_applied);
             if let Some(stored) = self.stored
                 && let Some(former) = stored
                     .written

@@ -87,6 +87,7 @@ impl TestNode {
             selected: &selected,
             spec: &spec,
             spec_hash: hash_spec(&spec),
+            was_applied: false,
             is_drifted: false,
             has_other_plugin_config: false,
             lack_of_room: None,

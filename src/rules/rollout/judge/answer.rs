@@ -26,13 +26,16 @@ pub(super) struct SpecAnswer {
     has_old_error: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The steps of the config daemon for one spec, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reaction {
     /// The config daemon has written nothing since the spec has changed.
     Missing,
     /// The config daemon has written a report, which can be the end of its work on an earlier spec.
     Reported,
     Read,
+    /// The config daemon has read the spec, and has then reported its settings at least once.
+    Applied,
 }
 
 impl SpecAnswer {
@@ -88,7 +91,7 @@ impl SpecAnswer {
                 has_old_error: true,
             };
         } else if seen.is_in_progress && !before.is_in_progress {
-            self.reaction = Reaction::Read;
+            self.reaction = self.reaction.max(Reaction::Read);
         }
         if self.reaction == Reaction::Missing && has_report {
             self.reaction = Reaction::Reported;
@@ -99,10 +102,21 @@ impl SpecAnswer {
         }
     }
 
+    /// Records the result of [`Self::report`]. A success before the read is for an earlier spec.
+    pub(super) fn record_result(&mut self, report: &DaemonReport) {
+        if self.reaction == Reaction::Read && *report == DaemonReport::Applied {
+            self.reaction = Reaction::Applied;
+        }
+    }
+
+    pub(super) fn was_applied(&self) -> bool {
+        self.reaction == Reaction::Applied
+    }
+
     /// Returns the time that the config daemon still has to read the spec.
     pub(super) fn left(&self, now: Timestamp) -> Option<Duration> {
         let left = span(now, self.due);
-        (self.reaction != Reaction::Read && !left.is_zero()).then_some(left)
+        (self.reaction < Reaction::Read && !left.is_zero()).then_some(left)
     }
 
     /// Returns true if the report is the result for an earlier spec.

@@ -185,6 +185,7 @@ impl NodeHistory {
         let before = std::mem::replace(&mut self.seen, seen);
         self.answer.record(&before, &seen, now);
         let report = self.answer.report(state, now);
+        self.answer.record_result(&report);
         self.evidence.record(&before, &seen, state, &report);
 
         let short = short_resources(node, state, settings.prefix);
@@ -247,6 +248,11 @@ impl NodeHistory {
             verdict.add_losses(state, &losses, shows_loss);
         }
         verdict
+    }
+
+    /// Returns true if the node has applied its spec, even if it applies that spec again now.
+    pub(crate) fn was_applied(&self) -> bool {
+        self.answer.was_applied()
     }
 
     /// Returns the time that the config daemon still has to answer a new spec.
