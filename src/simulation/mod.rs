@@ -90,7 +90,6 @@ fn seeds_with_known_faults_fail_only_their_check() {
     for (seed, check, fault) in [
         (820_013, 2, "a hold keeps a node from its applied spec"),
         (830_318, 2, "too many nodes get an unproven change"),
-        (830_498, 2, "too many nodes test changes at one time"),
     ] {
         let failures = seed::run(seed, Detail::Steps).failures;
         let checks: BTreeSet<u8> = failures.keys().map(|(check, _)| *check).collect();

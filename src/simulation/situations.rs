@@ -28,7 +28,7 @@ type Situation = (u64, &'static str, fn(&Moment<'_>) -> bool);
 /// The start of the name under which the journal counts a situation.
 pub(super) const PREFIX: &str = "situation: ";
 
-pub(super) const SITUATIONS: [Situation; 20] = [
+pub(super) const SITUATIONS: [Situation; 21] = [
     (16, "a policy and the config are created again", |it| {
         it.has_had("fault: accident: a policy is created again")
             && it.has_had("fault: accident: the config is created again")
@@ -185,6 +185,13 @@ pub(super) const SITUATIONS: [Situation; 20] = [
                 && before["status"]["syncStatus"] == "InProgress"
                 && before["spec"]["interfaces"].is_array()
                 && before["spec"] == it.server.truth().applied_spec
+        },
+    ),
+    (
+        830_498,
+        "a person starts a new trial while a canary is ready",
+        |it| {
+            it.is_canary() && it.write.before.is("Ready") && it.has_had("action: start a new trial")
         },
     ),
 ];

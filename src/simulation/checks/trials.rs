@@ -98,7 +98,11 @@ impl TrialChecks {
                 trial.recipients.clear();
             }
             if write.path.name == TRIALS && write.before["data"][key] != write.after["data"][key] {
-                trial.recipients.clear();
+                // A node on which the change works can still pass, and so prove the change.
+                trial.recipients.retain(|_, it| it.works_since.is_some());
+                for recipient in trial.recipients.values_mut() {
+                    recipient.is_canary = false;
+                }
             }
             if write.before.has_annotation(CANARY_SINCE)
                 && !write.after.has_annotation(CANARY_SINCE)
