@@ -47,4 +47,4 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       # The range is fixed, so that only a change of the code makes this job fail. Its gaps are
       # seeds with known faults.
-      - run: make simulate SIM_SEEDS=830000..830117,830118..830240,830241..830318,830319..830420,830421..830498
+      - run: make simulate SIM_SEEDS=830000..830318,830319..830498
