@@ -88,14 +88,11 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
     scene.was_allowed_everything()
 }
 
-#[tokio::test]
-async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
-    let scene = scene().await?;
-    let admin = scene.admin();
+/// Lets the nodes `a` and `b` each keep a replica and request a reboot, so that `b` waits for `a`.
+async fn request_reboots_with_replicas(admin: &User) -> Result<()> {
     let pool = json!({ "maxUnavailable": 2, "nodeSelector": { "matchLabels": { "kubernetes.io/os": "linux" } } });
     admin.create(&custom(POOL, "both", &pool)).await?;
     for node in ["a", "b"] {
-        join(admin, node, &json!({})).await?;
         let mut pod = plain_pod(node, node);
         pod["metadata"]["namespace"] = NAMESPACE.into();
         pod["metadata"]["labels"] = json!({ "app.kubernetes.io/name": "sriov-operator" });
@@ -109,7 +106,29 @@ async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
     throughout(A_WHILE, "b to wait", async || {
         is(admin, "b", DRAINING, true).await
     })
-    .await?;
+    .await
+}
+
+#[tokio::test]
+async fn no_node_waits_for_the_reboot_of_one_that_its_config_daemon_has_left() -> Result<()> {
+    let scene = configured(&["a", "b"], &[]).await?;
+    let admin = scene.admin();
+    request_reboots_with_replicas(admin).await?;
+
+    set_driver(admin, "a", "removed").await?;
+    wait_for_drain_state(admin, "b", COMPLETE, true).await?;
+    is(admin, "a", COMPLETE, true).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    for node in ["a", "b"] {
+        join(admin, node, &json!({})).await?;
+    }
+    request_reboots_with_replicas(admin).await?;
 
     let ready = json!({ "conditions": [{ "type": "Ready", "status": "True" }] });
     admin
