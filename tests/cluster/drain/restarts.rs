@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use serde_json::json;
 
+use super::configured::{apply_spec, change_policy, configured, has_spec, report};
 use super::daemons::Daemons;
 use super::*;
 use crate::support::gateway::Trouble;
@@ -223,4 +224,52 @@ async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
     has_event(&admin, "a", "Normal", "DrainWaiting", "").await?;
     ensure!(current(&admin, "b").await? == COMPLETE);
     is(&admin, "a", IDLE, false).await
+}
+
+/// With `PREVIOUS_OPERATOR`, the restart is an upgrade. One node evicts its pod, and one waits.
+#[tokio::test]
+async fn a_restart_during_a_drain_changes_no_spec() -> Result<()> {
+    let nodes = ["one", "two"];
+    let mut scene = configured(&nodes, &[]).await?;
+    let admin = &scene.admin().clone();
+    for node in nodes {
+        apply_spec(admin, node).await?;
+    }
+    admin.create(&unkillable_pod("slow", "one")).await?;
+    change_policy(admin, &json!({ "numVfs": 8 })).await?;
+    for node in nodes {
+        has_spec(admin, node, "/numVfs", &json!(8)).await?;
+        report(admin, node, "InProgress", &json!({})).await?;
+    }
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    set_drain_request(admin, "two", DRAIN).await?;
+    let generations = async || -> Result<Vec<Value>> {
+        let generation = |it: &Value| json!([it["metadata"]["uid"], it["metadata"]["generation"]]);
+        Ok(admin
+            .list(NODE_STATE)
+            .await?
+            .iter()
+            .map(generation)
+            .collect())
+    };
+    let before = generations().await?;
+
+    scene.operator.kill();
+    scene.operator.start()?;
+    scene.operator.ready().await?;
+    throughout(A_WHILE, "the drain to last", async || {
+        is(admin, "one", DRAINING, true).await?;
+        is(admin, "two", IDLE, false).await
+    })
+    .await?;
+    let_go(admin, "slow").await?;
+    for node in nodes {
+        wait_for_drain_state(admin, node, COMPLETE, true).await?;
+        set_drain_request(admin, node, IDLE).await?;
+        wait_for_drain_state(admin, node, IDLE, false).await?;
+    }
+    let after = generations().await?;
+    ensure!(after == before, "{before:?} became {after:?}");
+    scene.was_allowed_everything()
 }
