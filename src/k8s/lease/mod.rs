@@ -21,7 +21,7 @@ use k8s_openapi::{
     apimachinery::pkg::apis::meta::v1::OwnerReference,
 };
 use kube::{
-    Client,
+    Client, ResourceExt,
     api::{Api, PostParams},
 };
 use tokio::{
@@ -275,7 +275,16 @@ impl LeaseCandidate {
                 self.election
                     .record_lease(Some(lease), Instant::now().into_std());
             }
-            Err(error) if error.is_outdated() => self.read().await?,
+            Err(error) if error.is_outdated() => {
+                self.read().await?;
+                // Another replica was faster. Its writes repeat with the retry period, so after
+                // that pause it could be faster each time.
+                if self.election.lease().and_then(Lease::resource_version)
+                    != lease.resource_version()
+                {
+                    return Ok(());
+                }
+            }
             Err(error) => return Err(error),
         }
         // The next write waits for the retry period, even if this one had no effect.

@@ -292,6 +292,39 @@ async fn a_leader_with_a_fault_passes_the_lease_only_to_a_higher_rank() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_offers_of_other_replicas_do_not_delay_a_successor() {
+    // The order of the replicas within one moment is random.
+    for _ in 0..50 {
+        let api = FakeApi::default();
+        let mut old = Replica::with_rank(&api, "old", 2);
+        old.until(Leadership::Leading).await;
+        let equal = Replica::with_rank(&api, "equal", 2);
+        sleep(3 * DURATIONS.retry_period).await;
+
+        let mut new = Replica::with_rank(&api, "new", 4);
+        let took = new.until(Leadership::Leading).await;
+        assert!(took < 2 * DURATIONS.retry_period, "{took:?}");
+        for replica in [old, equal, new] {
+            replica.stop().await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_offer_that_conflicts_with_no_other_write_waits_for_the_retry_period() {
+    let api = FakeApi::default();
+    let spec = json!({"holderIdentity": "old", "leaseDurationSeconds": 600});
+    let metadata = json!({"name": LEASE_NAME, "namespace": "ns"});
+    api.put(LEASES, json!({"metadata": metadata, "spec": spec}));
+    api.fail("PUT", Some(StatusCode::CONFLICT));
+    api.set_delay(Duration::from_millis(10));
+    let _new = Replica::with_rank(&api, "new", 4);
+    sleep(10 * DURATIONS.retry_period).await;
+    let offers = api.requests("PUT").len();
+    assert!((9..=11).contains(&offers), "{offers}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_leader_without_a_fault_keeps_the_lease() {
     let api = FakeApi::default();
     let mut old = Replica::start(&api, "old");
