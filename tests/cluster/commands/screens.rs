@@ -21,6 +21,10 @@ const ROLLOUTS: &str = "docs/operate/rollouts.md";
 const SYMPTOMS: &str = "docs/troubleshooting/README.md";
 const PODS: &str = "docs/troubleshooting/pods.md";
 
+/// The paragraph that the pages omit, because only a node without a kubelet causes it.
+const NO_KUBELET: &str = "\nNot checked: failed to get pods/log in namespace \
+    sriov-network-operator: no preferred addresses found; known addresses: []\n";
+
 /// The number of VFs that the config daemons fail to create.
 const TOO_MANY: i64 = 16;
 
@@ -124,7 +128,7 @@ impl Terminal {
             let output = self.run(command).await?.out;
             ensure!(without_times(&output) == words, "it changes: {words:?}");
 
-            let wanted = fenced("text", &output);
+            let wanted = fenced("text", &output.replace(NO_KUBELET, ""));
             let mut page = Page::read(page)?;
             let shown = &page.text[page.find_part(command)?];
             if without_times(shown) == without_times(&wanted) {

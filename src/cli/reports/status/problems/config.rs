@@ -66,22 +66,21 @@ impl Problems<'_> {
                 ),
             );
         }
+        let read_events =
+            format!("{GENERAL_REMEDY}: {kubectl} events --for sriovoperatorconfig/default");
         let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
         let is_explained = message.is_empty() && !ready.message.is_empty();
         if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
             self.add(
                 format!("the condition Ready is {}: {message}", ready.status),
-                format!(
-                    "fix the problem in the message. Events have more details: {kubectl} \
-                         events --for sriovoperatorconfig/default"
-                ),
+                read_events.clone(),
             );
         }
         if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
             self.add(
                 format!("the operator cannot drain nodes: {}", draining.message),
                 format!(
-                    "{GENERAL_REMEDY}. The operator tries again. For one node: {}",
+                    "the operator tries again. For the obstacle on one node: {}",
                     self.explain_command(&draining.message)
                 ),
             );
@@ -93,7 +92,7 @@ impl Problems<'_> {
             self.add(
                 format!("nodes are not configured: {}", stalled.message),
                 format!(
-                    "{GENERAL_REMEDY}. For the errors of a config daemon: {}",
+                    "for the errors of a config daemon: {}",
                     self.explain_command(&stalled.message)
                 ),
             );
@@ -101,7 +100,7 @@ impl Problems<'_> {
         if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
             self.add(
                 format!("the condition Degraded is True: {}", degraded.message),
-                "fix the problem in the message. The other parts of the operator continue to work",
+                read_events,
             );
         }
     }

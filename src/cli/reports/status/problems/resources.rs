@@ -1,6 +1,6 @@
 //! Finds the problems of the policies and the networks.
 
-use super::{GENERAL_REMEDY, Problems};
+use super::Problems;
 use crate::{
     api::{
         condition_message::{has_entry, has_no_daemon_nodes},
@@ -29,7 +29,7 @@ impl Problems<'_> {
                         policy.name, policy.message
                     ),
                     format!(
-                        "{GENERAL_REMEDY}. For one node: {}",
+                        "for the cause on one node: {}",
                         self.explain_command(&policy.message)
                     ),
                 );
@@ -74,7 +74,10 @@ impl Problems<'_> {
                     "{kind} {namespace}/{name} is not ready: {}",
                     network.message
                 ),
-                "fix the problem in the message. The operator tries again",
+                format!(
+                    "the operator tries again. For the spec and the Events of the network: \
+                     kubectl -n {namespace} describe {kind} {name}"
+                ),
             );
         }
     }
