@@ -36,7 +36,10 @@ impl<'a> Finalizers<'a> {
         let patch = match (change, index) {
             (FinalizerChange::Add, None) => json!([
                 {"op": "test", "path": "/metadata/resourceVersion", "value": self.version},
-                {"op": "add", "path": "/metadata/finalizers", "value": ([self.names, &[finalizer.to_owned()]].concat())},
+                {
+                    "op": "add", "path": "/metadata/finalizers",
+                    "value": ([self.names, &[finalizer.to_owned()]].concat()),
+                },
             ]),
             (FinalizerChange::Remove, Some(index)) => {
                 let entry = format!("/metadata/finalizers/{index}");

@@ -47,7 +47,13 @@ pub(crate) struct Overrides {
     // The commands keep no cache, ask for no compression, and have no log.
     #[arg(long = "cache-dir", hide = true)]
     _cache_dir: Option<String>,
-    #[arg(long = "disable-compression", hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(
+        long = "disable-compression",
+        hide = true,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true"
+    )]
     _disable_compression: Option<bool>,
     #[arg(short = 'v', long = "v", hide = true)]
     _verbosity: Option<u8>,

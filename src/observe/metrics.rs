@@ -29,8 +29,8 @@ use prometheus_client::{
 /// A point in time, in seconds since 1970.
 type Timestamp = Gauge<f64, AtomicU64>;
 
-/// Creates one field of [`Metrics`] per line: its type and labels, the name and the description of
-/// the metric.
+/// Creates one field of [`Metrics`] per entry: its type and labels, the name and the description
+/// of the metric.
 macro_rules! metrics {
     ($($visibility:vis $field:ident: $type:ident [$($label:ident),*], $name:literal, $help:literal;)*) => {
         /// All metrics of a process.
@@ -67,60 +67,89 @@ const fn labels(names: &[&str]) -> usize {
 }
 
 metrics! {
-    pub webhook_requests_in_flight: Gauge[webhook], "controller_runtime_webhook_requests_in_flight", "Admission requests in progress";
-    pub webhook_requests: Counter[webhook, code], "controller_runtime_webhook_requests", "Admission requests by HTTP status code";
-    pub webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds", "Time from the head of an admission request to its answer";
-    pub decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions", "Decisions about objects, by operation and outcome";
-    pub bugs: Counter[webhook, error], "sriov_operator_admission_errors", "Requests without a \
-        decision because of a bug in the operator";
-    pub former_bugs: Counter[webhook, fault], "sriov_operator_admission_faults", "Former name of \
-        `sriov_operator_admission_errors_total`";
+    pub webhook_requests_in_flight: Gauge[webhook], "controller_runtime_webhook_requests_in_flight",
+        "Admission requests in progress";
+    pub webhook_requests: Counter[webhook, code], "controller_runtime_webhook_requests",
+        "Admission requests by HTTP status code";
+    pub webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds",
+        "Time from the head of an admission request to its answer";
+    pub decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions",
+        "Decisions about objects, by operation and outcome";
+    pub bugs: Counter[webhook, error], "sriov_operator_admission_errors",
+        "Requests without a decision because of a bug in the operator";
+    pub former_bugs: Counter[webhook, fault], "sriov_operator_admission_faults",
+        "Former name of `sriov_operator_admission_errors_total`";
 
-    pub certificate_expiry: Timestamp[certificate], "sriov_operator_certificate_expiry_timestamp_seconds", "End of validity of the certificates in use, or of the CA that ends their chain earlier, in seconds since 1970";
-    pub certificate_renewal: Timestamp[certificate], "sriov_operator_certificate_renewal_deadline_timestamp_seconds", "When the last sixth of the lifetime of the certificates in use begins, in seconds since 1970";
-    pub certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads", "Serving certificates that a Secret contained, by result: used (succeeded) or ignored (failed)";
-    pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid", "1 while the Secret of an enabled webhook has a certificate that the operator cannot use";
-    pub rotation_phase: Gauge[phase], "sriov_operator_rotation_phase", "The current phase of the \
-        CA rotation has the value 1";
+    pub certificate_expiry: Timestamp[certificate],
+        "sriov_operator_certificate_expiry_timestamp_seconds",
+        "End of validity of the certificates in use, or of the CA that ends their chain earlier, \
+         in seconds since 1970";
+    pub certificate_renewal: Timestamp[certificate],
+        "sriov_operator_certificate_renewal_deadline_timestamp_seconds",
+        "When the last sixth of the lifetime of the certificates in use begins, in seconds since \
+         1970";
+    pub certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads",
+        "Serving certificates that a Secret contained, by result: used (succeeded) or ignored \
+         (failed)";
+    pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid",
+        "1 while the Secret of an enabled webhook has a certificate that the operator cannot \
+         use";
+    pub rotation_phase: Gauge[phase], "sriov_operator_rotation_phase",
+        "The current phase of the CA rotation has the value 1";
 
-    pub leader: Gauge[name], "leader_election_master_status", "1 while this process holds the Lease, else 0";
-    pub reconciles: Counter[controller, result], "controller_runtime_reconcile", "Reconciles by result";
-    pub reconcile_time: Histogram[controller], "controller_runtime_reconcile_time_seconds", "Duration of a reconcile";
-    pub applies: Counter[component, result], "sriov_operator_applies", "Objects that a reconcile \
-        checked, by result: applied, skipped because nothing differed, or failed";
-    pub drift_repairs: Counter[component], "sriov_operator_drift_repairs", "Objects that the \
-        operator repaired after others had changed or deleted them";
-    pub component_reconcile_time: Histogram[component, result], "sriov_operator_component_reconcile_seconds", "Duration of the reconcile of one component, by result. A wait counts as success";
+    pub leader: Gauge[name], "leader_election_master_status",
+        "1 while this process holds the Lease, else 0";
+    pub reconciles: Counter[controller, result], "controller_runtime_reconcile",
+        "Reconciles by result";
+    pub reconcile_time: Histogram[controller], "controller_runtime_reconcile_time_seconds",
+        "Duration of a reconcile";
+    pub applies: Counter[component, result], "sriov_operator_applies",
+        "Objects that a reconcile checked, by result: applied, skipped because nothing differed, \
+         or failed";
+    pub drift_repairs: Counter[component], "sriov_operator_drift_repairs",
+        "Objects that the operator repaired after others had changed or deleted them";
+    pub component_reconcile_time: Histogram[component, result],
+        "sriov_operator_component_reconcile_seconds",
+        "Duration of the reconcile of one component, by result. A wait counts as success";
 
     pub store_objects: Gauge[store], "sriov_operator_store_objects", "Objects in a store";
-    pub store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds", "When the API server last sent something to the watch of a store, in seconds since 1970";
-    pub store_unavailable: Gauge[store], "sriov_operator_store_unavailable", "1 while the API \
-        server does not show the objects of a store, for example because of a missing right";
-    pub store_ignored: Counter[store], "sriov_operator_store_ignored", "Versions of objects that \
-        a store ignored, completely or in part, because they were malformed";
-    pub former_store_ignored: Counter[store], "sriov_operator_store_set_aside", "Former name of \
-        `sriov_operator_store_ignored_total`";
+    pub store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds",
+        "When the API server last sent something to the watch of a store, in seconds since 1970";
+    pub store_unavailable: Gauge[store], "sriov_operator_store_unavailable",
+        "1 while the API server does not show the objects of a store, for example because of a \
+         missing right";
+    pub store_ignored: Counter[store], "sriov_operator_store_ignored",
+        "Versions of objects that a store ignored, completely or in part, because they were \
+         malformed";
+    pub former_store_ignored: Counter[store], "sriov_operator_store_set_aside",
+        "Former name of `sriov_operator_store_ignored_total`";
 
-    pub(crate) objects: Gauge[kind, ready], "sriov_operator_objects", "Custom resources by the \
-        status of their condition `Ready`";
-    pub(crate) problems: Gauge[kind, problem], "sriov_operator_problems", "Custom resources whose \
-        conditions show a problem";
-    pub(crate) object_problem: Gauge[kind, name, problem], "sriov_operator_object_problem", "1 while the conditions of this object show a problem. A healthy object has no series";
-    pub(crate) nodes: Gauge[phase], "sriov_operator_nodes", "Node states by their condition `Phase`";
-    pub stalled_nodes: Gauge[], "sriov_operator_stalled_nodes", "Nodes whose config daemon keeps \
-        failing or makes no progress";
-    pub nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled", "Nodes that cannot \
-        drain because they wait for a stalled node";
-    pub held_nodes: Gauge[reason], "sriov_operator_held_nodes", "Nodes whose change or drain \
-        waits because of a pause, a canary, a maintenance window, an invalid object, or a missing \
-        label or object, by reason";
+    pub(crate) objects: Gauge[kind, ready], "sriov_operator_objects",
+        "Custom resources by the status of their condition `Ready`";
+    pub(crate) problems: Gauge[kind, problem], "sriov_operator_problems",
+        "Custom resources whose conditions show a problem";
+    pub(crate) object_problem: Gauge[kind, name, problem], "sriov_operator_object_problem",
+        "1 while the conditions of this object show a problem. A healthy object has no series";
+    pub(crate) nodes: Gauge[phase], "sriov_operator_nodes",
+        "Node states by their condition `Phase`";
+    pub stalled_nodes: Gauge[], "sriov_operator_stalled_nodes",
+        "Nodes whose config daemon keeps failing or makes no progress";
+    pub nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled",
+        "Nodes that cannot drain because they wait for a stalled node";
+    pub held_nodes: Gauge[reason], "sriov_operator_held_nodes",
+        "Nodes whose change or drain waits because of a pause, a canary, a maintenance window, \
+         an invalid object, or a missing label or object, by reason";
 
-    pub(crate) resource_capacity: Gauge[resource], "sriov_operator_resource_capacity_vfs", "VFs of a resource that all nodes offer to the scheduler";
-    pub(crate) resource_use: Gauge[resource], "sriov_operator_resource_used_vfs", "VFs of a resource that pods hold. Needs the feature gate `resourceUseMetrics`";
+    pub(crate) resource_capacity: Gauge[resource], "sriov_operator_resource_capacity_vfs",
+        "VFs of a resource that all nodes offer to the scheduler";
+    pub(crate) resource_use: Gauge[resource], "sriov_operator_resource_used_vfs",
+        "VFs of a resource that pods hold. Needs the feature gate `resourceUseMetrics`";
 
     pub connections: Gauge[listener], "sriov_operator_connections", "Open connections";
-    pub connections_ended: Counter[listener, reason], "sriov_operator_connections_ended", "Connections that ended, by reason";
-    pub tasks: Gauge[], "sriov_operator_tasks", "Running asynchronous tasks, including one per connection";
+    pub connections_ended: Counter[listener, reason], "sriov_operator_connections_ended",
+        "Connections that ended, by reason";
+    pub tasks: Gauge[], "sriov_operator_tasks",
+        "Running asynchronous tasks, including one per connection";
 }
 
 /// A function that updates metrics before a scrape, such as the size of a store.

@@ -19,6 +19,14 @@ pub(crate) struct InstallationSettings {
     #[arg(long, env, value_name = "PREFIX", value_parser = dns_subdomain, hide = true)]
     pub(crate) resource_prefix: Option<String>,
     /// The operator creates NetworkAttachmentDefinitions for networks outside its namespace.
-    #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "true", value_parser = boolean, hide = true)]
+    #[arg(
+        long,
+        env,
+        value_name = "BOOLEAN",
+        action = ArgAction::Set,
+        default_value = "true",
+        value_parser = boolean,
+        hide = true
+    )]
     pub(crate) networks_in_all_namespaces: bool,
 }

@@ -161,7 +161,8 @@ pub(super) fn network_policy_peers(text: &str) -> Result<Vec<NetworkPolicyPeer>,
     };
     let peers = peers.and_then(|peers| peers.into_iter().map(parse).collect());
     peers.ok_or(
-        r#"must be a JSON list with ipBlock, namespaceSelector or podSelector, such as [{"ipBlock":{"cidr":"10.0.0.0/28"}}]"#,
+        "must be a JSON list with ipBlock, namespaceSelector or podSelector, such as \
+         [{\"ipBlock\":{\"cidr\":\"10.0.0.0/28\"}}]",
     )
 }
 

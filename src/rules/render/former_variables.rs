@@ -38,7 +38,11 @@ fn variables(component: Component, input: &RenderInput<'_>, current: &Value) -> 
     let images = &settings["images"];
     match component {
         Component::OperatorWebhook | Component::Injector => json!({
-            "target_port": if input.is_dedicated() { current["port"].clone() } else { input.settings.admission.bind_address.port.into() },
+            "target_port": if input.is_dedicated() {
+                current["port"].clone()
+            } else {
+                input.settings.admission.bind_address.port.into()
+            },
             "ca_bundle": current["mutating"]["ca_bundle"],
             "failure_policy": current["mutating"]["failure_policy"],
             "validating_ca_bundle": current["validating"]["ca_bundle"],

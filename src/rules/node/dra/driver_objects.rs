@@ -49,7 +49,9 @@ pub(crate) fn device_class(prefix: &str, resource: &str, settings: ClassSettings
     // A device without the attribute would make the expression fail, and with it the scheduling of
     // the pod.
     let expression = format!(
-        r#"device.driver == "{DRIVER}" && "resourceName" in device.attributes["k8s.cni.cncf.io"] && device.attributes["k8s.cni.cncf.io"].resourceName == {}"#,
+        "device.driver == \"{DRIVER}\" \
+         && \"resourceName\" in device.attributes[\"k8s.cni.cncf.io\"] \
+         && device.attributes[\"k8s.cni.cncf.io\"].resourceName == {}",
         json!(full_name)
     );
     let mut spec = json!({ "extendedResourceName": full_name, "selectors": [{ "cel": { "expression": expression } }] });

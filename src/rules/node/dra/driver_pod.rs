@@ -52,7 +52,9 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
         "imagePullSecrets": pod.image_pull_secrets,
         "initContainers": pod.init_containers,
         "containers": [container],
-        "volumes": HOST_PATHS.map(|(name, path)| json!({ "name": name, "hostPath": { "path": path, "type": "DirectoryOrCreate" } })),
+        "volumes": HOST_PATHS.map(|(name, path)| {
+            json!({ "name": name, "hostPath": { "path": path, "type": "DirectoryOrCreate" } })
+        }),
     });
     driver.as_object_mut()?.retain(|_, value| !value.is_null());
     let of_plugin = spec.template.metadata.as_ref()?;

@@ -17,11 +17,16 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let reported = status.and_then(|status| status.interfaces.as_ref());
     let wanted = state.spec.interfaces.iter().flatten();
     let unable = wanted.filter_map(|wanted| {
-        let nic = reported.into_iter().flatten().find(|nic| nic.pci_address == wanted.pci_address)?;
-        let is_able = nic.total_vfs.is_some_and(|total| total > 0) || nic.num_vfs.is_some_and(|vfs| vfs > 0);
+        let nic = reported
+            .into_iter()
+            .flatten()
+            .find(|nic| nic.pci_address == wanted.pci_address)?;
+        let is_able =
+            nic.total_vfs.is_some_and(|total| total > 0) || nic.num_vfs.is_some_and(|vfs| vfs > 0);
         // The config daemon enables SR-IOV in the firmware of a Mellanox NIC, which reports no VFs
         // until the reboot.
-        let can_become_able = nic.vendor.as_deref() == Some(MELLANOX) && !facts.judged().is_some_and(NodeWithVerdict::is_settled);
+        let can_become_able = nic.vendor.as_deref() == Some(MELLANOX)
+            && !facts.judged().is_some_and(NodeWithVerdict::is_settled);
         if is_able || can_become_able || wanted.num_vfs.unwrap_or_default() == 0 {
             return None;
         }
@@ -29,10 +34,17 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         let field = |part: &str, field: &str| format!("{part}.interfaces[{name}].{field}");
         let object = facts.state_name();
         Some(Explanation::problem(
-            &format!("{name} supports no virtual functions. Enable SR-IOV in the BIOS and in the firmware of the NIC."),
+            &format!(
+                "{name} supports no virtual functions. Enable SR-IOV in the BIOS and in the \
+                 firmware of the NIC."
+            ),
             vec![
                 Evidence::new(&object, &field("status", "totalvfs"), 0),
-                Evidence::new(&object, &field("spec", "numVfs"), wanted.num_vfs.unwrap_or_default()),
+                Evidence::new(
+                    &object,
+                    &field("spec", "numVfs"),
+                    wanted.num_vfs.unwrap_or_default(),
+                ),
             ],
             facts.show_state(),
         ))

@@ -54,7 +54,9 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
                      function for it. A network for the CNI \
                      plugin sriov needs this annotation."
                 ),
-                facts.resource_name_keys.iter().map(|key| Evidence::new(&object, &annotation_path(key), "missing")).collect(),
+                facts.resource_name_keys.iter()
+                    .map(|key| Evidence::new(&object, &annotation_path(key), "missing"))
+                    .collect(),
                 format!("kubectl -n {namespace} get network-attachment-definition {name} -o yaml"),
             )),
             Readable::Read(Some(_)) | Readable::Unreadable { .. } => None,
