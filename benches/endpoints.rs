@@ -35,24 +35,15 @@ pub(crate) async fn measure(
             world::pod(None),
             r#""allowed":true"#,
             Limit::AtLeast(0.7),
-            Limit::Aim {
-                target: 1.5,
-                limit: 1.7,
-            },
+            Limit::AtMost(1.5),
         ),
         (
             "pod with two networks",
             Webhook::Pods,
             world::pod(Some(&two)),
             "JSONPatch",
-            Limit::Aim {
-                target: 0.6,
-                limit: 0.5,
-            },
-            Limit::Aim {
-                target: 2.0,
-                limit: 2.3,
-            },
+            Limit::AtLeast(0.6),
+            Limit::AtMost(2.0),
         ),
         (
             "policy without defaults",

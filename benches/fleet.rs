@@ -117,10 +117,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     let plain = time_plain_writes(&scene.operator.account().await?).await?;
     report.add_without_limit("a plain client writes every spec", plain, "s");
     let name = format!("{what}: time compared to the plain client");
-    let limit = Limit::Aim {
-        target: 1.1,
-        limit: 1.8,
-    };
+    let limit = Limit::AtMost(1.1);
     report.figure(name, took / plain, "times", limit);
     sizes::finish(scene)
 }
@@ -153,10 +150,7 @@ async fn measure_idle(
         report.add_without_limit("processor time of the start", started / 1e3, "ms");
         ensure!(work.reconciles > 0.0, "the period has no reconciles");
         let name = "processor time of an idle period, compared to the start";
-        let limit = Limit::Aim {
-            target: 0.25,
-            limit: 0.5,
-        };
+        let limit = Limit::AtMost(0.25);
         report.figure(name, work.cpu / started, "times", limit);
     }
     Ok(())

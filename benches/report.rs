@@ -12,12 +12,6 @@ pub(crate) enum Limit {
     None,
     AtMost(f64),
     AtLeast(f64),
-    /// A target that runs have missed, and a second limit that catches regressions. The second
-    /// limit is on the worse side of the target.
-    Aim {
-        target: f64,
-        limit: f64,
-    },
 }
 
 impl Limit {
@@ -25,9 +19,8 @@ impl Limit {
     fn bounds(self) -> (Option<f64>, Option<f64>) {
         match self {
             Self::None => (None, None),
-            Self::Aim { target, limit } if limit < target => (Some(limit), None),
             Self::AtLeast(limit) => (Some(limit), None),
-            Self::AtMost(limit) | Self::Aim { limit, .. } => (None, Some(limit)),
+            Self::AtMost(limit) => (None, Some(limit)),
         }
     }
 
@@ -36,22 +29,12 @@ impl Limit {
         least.is_none_or(|least| value >= least) && most.is_none_or(|most| value <= most)
     }
 
-    fn target(self) -> Option<f64> {
-        match self {
-            Self::Aim { target, .. } => Some(target),
-            _ => None,
-        }
-    }
-
     /// Returns the last column of a result.
-    fn verdict(self, value: f64) -> String {
+    fn verdict(self, value: f64) -> &'static str {
         match self {
-            Self::None => String::new(),
-            _ if !self.is_met(value) => "MISS".to_owned(),
-            Self::Aim { target, limit } if (value - target) * (limit - target) > 0.0 => {
-                format!("ok, but misses the target of {}", number(target))
-            }
-            _ => "ok".to_owned(),
+            Self::None => "",
+            _ if self.is_met(value) => "ok",
+            _ => "MISS",
         }
     }
 }
@@ -169,7 +152,6 @@ impl Figure {
         json!({
             "section": self.section, "name": self.name, "value": self.value, "unit": self.unit,
             "atMost": at_most, "atLeast": at_least, "met": self.limit.is_met(self.value),
-            "target": self.limit.target(),
         })
     }
 }
