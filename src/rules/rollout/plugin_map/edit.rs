@@ -32,11 +32,15 @@ impl PluginEdit {
         stored: Option<&str>,
         restart: bool,
     ) -> Option<Self> {
+        let terse = format_config(resources, PluginFormat::Terse);
+        // Most nodes of a large cluster have this text. The comparison below would parse it.
+        if stored == Some(&terse) {
+            return None;
+        }
         let full = format_config(resources, PluginFormat::Full);
         if stored.is_some_and(|stored| is_same_plugin_config(stored, &full)) {
             return None;
         }
-        let terse = format_config(resources, PluginFormat::Terse);
         Some(Self::put(node, full, terse, restart))
     }
 
