@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   podSelector:
     matchLabels:
@@ -41,7 +41,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   maxUnavailable: 1
   # A replica that is not ready does not block a drain.
@@ -60,7 +60,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
@@ -71,7 +71,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
@@ -84,7 +84,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 data:
   Intel_i40e_158a: "8086 158a 154c"
   Intel_i40e_158b: "8086 158b 154c"
@@ -144,7 +144,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -162,7 +162,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
@@ -190,7 +190,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The provider of its node, and the annotation that requests a drain.
   - apiGroups: [""]
@@ -206,7 +206,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # Nodes: policies and pools select them by label. The operator labels a node for the device plugin, and cordons it for a drain.
   - apiGroups: [""]
@@ -352,7 +352,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources:
@@ -419,7 +419,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -437,7 +437,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -458,7 +458,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The init container annotates its own pod, and waits until the config daemon removes the annotation.
   - apiGroups: [""]
@@ -475,7 +475,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
@@ -493,7 +493,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovoperatorconfigs, sriovnetworknodepolicies, sriovnetworknodestates, sriovnetworkpoolconfigs]
@@ -520,7 +520,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The log level.
   - apiGroups: [sriovnetwork.openshift.io]
@@ -548,7 +548,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The daemon restarts the device plugin of its node, and removes the annotation that keeps it waiting.
   - apiGroups: [""]
@@ -582,7 +582,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 rules:
   # The config: its finalizer (patch), its status, and owner references that block its deletion, which some clusters allow only
   # to those who may set its finalizers.
@@ -881,7 +881,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -900,7 +900,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -919,7 +919,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   replicas: 2
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.
@@ -980,7 +980,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: operator
-          image: "sriov-operator:0.4.0"
+          image: "sriov-operator:0.5.0"
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -1023,7 +1023,7 @@ spec:
             - name: RDMA_CNI_IMAGE
               value: "ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0"
             - name: RELEASEVERSION
-              value: "0.4.0"
+              value: "0.5.0"
             - name: RESOURCE_PREFIX
               value: "openshift.io"
             - name: SRIOV_CNI_BIN_PATH
@@ -1087,7 +1087,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
@@ -1125,7 +1125,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   matchingPrecedence: 990
   priorityLevelConfiguration:
@@ -1154,7 +1154,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   type: Limited
   limited:
@@ -1178,7 +1178,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1257,7 +1257,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1295,7 +1295,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1393,7 +1393,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1442,7 +1442,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1472,7 +1472,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1507,7 +1507,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1561,7 +1561,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1596,7 +1596,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1639,7 +1639,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1655,7 +1655,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1668,7 +1668,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1684,7 +1684,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1697,7 +1697,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1710,7 +1710,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1726,7 +1726,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1742,7 +1742,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1758,7 +1758,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: service-ports.sriovnetwork.openshift.io
   validationActions: [Deny]
