@@ -57,13 +57,14 @@ async fn the_json_fields_of_the_release_stay() -> Result<()> {
         ],
     )?;
     let denied = write("denied.json", &[policy("missing", "ens9f9#1-0")])?;
-    let commands: [&[&str]; 13] = [
+    let commands: [&[&str]; 14] = [
         &["status"],
         &["explain", "node/worker-0"],
         &["explain", "pod/default/db"],
         &["check", &valid],
         &["check", "--offline", &denied],
         &["plan", &valid],
+        &["plan", "--prune", &valid],
         &["diff", "--injector-timeout=7s"],
         &["preflight"],
         &["nics"],
