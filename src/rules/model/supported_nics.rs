@@ -1,7 +1,10 @@
 //! The supported NICs: the ConfigMap `supported-nic-ids`, with a line
 //! `<vendor> <PF device> <VF device>` per NIC.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::Deserialize;
 
@@ -14,7 +17,8 @@ pub const CONFIG_MAP: &str = "supported-nic-ids";
 /// The PCI ids of the supported NICs, as lower-case hexadecimal text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NicIds {
-    vendors: BTreeMap<Box<str>, VendorDevices>,
+    /// Clones share the list, because each reconcile of a node takes one.
+    vendors: Arc<BTreeMap<Box<str>, VendorDevices>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,12 +31,12 @@ struct VendorDevices {
 impl NicIds {
     /// Parses the data of the ConfigMap. Ignores and returns invalid lines.
     pub fn parse(data: &BTreeMap<String, String>) -> (Self, Vec<IgnoredObject>) {
-        let mut ids = Self::default();
+        let mut vendors: BTreeMap<Box<str>, VendorDevices> = BTreeMap::new();
         let mut ignored = Vec::new();
         for (key, line) in data {
             match parse_line(line) {
                 Ok([vendor, pf, vf]) => {
-                    let devices = ids.vendors.entry(vendor.into()).or_default();
+                    let devices = vendors.entry(vendor.into()).or_default();
                     devices.pfs.insert(pf.into());
                     devices.vfs.entry(vf.into()).or_default().insert(pf.into());
                 }
@@ -43,7 +47,8 @@ impl NicIds {
                 }),
             }
         }
-        (ids, ignored)
+        let vendors = Arc::new(vendors);
+        (Self { vendors }, ignored)
     }
 
     pub fn is_empty(&self) -> bool {
