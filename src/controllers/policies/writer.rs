@@ -20,10 +20,7 @@ use crate::{
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{
-            CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, patch_metadata_as_text,
-            with_uid,
-        },
+        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
         collection::Collection,
         metadata::decode_without_field_sets,
         object::RawObject,
@@ -51,6 +48,8 @@ pub(crate) enum NodeWriteError {
     #[error("the ConfigMaps that the device plugins mount have no room for the node")]
     NoRoom,
 }
+
+type PatchRequest = Result<http::Request<Vec<u8>>, kube::core::request::Error>;
 
 /// A spec to write.
 #[derive(Clone, Copy)]
@@ -192,14 +191,16 @@ impl NodeWriter {
         patch: Option<Value>,
         records: Map<String, Value>,
     ) -> Result<Option<ObjectMeta>, Error> {
+        let plain = patch.as_ref().map(|patch| self.patch_request(node, patch));
         if !records.is_empty() {
-            let mut whole = patch
-                .clone()
-                .unwrap_or_else(|| json!({ "metadata": { "uid": state.uid } }));
+            let mut whole = patch.unwrap_or_else(|| json!({ "metadata": { "uid": state.uid } }));
             for (key, value) in records {
                 whole["metadata"]["annotations"][key] = value;
             }
-            match self.patch_state(node, &whole).await {
+            let request = self.patch_request(node, &whole);
+            // Hundreds of nodes can wait for a slot, and a decoded patch is ten times as large.
+            drop(whole);
+            match self.patch_state(node, request).await {
                 // A node can fill its annotations, which must not keep its spec from changing.
                 Err(error) if error.is_invalid() => {
                     warn!(node, %error, "failed to store the origin of a spec");
@@ -207,8 +208,8 @@ impl NodeWriter {
                 result => return result.map(Some),
             }
         }
-        match patch {
-            Some(patch) => self.patch_state(node, &patch).await.map(Some),
+        match plain {
+            Some(request) => self.patch_state(node, request).await.map(Some),
             None => Ok(None),
         }
     }
@@ -251,16 +252,24 @@ impl NodeWriter {
         info!(node, %until, "keeping the node state although the node does not run the config daemon");
         let annotations = json!({ KEEP_UNTIL: annotation_text(until), AWAY_UNTIL: away_until.map(annotation_text) });
         let patch = for_version(state, json!({ "metadata": { "annotations": annotations } }));
-        self.patch_state(node, &patch).await.map(drop)
+        let request = self.patch_request(node, &patch);
+        self.patch_state(node, request).await.map(drop)
     }
 
-    /// Patches a node state. Returns only the metadata, because node states are large.
-    async fn patch_state(&self, node: &str, patch: &Value) -> Result<ObjectMeta, Error> {
+    /// Returns a request whose answer has only the metadata, because node states are large.
+    fn patch_request(&self, node: &str, patch: &Value) -> PatchRequest {
+        Request::new(self.states.resource_url()).patch_metadata(
+            node,
+            &patch_params(),
+            &Patch::Merge(patch),
+        )
+    }
+
+    async fn patch_state(&self, node: &str, request: PatchRequest) -> Result<ObjectMeta, Error> {
         debug!(node, "writing the node state");
-        let params = patch_params();
-        let patch = Patch::Merge(patch);
         let written = async {
-            let answer = patch_metadata_as_text(&self.states, node, &params, &patch).await?;
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            let answer = self.client.request_text(request).await?;
             decode_without_field_sets(&answer).map_err(kube::Error::SerdeError)
         };
         self.slots.call("write", &state_of(node), written).await
