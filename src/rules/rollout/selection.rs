@@ -55,8 +55,8 @@ fn has_lost(policy: &ParsedPolicy, verdict: &NodeVerdict) -> bool {
     verdict.lost.iter().any(|it| **it == *resource)
 }
 
-/// Returns true if the spec has a resource whose failure no other policy would report, because its
-/// policy no longer selects the node, or because this policy has another resource now.
+/// Returns true if the spec has a policy that no longer selects the node, or a former resource of
+/// this policy. No other policy would report a failure of that resource.
 fn has_former_resource(policy: &ParsedPolicy, state: &NodeStateSummary) -> bool {
     let resource = policy.spec().resource_name.as_str();
     let is_renamed = state.written.policies.contains(policy.name())

@@ -66,14 +66,12 @@ impl Problems<'_> {
                 ),
             );
         }
-        let read_events =
-            format!("{GENERAL_REMEDY}: {kubectl} events --for sriovoperatorconfig/default");
         let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
         let is_explained = message.is_empty() && !ready.message.is_empty();
         if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
             self.add(
                 format!("the condition Ready is {}: {message}", ready.status),
-                read_events.clone(),
+                format!("{GENERAL_REMEDY}: {kubectl} events --for sriovoperatorconfig/default"),
             );
         }
         if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
@@ -100,7 +98,10 @@ impl Problems<'_> {
         if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
             self.add(
                 format!("the condition Degraded is True: {}", degraded.message),
-                read_events,
+                format!(
+                    "{GENERAL_REMEDY}: {kubectl} logs -l app.kubernetes.io/name=sriov-operator \
+                     --prefix --tail=100"
+                ),
             );
         }
     }

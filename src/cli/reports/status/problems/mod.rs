@@ -15,7 +15,7 @@ use super::report::{StatusProblem, StatusReport};
 use crate::cli::snapshot::readable::Readable;
 
 /// The beginning of the remedy for a problem that only quotes a condition.
-const GENERAL_REMEDY: &str = "read the Events of the config";
+const GENERAL_REMEDY: &str = "for more details";
 
 /// Returns the problems that a report shows.
 pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {

@@ -24,16 +24,22 @@ fn the_config() {
         old["observedGeneration"] = json!(2);
         world.config = with(&[old]);
     });
-    one_problem(&["the condition Ready is False: injector: x"], |world| {
-        world.config = with(&[condition("Ready", "False", "injector: x")]);
-    });
-    one_problem(&["the condition Degraded is True: gate y"], |world| {
-        let conditions = [
-            condition("Ready", "True", ""),
-            condition("Degraded", "True", "gate y"),
-        ];
-        world.config = with(&conditions);
-    });
+    one_problem(
+        &["the condition Ready is False: injector: x", " events "],
+        |world| {
+            world.config = with(&[condition("Ready", "False", "injector: x")]);
+        },
+    );
+    one_problem(
+        &["the condition Degraded is True: gate y", " logs -l "],
+        |world| {
+            let conditions = [
+                condition("Ready", "True", ""),
+                condition("Degraded", "True", "gate y"),
+            ];
+            world.config = with(&conditions);
+        },
+    );
 }
 
 #[test]
