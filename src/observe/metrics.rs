@@ -117,7 +117,7 @@ metrics! {
         "When the API server last sent something to the watch of a store, in seconds since 1970";
     pub store_unavailable: Gauge[store], "sriov_operator_store_unavailable",
         "1 while the API server does not show the objects of a store, for example because of a \
-         missing right";
+         missing permission";
     pub store_ignored: Counter[store], "sriov_operator_store_ignored",
         "Versions of objects that a store ignored, completely or in part, because they were \
          malformed";

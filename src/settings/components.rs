@@ -89,7 +89,7 @@ pub struct ComponentSettings {
     #[serde(skip)]
     pub node_progress_timeout: Duration,
     /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs
-    /// the rights of the chart value dra.enabled.
+    /// the permissions of the chart value dra.enabled.
     #[arg(long = "sriov-dra-driver-image", env = "SRIOV_DRA_DRIVER_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
     #[serde(skip)]
