@@ -262,6 +262,15 @@ impl LeaseCandidate {
         Ok(())
     }
 
+    /// Reads the Lease after a denied write, and returns true if another replica was faster. The
+    /// next attempt must not wait then. All replicas write with the same period, so the other one
+    /// could be faster each time.
+    async fn has_lost_race(&mut self, denied: &Lease) -> Result<bool, CallError> {
+        self.read().await?;
+        let current = self.election.lease().and_then(Lease::resource_version);
+        Ok(current != denied.resource_version())
+    }
+
     /// Writes a Lease that does not make this replica the leader.
     async fn replace(&mut self, lease: Option<Lease>) -> Result<(), CallError> {
         let Some(lease) = lease else {
@@ -276,12 +285,7 @@ impl LeaseCandidate {
                     .record_lease(Some(lease), Instant::now().into_std());
             }
             Err(error) if error.is_outdated() => {
-                self.read().await?;
-                // Another replica was faster. Its writes repeat with the retry period, so after
-                // that pause it could be faster each time.
-                if self.election.lease().and_then(Lease::resource_version)
-                    != lease.resource_version()
-                {
+                if self.has_lost_race(&lease).await? {
                     return Ok(());
                 }
             }
@@ -338,9 +342,8 @@ impl LeaseCandidate {
                     || (error.is_not_found() && step != ElectionStep::Create) =>
             {
                 debug!(%error, "the Lease has changed");
-                self.read().await?;
                 // The leader tries again at once, because of the renew deadline.
-                if !self.election.is_leading() {
+                if !self.has_lost_race(&lease).await? && !self.election.is_leading() {
                     self.election.fail(asked.into_std());
                 }
                 Ok(())
