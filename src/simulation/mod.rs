@@ -90,6 +90,8 @@ fn seeds_with_known_faults_fail_only_their_check() {
     for (seed, check, fault) in [
         (820_013, 2, "a hold keeps a node from its applied spec"),
         (830_318, 2, "too many nodes get an unproven change"),
+        (910_084, 5, "two unbound VFs count toward DrainLoop"),
+        (910_240, 6, "a new Node with exchanged NICs shows no loss"),
     ] {
         let failures = seed::run(seed, Detail::Steps).failures;
         let checks: BTreeSet<u8> = failures.keys().map(|(check, _)| *check).collect();
