@@ -14,7 +14,10 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::Interface},
     base::text::non_empty,
-    rules::model::{daemon_settings::DaemonSettings, nic_selector::Nic},
+    rules::model::{
+        daemon_settings::DaemonSettings,
+        nic_selector::{MELLANOX, Nic},
+    },
 };
 
 /// The device ids of the BlueField-2 and the BlueField-3.
@@ -95,6 +98,10 @@ pub(crate) fn firmware_writes<'a>(
     spec: &'a SriovNetworkNodeStateSpec,
     settings: DaemonSettings,
 ) -> Vec<FirmwareWrite<'a>> {
+    // Each validation asks this, and the assumed report is expensive.
+    if nics.iter().all(|nic| &*nic.vendor != MELLANOX) {
+        return Vec::new();
+    }
     let changes = changes(&RolloutView {
         reported: &ReportedNode::assumed(nics, &[]),
         before: spec,
