@@ -79,7 +79,7 @@ fn explain_unscheduled(
         ),
         _ => FailureCause::Unschedulable.with(
             format!("the scheduler finds no node for the test pod: {message}"),
-            "fix the problem in the message, or name other nodes with --nodes",
+            "check the taints and the free resources of the nodes, or name others with --nodes",
         ),
     }
 }
@@ -98,7 +98,7 @@ fn judge_container(pod: &ObservedPod) -> Option<TestVerdict> {
         ),
         "CreateContainerConfigError" | "CreateContainerError" => FailureCause::ProbeFailed.with(
             format!("node {node} cannot create the container of the test pod: {message}"),
-            "fix the problem in the message. The image must be that of the operator",
+            "check that the image is that of the operator, or name it with --image",
         ),
         _ => return None,
     };

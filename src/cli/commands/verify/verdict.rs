@@ -68,7 +68,7 @@ fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFa
                     result: {reason} {message}",
                     ended.exit_code
                 ),
-                "fix the problem in the message. The image must be that of the operator",
+                "check that the image is that of the operator, or name it with --image",
             )
         });
     }
@@ -94,7 +94,7 @@ fn find_pod_failure(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestFa
         if let Some(error) = report.error {
             return Some(FailureCause::ProbeFailed.with(
                 format!("the test pod on node {node} {error}"),
-                "fix the problem in the message",
+                "check that pods on this node may use UDP sockets, or name other nodes with --nodes",
             ));
         }
     }
