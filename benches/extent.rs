@@ -28,7 +28,7 @@ pub(crate) const FULL: Extent = Extent {
     sizes: &[100, 1_000, 5_000, 10_000],
     fleet: 5_000,
     networks: 10_000,
-    rounds: 9,
+    rounds: 21,
     round: Duration::from_millis(600),
     idle: PERIOD,
 };

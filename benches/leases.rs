@@ -12,12 +12,15 @@ use crate::{
     load::count,
     operator::{Webhook, target},
     report::{Limit, Report},
+    served::middle,
     support::{kinds::LEASE, scene::Scene, user::User},
     world,
 };
 
 /// The number of Leases that are written in a second.
 const LEASES: usize = 100;
+/// The number of rounds. Each round measures without and with the writes.
+const ROUNDS: usize = 7;
 
 /// Measures one validation after the other while Leases are written.
 pub(crate) async fn measure(report: &mut Report, scene: &Scene) -> Result<()> {
@@ -26,30 +29,38 @@ pub(crate) async fn measure(report: &mut Report, scene: &Scene) -> Result<()> {
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
     let (path, time) = (Webhook::Validating.path(), Duration::from_secs(3));
-    let quiet = validating.drive(path, &review, 1, time).await?;
-
-    let leases = keep_writing(admin.clone());
-    let before = calls(scene)?;
-    let outcome = validating.drive(path, &review, 1, time).await?;
-    let after = calls(scene)?;
-    drop(leases);
+    let (mut outcomes, mut ratios) = (Vec::new(), Vec::new());
+    let (mut api_calls, mut answered) = (0.0, 0.0);
+    for _ in 0..ROUNDS {
+        let quiet = validating.drive(path, &review, 1, time).await?;
+        let before = calls(scene)?;
+        let leases = keep_writing(admin.clone());
+        let outcome = validating.drive(path, &review, 1, time).await?;
+        drop(leases);
+        let after = calls(scene)?;
+        api_calls += count(after.0 + after.1) - count(before.0 + before.1);
+        answered += outcome.answered();
+        ratios.push(outcome.quantile(0.5) / quiet.quantile(0.5));
+        outcomes.push(outcome);
+    }
+    let quantile = |share| middle(outcomes.iter().map(|outcome| outcome.quantile(share)));
     let load = "100 Lease writes per second";
     report.add_without_limit(
         format!("one validation at a time, {load}, median"),
-        outcome.quantile(0.5),
+        quantile(0.5),
         "us",
     );
-    report.add_without_limit("the same, 99 of 100", outcome.quantile(0.99), "us");
+    report.add_without_limit("the same, 99 of 100", quantile(0.99), "us");
     report.figure(
         "the same, compared to no Lease writes",
-        outcome.quantile(0.5) / quiet.quantile(0.5),
+        middle(ratios.into_iter()),
         "times",
         Limit::AtMost(1.5),
     );
     // A renewed watch also counts as a read, but does not belong to a validation.
     report.figure(
         "the same, API calls for each validation",
-        (count(after.0 + after.1) - count(before.0 + before.1)) / outcome.answered(),
+        api_calls / answered,
         "calls",
         Limit::AtMost(0.01),
     );

@@ -32,29 +32,23 @@ pub(crate) struct Endpoint<'a> {
 }
 
 /// The cost of a request: the medians of all rounds.
-pub(crate) struct Cost {
+struct Cost {
     per_second: f64,
     /// The median latency in microseconds.
-    pub(crate) p50: f64,
+    p50: f64,
     p99: f64,
     /// The processor time of the server in microseconds.
-    pub(crate) cpu: f64,
+    cpu: f64,
 }
 
-/// The costs of both servers in the same rounds.
-pub(crate) struct Comparison {
-    pub(crate) baseline: Cost,
-    pub(crate) operator: Cost,
-}
-
-/// Measures an endpoint and the baseline.
+/// Measures an endpoint and the baseline. Returns the ratio of their processor times.
 pub(crate) async fn compare(
     report: &mut Report,
     endpoint: &Endpoint<'_>,
     baseline: &Baseline,
     operator: u32,
     extent: Extent,
-) -> Result<Comparison> {
+) -> Result<f64> {
     let Endpoint {
         name, path, body, ..
     } = endpoint;
@@ -85,19 +79,25 @@ pub(crate) async fn compare(
         report.add_without_limit(format!("{name}: {whose}, 99 of 100"), cost.p99, "us");
         report.add_without_limit(format!("{name}: {whose}, processor"), cost.cpu, "us/req");
     }
+    // The speed of a shared machine drifts, so each round is compared with its own baseline.
+    let ratio = |of: fn(&Cost) -> f64| {
+        let pairs = operators.iter().zip(&baselines);
+        middle(pairs.map(|(operator, baseline)| of(operator) / of(baseline)))
+    };
     report.figure(
         format!("{name}: throughput compared to the baseline"),
-        operator.per_second / baseline.per_second,
+        ratio(|cost| cost.per_second),
         "times",
         endpoint.throughput,
     );
+    let cpu_ratio = ratio(|cost| cost.cpu);
     report.figure(
         format!("{name}: processor time compared to the baseline"),
-        operator.cpu / baseline.cpu,
+        cpu_ratio,
         "times",
         endpoint.cpu,
     );
-    Ok(Comparison { baseline, operator })
+    Ok(cpu_ratio)
 }
 
 async fn round(
@@ -118,15 +118,17 @@ async fn round(
 }
 
 fn median(rounds: &[Cost]) -> Cost {
-    let middle = |of: fn(&Cost) -> f64| {
-        let mut values: Vec<f64> = rounds.iter().map(of).collect();
-        values.sort_by(f64::total_cmp);
-        values[values.len() / 2]
-    };
     Cost {
-        per_second: middle(|cost| cost.per_second),
-        p50: middle(|cost| cost.p50),
-        p99: middle(|cost| cost.p99),
-        cpu: middle(|cost| cost.cpu),
+        per_second: middle(rounds.iter().map(|cost| cost.per_second)),
+        p50: middle(rounds.iter().map(|cost| cost.p50)),
+        p99: middle(rounds.iter().map(|cost| cost.p99)),
+        cpu: middle(rounds.iter().map(|cost| cost.cpu)),
     }
+}
+
+/// Returns the median of at least one value.
+pub(crate) fn middle(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
 }

@@ -15,7 +15,7 @@ use crate::{
     operator::{self, MOST_HEAP, SETTLES, Webhook, forget_peak, heap, memory, target},
     plot::SizeResult,
     report::{Limit, Report},
-    served::{self, Comparison, Endpoint},
+    served::{self, Endpoint},
     support::{
         cluster::Cluster,
         kinds::{CRD, Kind},
@@ -97,10 +97,9 @@ async fn grow(
         }
         loaded = size;
         let memory_mib = measure_memory(report, scene, size).await?;
-        let compared = validation(report, scene, baseline, size, extent).await?;
-        let cost = compared.operator;
+        let cpu_ratio = validation(report, scene, baseline, size, extent).await?;
         // Minutes pass between two sizes, and the speed of the processor can change meanwhile.
-        cpu.insert(size, cost.cpu / compared.baseline.cpu);
+        cpu.insert(size, cpu_ratio);
         if size == LARGE.min(extent.sizes.last().copied().unwrap_or(LARGE)) {
             leases::measure(report, scene).await?;
         }
@@ -147,14 +146,14 @@ async fn measure_memory(report: &mut Report, scene: &Scene, size: usize) -> Resu
     Ok(resident)
 }
 
-/// Compares a validation with the baseline.
+/// Returns the processor time of a validation, compared to the baseline.
 async fn validation(
     report: &mut Report,
     scene: &Scene,
     baseline: &Baseline,
     size: usize,
     extent: Extent,
-) -> Result<Comparison> {
+) -> Result<f64> {
     let selected = world::selected(size, 1_000);
     let endpoint = Endpoint {
         name: &format!("policy for {selected} of {size} nodes"),
