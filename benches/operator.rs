@@ -7,7 +7,6 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 
 use crate::{
     load::Target,
-    report::Limit,
     support::{
         NAMESPACE,
         kinds::{Kind, MUTATING, VALIDATING, text},
@@ -18,9 +17,6 @@ use crate::{
 
 /// The time until the caches contain the last writes, and the memory no longer changes.
 pub(crate) const SETTLES: Duration = Duration::from_secs(3);
-
-/// The limit of the [`heap`] with up to 5,000 nodes. It is the heap of version 0.2.0.
-pub(crate) const MOST_HEAP: Limit = Limit::AtMost(43.0);
 
 /// A webhook path of the operator.
 #[derive(Clone, Copy)]

@@ -12,7 +12,7 @@ use crate::{
     extent::Extent,
     fill, leases,
     load::{Target, count},
-    operator::{self, MOST_HEAP, SETTLES, Webhook, forget_peak, heap, memory, target},
+    operator::{self, SETTLES, Webhook, forget_peak, heap, memory, target},
     plot::SizeResult,
     report::{Limit, Report},
     served::{self, Endpoint},
@@ -28,6 +28,8 @@ use crate::{
 
 /// The number of nodes up to which the limits of memory apply.
 const LARGE: usize = 5_000;
+/// The limit of the [`heap`] with up to [`LARGE`] nodes. It is the heap of version 0.2.0.
+const MOST_HEAP: Limit = Limit::AtMost(43.0);
 /// The number of networks for the limit of their memory.
 const NETWORKS: usize = 10_000;
 /// The highest number of nodes in a page of a list.
