@@ -24,6 +24,7 @@ use sriov_operator::{
 use crate::{
     answered::{self, Injector},
     report::{Limit, Report},
+    served::middle,
     support::NAMESPACE,
     world,
 };
@@ -55,9 +56,7 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
     }
     let (large, small) = (path("validate-among-10000")?, path("validate-among-1000")?);
     // In turns, because the speed of the processor can change.
-    let mut ratios = [(); 5].map(|()| time(&*large) / time(&*small));
-    ratios.sort_by(f64::total_cmp);
-    let growth = ratios[ratios.len() / 2];
+    let growth = middle((0..5).map(|_| time(&*large) / time(&*small)));
     report.figure(
         "validation with 10000 nodes, compared to 1000 nodes",
         growth,
