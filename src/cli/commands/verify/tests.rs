@@ -214,6 +214,25 @@ fn a_probe_without_a_result_is_explained() {
 }
 
 #[test]
+fn a_failure_with_an_unknown_message_names_a_step() {
+    let crashed = json!({"terminated": {"exitCode": 2}});
+    let not_created = json!({"waiting": {"reason": "CreateContainerError"}});
+    let report = json!({"interface": {"mtu": 9000, "hasCarrier": true}, "error": "failed"});
+    for (state, said) in [
+        (crashed, "--image"),
+        (not_created, "--image"),
+        (ended(&report), "may use UDP sockets"),
+    ] {
+        assert_fails(&[pod("a", &["192.0.2.1"], &state)], ProbeFailed, said);
+    }
+    let condition = json!({
+        "type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "no fit",
+    });
+    let pods = [pending("", json!({"conditions": [condition]}))];
+    assert_fails(&pods, Unschedulable, "check the taints");
+}
+
+#[test]
 fn a_pod_without_a_node_is_explained_by_the_nodes() {
     let node = |count: &str, spec: Value| {
         object(
