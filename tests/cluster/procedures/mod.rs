@@ -6,6 +6,7 @@ mod by_hand;
 mod cert_manager;
 mod certificates;
 mod deploy;
+mod flux;
 mod gitops;
 mod outage;
 mod real_cert_manager;

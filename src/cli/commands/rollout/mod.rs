@@ -1,5 +1,6 @@
 //! `sriov-operator rollout`: follows, pauses and resumes the rollout of policies.
 
+mod owners;
 mod pause;
 mod status;
 

@@ -11,9 +11,10 @@ use kube::{
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 
+use super::owners::{FIELD_MANAGER, PauseOwners};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
-    base::text::escape_control,
+    base::text::{escape_control, quote},
     cli::{
         output::{self, ReportFormat, print_warning},
         snapshot::{
@@ -22,13 +23,10 @@ use crate::{
             reader::FactReader,
         },
     },
-    k8s::call::call,
+    k8s::call::{CallError, call},
     rules::model::rollout_settings::PAUSED,
     settings::dns_subdomain,
 };
-
-/// The field manager of `kubectl annotate`, so that both ways to set the annotation are the same.
-const FIELD_MANAGER: &str = "kubectl-annotate";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PauseArgs {
@@ -120,27 +118,60 @@ where
     object.with_context(|| format!("there is no {kind} {name} in namespace {namespace}"))
 }
 
-/// Sets or removes the annotation. Returns false if the object needs no change.
+/// Sets or removes the annotation. Returns false if it has the wanted value already.
 async fn annotate<K>(cluster: &ConnectedCluster, object: &K, paused: bool) -> Result<bool>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug,
     K: DeserializeOwned,
 {
-    let wanted = paused.then_some("true");
-    if object.annotations().get(PAUSED).map(String::as_str) == wanted {
-        return Ok(false);
+    let owners = PauseOwners::of(object.meta());
+    if object.annotations().get(PAUSED).map(String::as_str) != paused.then_some("true") {
+        write(cluster, object, paused).await?;
+        if let Some(manager) = owners.program() {
+            print_warning(format_args!(
+                "the field manager {} had set the annotation {PAUSED}, and can undo this command. \
+                 Remove the annotation from the files that it applies",
+                quote(manager)
+            ));
+        }
+        return Ok(true);
     }
+    // The rollout is paused, so a failure must not change the exit code.
+    if paused
+        && owners.are_all_removed_by_flux()
+        && let Err(error) = write(cluster, object, paused).await
+    {
+        print_warning(format_args!("Flux can remove this pause: {error}"));
+    }
+    Ok(false)
+}
+
+async fn write<K>(cluster: &ConnectedCluster, object: &K, paused: bool) -> Result<(), CallError>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug,
+    K: DeserializeOwned,
+{
     let api: Api<K> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
-    let params = PatchParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PatchParams::default()
-    };
-    let patch = Patch::Merge(json!({"metadata": {"annotations": {PAUSED: wanted}}}));
     let name = object.name_any();
+    let kind = K::kind(&());
+    let mut params = PatchParams::apply(FIELD_MANAGER);
+    let patch = if paused {
+        // Only an apply becomes an owner of a value that it does not change. With the uid, it
+        // cannot create an object that was deleted meanwhile.
+        params = params.force();
+        Patch::Apply(json!({
+            "apiVersion": K::api_version(&()),
+            "kind": kind,
+            "metadata": {"name": name, "uid": object.uid(), "annotations": {PAUSED: "true"}},
+        }))
+    } else {
+        // An apply would leave the annotation to its other owners.
+        Patch::Merge(json!({"metadata": {"annotations": {PAUSED: null}}}))
+    };
     let request = api.patch(&name, &params, &patch);
     // The message of the API server names a missing permission.
-    call("annotate", format!("{} {name}", K::kind(&())), request).await?;
-    Ok(true)
+    call("annotate", format!("{kind} {name}"), request).await?;
+    Ok(())
 }
 
 /// Returns the objects whose annotation pauses nodes. An invalid value also does.
