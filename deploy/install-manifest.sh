@@ -17,7 +17,11 @@ render() {
 
 echo "# Generated from deploy/chart by \`make generate\`. Do not edit."
 case ${1:-} in
-  operator) render --no-hooks ;;
+  operator)
+    echo "# Do not let targetNamespace, namespace or namePrefix of Flux or Kustomize change this file. Its admission"
+    echo "# policies contain the names as text, and would protect nothing. For another namespace, use the chart."
+    render --no-hooks
+    ;;
   namespace-and-crds)
     render --show-only templates/namespace.yaml --set namespace.create=true
     for crd in "$here"/chart/crds/*.yaml; do cat "$crd"; done

@@ -1,4 +1,6 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
+# Do not let targetNamespace, namespace or namePrefix of Flux or Kustomize change this file. Its admission
+# policies contain the names as text, and would protect nothing. For another namespace, use the chart.
 ---
 # Source: sriov-operator/templates/operator/networkpolicy.yaml
 apiVersion: networking.k8s.io/v1
@@ -1182,6 +1184,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1299,6 +1302,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1476,6 +1480,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1511,6 +1516,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1565,6 +1571,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1643,6 +1650,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   policyName: config-daemon.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1672,6 +1680,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   policyName: networks.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1714,6 +1723,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   policyName: mirror-pods.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1730,6 +1740,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   policyName: pod-status.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1746,6 +1757,7 @@ metadata:
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   policyName: new-objects.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -7,8 +7,10 @@ metadata:
   name: sriov-network-operator
   annotations:
     # The deletion of the namespace would delete all policies and node states.
-    # Argo CD also reads this annotation.
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+    # Otherwise, OpenShift adds the default node selector of the cluster to each pod, and a replica can fit no node.
+    openshift.io/node-selector: ""
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: sriov-network-operator
@@ -21,6 +23,8 @@ metadata:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: ovsnetworks.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -188,6 +192,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovibnetworks.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -319,6 +325,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovnetworknodepolicies.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -610,6 +618,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovnetworknodestates.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -1088,6 +1098,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovnetworkpoolconfigs.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -1261,6 +1273,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovnetworks.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io
@@ -1447,6 +1461,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: sriovoperatorconfigs.sriovnetwork.openshift.io
 spec:
   group: sriovnetwork.openshift.io

@@ -169,7 +169,11 @@ where
     json!({
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
-        "metadata": {"name": format!("{plural}.{GROUP}")},
+        "metadata": {
+            "name": format!("{plural}.{GROUP}"),
+            // The deletion of a CRD deletes its objects, so Flux must keep it, as Helm does.
+            "annotations": {"kustomize.toolkit.fluxcd.io/prune": "disabled"},
+        },
         "spec": {
             "group": GROUP,
             "names": {

@@ -5,6 +5,7 @@ pub(crate) mod chart;
 mod deploy;
 mod deploy_wait;
 pub(crate) mod docs;
+mod flux;
 mod image;
 mod layers;
 mod release;

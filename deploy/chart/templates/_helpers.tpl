@@ -28,7 +28,13 @@ labels:
   {{- include "sriov-operator.labels" . | nindent 2 }}
   sriovnetwork.openshift.io/keep: "true"
 annotations:
-  helm.sh/resource-policy: keep
+  {{- include "sriov-operator.keptAnnotations" . | nindent 2 }}
+{{- end -}}
+
+{{/* The annotations that keep an object. Helm and Argo CD read the first one, and a Kustomization of Flux the second. */}}
+{{- define "sriov-operator.keptAnnotations" -}}
+helm.sh/resource-policy: keep
+kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end -}}
 
 {{- define "sriov-operator.image" -}}

@@ -7,8 +7,9 @@ metadata:
   name: {{ .Release.Namespace }}
   annotations:
     # The deletion of the namespace would delete all policies and node states.
-    # Argo CD also reads this annotation.
-    helm.sh/resource-policy: keep
+    {{- include "sriov-operator.keptAnnotations" . | nindent 4 }}
+    # Otherwise, OpenShift adds the default node selector of the cluster to each pod, and a replica can fit no node.
+    openshift.io/node-selector: ""
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
     # The pods of the config daemon and the device plugin are privileged, because they configure the node. Those of the operator are not.

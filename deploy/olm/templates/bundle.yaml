@@ -39,7 +39,7 @@ metadata:
     {{- range $objects }}
     {{- if eq .kind "Namespace" }}
     {{- $labels := omit .metadata.labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/version" }}
-    operatorframework.io/suggested-namespace-template: {{ set (pick . "apiVersion" "kind") "metadata" (dict "name" .metadata.name "labels" $labels) | toJson | quote }}
+    operatorframework.io/suggested-namespace-template: {{ set (pick . "apiVersion" "kind") "metadata" (dict "name" .metadata.name "labels" $labels "annotations" (pick .metadata.annotations "openshift.io/node-selector")) | toJson | quote }}
     {{- end }}
     {{- end }}
   labels:

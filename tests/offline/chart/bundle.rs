@@ -118,7 +118,8 @@ fn the_bundle_suggests_a_namespace_for_privileged_pods() -> Result<()> {
         "pod-security.kubernetes.io/audit": "privileged",
         "security.openshift.io/scc.podSecurityLabelSync": "false",
     });
-    let metadata = json!({ "name": NAMESPACE, "labels": labels });
+    let annotations = json!({ "openshift.io/node-selector": "" });
+    let metadata = json!({ "name": NAMESPACE, "labels": labels, "annotations": annotations });
     ensure!(
         namespace == json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": metadata }),
         "{namespace}"
