@@ -8,7 +8,7 @@ operator:
   # -- Run in the nodes' network, for API servers that cannot reach pods (some CNIs on hosted control planes). The ports are
   # then 9643 (webhooks), 9644 (probes) and 9645 (metrics), since nodes of the control plane use 6443 themselves.
   hostNetwork: false
-  # -- Tolerations of the operator's pods.
+  # -- Tolerations of the operator's pods. If Helm finds only one Node, the chart adds one for its cordon.
   tolerations:
     - key: node-role.kubernetes.io/master
       operator: Exists

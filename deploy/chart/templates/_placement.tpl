@@ -1,11 +1,13 @@
 {{/*
-The node selector of the operator's pods. A node has the token of its pods, and a compromised node can make the scheduler prefer it.
+The node selector and the tolerations of the operator's pods, as a YAML mapping. A node has the token of its pods, and a compromised node can make the scheduler prefer it.
 So the default requires the control plane. It needs two such nodes, because the PodDisruptionBudget would block the drain of a single one.
 In the host network, each replica needs its own node.
+If the cluster has one node, the pods tolerate its cordon, because the PodDisruptionBudget waits for the successor of an evicted replica.
 With "helm template", the lookup finds nothing.
 */}}
-{{- define "sriov-operator.nodeSelector" -}}
+{{- define "sriov-operator.placement" -}}
 {{- $selector := .Values.operator.nodeSelector | default dict -}}
+{{- $tolerations := .Values.operator.tolerations | default list -}}
 {{- $required := dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" nil (.Values.operator.affinity | default dict) -}}
 {{- if not (or $selector $required) -}}
 {{- $label := "node-role.kubernetes.io/control-plane" -}}
@@ -13,7 +15,11 @@ With "helm template", the lookup finds nothing.
 {{- $live := dig "spec" "template" "spec" "nodeSelector" dict (lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .)) -}}
 {{- $counts := dict -}}
 {{- $schedulable := dict -}}
-{{- range (lookup "v1" "Node" "" "").items -}}
+{{- $nodes := (lookup "v1" "Node" "" "").items | default list -}}
+{{- if eq (len $nodes) 1 -}}
+{{- $tolerations = append $tolerations (dict "key" "node.kubernetes.io/unschedulable" "operator" "Exists" "effect" "NoSchedule") | uniq -}}
+{{- end -}}
+{{- range $nodes -}}
 {{- $labels := .metadata.labels | default dict -}}
 {{- /* An upgrade keeps the selector, because a node may be unusable only for a moment. */ -}}
 {{- if and (hasKey $live $label) (hasKey $labels $label) (eq (get $live $label) (get $labels $label)) -}}
@@ -32,7 +38,15 @@ With "helm template", the lookup finds nothing.
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- toYaml $selector -}}
+{{- $placement := dict -}}
+{{- range $field, $value := dict "nodeSelector" $selector "tolerations" $tolerations -}}
+{{- if $value -}}
+{{- $_ := set $placement $field $value -}}
+{{- end -}}
+{{- end -}}
+{{- if $placement -}}
+{{- toYaml $placement -}}
+{{- end -}}
 {{- end -}}
 
 {{/* The keys of the taints that keep the operator's pods from a node, without the temporary taints of Kubernetes. Takes the context and the node. */}}
@@ -52,17 +66,10 @@ With "helm template", the lookup finds nothing.
 
 {{/* The nodes of the Jobs. A Job has the rights of the operator or reads its keys, so it runs on the same nodes. */}}
 {{- define "sriov-operator.jobPlacement" -}}
-{{- with include "sriov-operator.nodeSelector" . | fromYaml }}
-nodeSelector:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+{{- include "sriov-operator.placement" . }}
 {{- with get (.Values.operator.affinity | default dict) "nodeAffinity" }}
 affinity:
   nodeAffinity:
     {{- toYaml . | nindent 4 }}
-{{- end }}
-{{- with .Values.operator.tolerations }}
-tolerations:
-  {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}

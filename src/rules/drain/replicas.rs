@@ -82,10 +82,21 @@ pub(crate) fn replica_steps(
     steps
 }
 
-/// Returns true if the scheduler can place a replica on a node. An affinity to other pods
-/// counts as unmet. Resources do not count, because the priority of the operator preempts pods.
+/// Returns true if the scheduler can place a replica on a node now.
 pub(crate) fn can_run_on(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
     let tolerations = pod.tolerations.as_deref().unwrap_or_default();
+    !node.is_down
+        && !node.is_cordoned()
+        && node.taints.iter().all(|taint| taint.allows(tolerations))
+        && fits(pod, name, node)
+}
+
+/// Returns true if a node can run a replica, apart from a cordon, an outage or another temporary
+/// state. An affinity to other pods counts as unmet. Resources do not count, because the priority
+/// of the operator preempts pods.
+pub(crate) fn fits(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
+    let tolerations = pod.tolerations.as_deref().unwrap_or_default();
+    let mut lasting = node.taints.iter().filter(|taint| !taint.is_temporary());
     let affinity = pod.affinity.as_ref();
     let nodes = affinity
         .and_then(|it| it.node_affinity.as_ref())
@@ -99,10 +110,8 @@ pub(crate) fn can_run_on(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool 
             it.required_during_scheduling_ignored_during_execution
                 .as_ref()
         });
-    !node.is_down
-        && !node.is_cordoned()
-        && !node.has_more_taints
-        && node.taints.iter().all(|taint| taint.allows(tolerations))
+    !node.has_more_taints
+        && lasting.all(|taint| taint.allows(tolerations))
         && pod
             .node_selector
             .iter()

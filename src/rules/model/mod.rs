@@ -33,7 +33,7 @@ pub(crate) mod policy_rules;
 pub mod pool;
 pub mod rollout_settings;
 pub mod supported_nics;
-mod taint;
+pub(crate) mod taint;
 pub mod vf_range;
 pub(crate) mod vf_totals;
 pub(crate) mod vf_use;

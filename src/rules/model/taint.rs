@@ -5,6 +5,9 @@ use serde::Deserialize;
 
 use crate::base::text::non_empty;
 
+/// The key of the taint of a cordoned Node.
+pub(crate) const CORDON_TAINT: &str = "node.kubernetes.io/unschedulable";
+
 /// A taint without its time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
@@ -15,6 +18,21 @@ pub(crate) struct NodeTaint {
 }
 
 impl NodeTaint {
+    /// Returns the taint of a cordoned Node.
+    pub(crate) fn of_cordon() -> Self {
+        Self {
+            key: CORDON_TAINT.into(),
+            value: Box::default(),
+            effect: "NoSchedule".into(),
+        }
+    }
+
+    /// Returns true if Kubernetes sets the taint for a state of the Node, such as a cordon or an
+    /// outage, and removes it afterwards.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.key.starts_with("node.kubernetes.io/")
+    }
+
     /// Returns true if a pod with these tolerations can start on the node.
     pub(crate) fn allows(&self, tolerations: &[Toleration]) -> bool {
         &*self.effect == "PreferNoSchedule" || tolerations.iter().any(|it| self.is_tolerated_by(it))

@@ -10,10 +10,14 @@ use crate::support::kinds::NODE;
 
 const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 
-/// Returns the node selector of the operator, as both versions of Helm render it for this cluster.
 fn node_selector(cluster: &Cluster, operator: &Value) -> Result<Value> {
+    Ok(pod_spec(cluster, operator)?["nodeSelector"].take())
+}
+
+/// Returns the pod of the operator, as both versions of Helm render it for this cluster.
+fn pod_spec(cluster: &Cluster, operator: &Value) -> Result<Value> {
     let values = values_file(&json!({ "operator": operator }))?;
-    let mut selectors = Vec::new();
+    let mut pods = Vec::new();
     for helm in Helm::BOTH {
         let output = helm.run(&[
             "template",
@@ -35,10 +39,10 @@ fn node_selector(cluster: &Cluster, operator: &Value) -> Result<Value> {
         for field in ["/nodeSelector", "/affinity/nodeAffinity", "/tolerations"] {
             ensure!(job.pointer(field) == pod.pointer(field), "{field}: {job}");
         }
-        selectors.push(pod["nodeSelector"].clone());
+        pods.push(pod.clone());
     }
-    ensure!(selectors[0] == selectors[1], "{selectors:?}");
-    Ok(selectors.remove(0))
+    ensure!(pods[0] == pods[1], "{pods:?}");
+    Ok(pods.remove(0))
 }
 
 fn node(name: &str, labels: &Value, taint: &str) -> Value {
@@ -93,5 +97,29 @@ async fn the_replicas_require_the_control_plane_if_two_of_its_nodes_can_run_them
     deployment["metadata"]["annotations"] = json!({ "meta.helm.sh/release-name": RELEASE, "meta.helm.sh/release-namespace": NAMESPACE });
     admin.create(&deployment).await?;
     ensure!(node_selector(&cluster, &defaults)? == labels);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_pods_tolerate_a_cordon_only_while_the_cluster_has_one_node() -> Result<()> {
+    let cluster = Cluster::boot().await?;
+    let cordon = json!({ "key": "node.kubernetes.io/unschedulable", "operator": "Exists", "effect": "NoSchedule" });
+    let tolerations =
+        |operator: &Value| pod_spec(&cluster, operator).map(|pod| pod["tolerations"].clone());
+    let usual = tolerations(&json!({}))?;
+
+    let only = node("only", &json!({ CONTROL_PLANE: "" }), CONTROL_PLANE);
+    cluster.admin().create(&only).await?;
+    ensure!(tolerations(&json!({}))? == json!([usual[0], usual[1], cordon]));
+    for given in [json!([]), json!([cordon])] {
+        ensure!(tolerations(&json!({ "tolerations": given }))? == json!([cordon]));
+    }
+    // This value is the way out for a user who may not list the Nodes.
+    let linux = json!({ "nodeSelector": { "kubernetes.io/os": "linux" } });
+    ensure!(tolerations(&linux)? == usual);
+
+    let second = node("second", &json!({}), CONTROL_PLANE);
+    cluster.admin().create(&second).await?;
+    ensure!(tolerations(&json!({}))? == usual);
     Ok(())
 }

@@ -58,13 +58,8 @@ spec:
       {{- with include "sriov-operator.pullSecrets" . }}
       {{- . | nindent 6 }}
       {{- end }}
-      {{- with include "sriov-operator.nodeSelector" . | fromYaml }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.operator.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
+      {{- with include "sriov-operator.placement" . }}
+      {{- . | nindent 6 }}
       {{- end }}
       {{- with .Values.operator.affinity }}
       affinity:

@@ -9,6 +9,7 @@ use k8s_openapi::api::{
     coordination::v1::Lease,
     core::v1::{Pod, Secret, Service},
     networking::v1::NetworkPolicy,
+    policy::v1::PodDisruptionBudget,
 };
 use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
@@ -60,6 +61,7 @@ pub(crate) struct StatusObjects {
     pub(crate) deployments: Readable<Vec<Deployment>>,
     pub(crate) pods: Readable<Vec<Pod>>,
     pub(crate) network_policies: Readable<Vec<NetworkPolicy>>,
+    pub(crate) budgets: Readable<Vec<PodDisruptionBudget>>,
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
@@ -163,6 +165,7 @@ pub(crate) async fn gather(
         daemon_sets,
         pods,
         network_policies,
+        budgets,
         services,
         secrets,
         configurations,
@@ -175,6 +178,7 @@ pub(crate) async fn gather(
         FactReader::keeping(cluster, &parts),
         reader.list_node_states(),
         reader.get_own(LEASE_NAME),
+        reader.list_own(),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
@@ -207,6 +211,7 @@ pub(crate) async fn gather(
         deployments,
         pods,
         network_policies,
+        budgets,
         services,
         policies: kept.all(Part::POLICIES).await,
         pools: kept.all(Part::POOLS).await,

@@ -12,6 +12,7 @@
 mod admission_policies;
 mod certificates;
 mod components;
+mod drain_warning;
 mod dry_run;
 mod gather;
 mod machine_pools;

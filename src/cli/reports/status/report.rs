@@ -11,6 +11,7 @@ use super::{
     admission_policies::AdmissionPolicies,
     certificates::{self, CertificateStatus},
     components::{self, ComponentStatus},
+    drain_warning,
     dry_run::WebhookTestStatus,
     gather::StatusObjects,
     machine_pools::{self, MachinePoolStatus},
@@ -160,8 +161,9 @@ impl StatusReport {
                 .admission_policies
                 .read()
                 .and_then(AdmissionPolicies::warning)
-                .map(|(what, remedy)| StatusProblem { what, remedy })
                 .into_iter()
+                .chain(drain_warning::find(gathered))
+                .map(|(what, remedy)| StatusProblem { what, remedy })
                 .collect(),
             not_checked: reasons.collect::<BTreeSet<_>>().into_iter().collect(),
             has_failed_read: parts.iter().any(|(_, part)| part.failure().is_some()),

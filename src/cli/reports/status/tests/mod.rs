@@ -26,6 +26,7 @@ use crate::{
 };
 
 mod causes;
+mod drain_warning;
 mod nodes;
 mod problems;
 mod recordings;
@@ -91,6 +92,7 @@ fn world() -> StatusObjects {
     let serving = json!({"metadata": {}, "data": serving.to_secret(&Bundle::default())});
     StatusObjects {
         nodes: Readable::Read(BTreeMap::new()),
+        budgets: denied(),
         webhook_test: None,
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
