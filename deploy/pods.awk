@@ -16,7 +16,9 @@ $1 == "replicasets" && kind == $1 && $3 == "sriov-operator" && $4 + 0 > revision
 $1 == "daemonsets" && kind == $1 && $3 == "sriov-operator" {
   if ($4 != $5) print "wait Kubernetes has not read the new DaemonSet " $2
   desired[$2] = $6 + 0
-  max_unavailable[$2] = $7 ~ /%$/ ? $6 * $7 / 100 : $7 + 0
+  # A DaemonSet has either maxUnavailable or maxSurge.
+  limit = $7 == "0" ? $8 : $7
+  at_once[$2] = limit ~ /%$/ ? $6 * limit / 100 : limit + 0
 }
 
 # Only the hash identifies a template, because a revert keeps the pods of an earlier generation.
@@ -74,7 +76,7 @@ END {
   for (set in desired) {
     missing = desired[set] - running[set] - excused[set]
     # Kubernetes replaces no further pod while too many are unavailable.
-    is_stuck = excused[set] > 0 && excused[set] >= max_unavailable[set] && missing <= outdated[set]
+    is_stuck = excused[set] > 0 && excused[set] >= at_once[set] && missing <= outdated[set]
     if (is_stuck && outdated[set] > 0) {
       print "note until then, DaemonSet " set " keeps its old pods on " outdated[set] " of the other nodes"
       if (!running[set]) print "note no node has tried its new images, so check kubectl sriov status later"

@@ -93,7 +93,7 @@ check_templates() {
 check_node_programs() {
   local pods reason sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
   sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
-  sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}'
+  sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}|{.spec.updateStrategy.rollingUpdate.maxSurge}'
   pods=$(check_pods daemonsets "$sets") || return
   # The condition comes first, because the operator also reads the causes that only an Event has.
   if ! kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null; then

@@ -17,7 +17,9 @@ spec:
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
-      maxUnavailable: 33%
+      # A server stays until its successor is ready, because it can be the only one.
+      maxUnavailable: 0
+      maxSurge: 33%
   template:
     metadata:
       labels:

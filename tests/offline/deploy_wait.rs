@@ -137,3 +137,19 @@ fn the_condition_names_the_cause_unless_it_is_about_a_node_that_is_down() -> Res
     );
     Ok(())
 }
+
+#[test]
+fn a_node_that_is_down_does_not_end_the_wait_for_a_daemon_set_with_a_surge() -> Result<()> {
+    let pods = [("a", 1, READY), ("b", 2, READY), ("down", 1, STARTING)];
+    let with_surge = |surge: &str| {
+        let rows = daemons(3, &pods).replace("|33%", &format!("|0|{surge}"));
+        deploy(&[("ROWS", &rows)])
+    };
+    ensure!(with_surge("2")?.failed()?.contains("runs 1 of 3 new pods"));
+    ensure!(
+        with_surge("33%")?
+            .succeeded()?
+            .contains("keeps its old pods")
+    );
+    Ok(())
+}

@@ -218,7 +218,8 @@ spec:
       serviceAccountName: operator-webhook-sa
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # operator-webhook
@@ -733,7 +734,8 @@ spec:
       serviceAccountName: network-resources-injector-sa
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # injector

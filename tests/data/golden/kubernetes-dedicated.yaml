@@ -236,7 +236,8 @@ spec:
         operator: Exists
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # operator-webhook
@@ -773,7 +774,8 @@ spec:
         operator: Exists
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # injector

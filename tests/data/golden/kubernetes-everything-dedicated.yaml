@@ -251,7 +251,8 @@ spec:
         operator: Exists
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # operator-webhook
@@ -803,7 +804,8 @@ spec:
         operator: Exists
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 33%
+      maxSurge: 33%
+      maxUnavailable: 0
     type: RollingUpdate
 ---
 # injector
