@@ -13,6 +13,8 @@ use futures::{
     future::{BoxFuture, join_all},
 };
 use http::StatusCode;
+use parking_lot::Mutex;
+use tracing::info;
 
 /// The time limit of one check. A kubelet waits one second for the whole answer.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
@@ -100,20 +102,47 @@ impl HealthReport {
 /// succeed, and 503 otherwise. The body lists the checks if one of them failed, or if the query
 /// contains `verbose`.
 pub fn router(live: Arc<HealthChecks>, ready: Arc<HealthChecks>) -> Router {
+    let serve = |name, checks| {
+        let logged = Mutex::default();
+        get(answer).with_state(Arc::new(HealthEndpoint {
+            name,
+            checks,
+            logged,
+        }))
+    };
     Router::new()
-        .route(
-            "/healthz",
-            get(|state, query| answer("healthz", state, query)).with_state(live),
-        )
-        .route(
-            "/readyz",
-            get(|state, query| answer("readyz", state, query)).with_state(ready),
-        )
+        .route("/healthz", serve("healthz", live))
+        .route("/readyz", serve("readyz", ready))
+}
+
+struct HealthEndpoint {
+    name: &'static str,
+    checks: Arc<HealthChecks>,
+    /// The check and the reason of the last logged failure. `None` after a success.
+    logged: Mutex<Option<(&'static str, String)>>,
+}
+
+impl HealthEndpoint {
+    /// Logs the first failed check if it has changed, because the kubelet drops the body of the
+    /// answer. The line is no warning, because each start and each shutdown has one.
+    fn log_change(&self, report: &HealthReport) {
+        let failure = report.first_error();
+        let failure = failure.map(|(check, reason)| (check, reason.to_owned()));
+        let mut logged = self.logged.lock();
+        if *logged == failure {
+            return;
+        }
+        if let Some((check, reason)) = &failure {
+            info!(probe = self.name, check, reason, "the probe fails");
+        } else {
+            info!(probe = self.name, "the probe succeeds");
+        }
+        *logged = failure;
+    }
 }
 
 async fn answer(
-    endpoint: &'static str,
-    State(checks): State<Arc<HealthChecks>>,
+    State(endpoint): State<Arc<HealthEndpoint>>,
     RawQuery(query): RawQuery,
 ) -> Response {
     let verbose = query.is_some_and(|query| {
@@ -121,7 +150,9 @@ async fn answer(
             .split('&')
             .any(|pair| pair == "verbose" || pair.starts_with("verbose="))
     });
-    checks.run().await.respond(endpoint, verbose)
+    let report = endpoint.checks.run().await;
+    endpoint.log_change(&report);
+    report.respond(endpoint.name, verbose)
 }
 
 #[cfg(test)]

@@ -126,17 +126,33 @@ impl Readiness {
     }
 
     /// Checks that a webhook has a serving certificate that the API server accepts.
-    fn check_certificate(&self, webhook: &ServedWebhook) -> CheckResult {
+    pub(super) fn check_certificate(&self, webhook: &ServedWebhook) -> CheckResult {
         let TlsEndpoint { service, secret } = &webhook.endpoint;
         let certificate = self
             .certificates
             .certificate(service)
-            .ok_or_else(|| format!("Secret {secret} contains no usable serving certificate"))?;
+            .ok_or_else(|| format!("Secret {secret} {}", self.describe_secret(secret)))?;
         let bundles = self.published.bundles(webhook.configurations);
         certificate
             .chain()
             .verify_with_each(service, &bundles, time::now())
             .map_err(|error| format!("{}: {error}", service.server_name()))
+    }
+
+    /// Says why a Secret has given this replica no certificate.
+    fn describe_secret(&self, name: &str) -> &'static str {
+        let caches = &self.stores.caches;
+        let cache = caches.secret(name);
+        let health = cache.health();
+        if health.error().is_some_and(|error| error.is_forbidden()) {
+            "is forbidden, because the Role does not name it"
+        } else if !health.is_filled() {
+            "is not read yet"
+        } else if cache.get(caches.namespace(), name).is_none() {
+            "does not exist"
+        } else {
+            "contains no usable serving certificate"
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use crate::support::scene::{BOTH_WEBHOOKS, Scene};
 use crate::support::wait::throughout;
 
 /// Longer than the grace for an unusable certificate and a renewal of the Lease.
-const HANDOVER_TIME: Duration = Duration::from_secs(8);
+pub(super) const HANDOVER_TIME: Duration = Duration::from_secs(8);
 
 async fn start_replica(scene: &Scene, number: u8, mode: Mode, bundle: &str) -> Result<Operator> {
     let mut replica = scene.replica(number).await?;
@@ -26,7 +26,7 @@ async fn start_replica(scene: &Scene, number: u8, mode: Mode, bundle: &str) -> R
     Ok(replica)
 }
 
-async fn holder(scene: &Scene) -> Result<Value> {
+pub(super) async fn holder(scene: &Scene) -> Result<Value> {
     let lease = scene.admin().must_get(LEASE, "sriov-operator").await?;
     Ok(lease["spec"]["holderIdentity"].clone())
 }

@@ -4,5 +4,6 @@ mod bundles;
 mod handover;
 mod installation;
 pub(crate) mod modes;
+mod renames;
 mod repairs;
 mod rotation;

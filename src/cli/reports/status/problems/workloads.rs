@@ -114,6 +114,8 @@ impl Problems<'_> {
             remedy = format!("{kubectl} describe pod {}", pod.name);
             if let Some(reason) = &pod.reason {
                 what = format!("{what}. One reports {reason}");
+            } else if logs_its_readiness(component.name) {
+                remedy = format!("{kubectl} logs {}", pod.name);
             }
             if pod.failed_pull.is_some() {
                 remedy = format!(
@@ -155,4 +157,11 @@ impl Problems<'_> {
         excused.retain(|node| !workload.pods.ready.contains(*node));
         excused
     }
+}
+
+/// Returns true if the pods of a component run this program. The Event of a failed probe has only
+/// the status code, and their log has the reason.
+fn logs_its_readiness(component: &str) -> bool {
+    let servers = [Component::OperatorWebhook, Component::Injector].map(Component::name);
+    component == "operator" || servers.contains(&component)
 }
