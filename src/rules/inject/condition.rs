@@ -10,17 +10,21 @@ use super::{
     selection::{DEFAULT_NETWORK, NETWORKS},
 };
 
+/// Matches an empty text and an empty JSON list, which programs write for "no network".
+const NO_NETWORKS: &str = r"^(\s*\[\s*\]\s*)?$";
+
 /// Returns a CEL expression that is true for a pod with a network annotation, or with the label of
-/// a user-defined injection. An empty annotation selects no network, so it does not count.
+/// a user-defined injection. An annotation that selects no network does not count. An empty list
+/// as the default network counts, because the injector denies it.
 ///
 /// The expression must not fail for any pod, because the API server would deny the pod.
 pub fn match_condition(control_switches: &ControlSwitches) -> String {
     let annotations = "object.metadata.annotations";
+    let [networks, default, none] = [NETWORKS, DEFAULT_NETWORK, NO_NETWORKS].map(literal);
     let mut condition = format!(
-        "has({annotations}) && [{}, {}].exists(key, \
-         key in {annotations} && {annotations}[key] != \"\")",
-        literal(NETWORKS),
-        literal(DEFAULT_NETWORK)
+        "has({annotations}) && (\
+         {networks} in {annotations} && !{annotations}[{networks}].matches({none}) || \
+         {default} in {annotations} && {annotations}[{default}] != \"\")"
     );
     let labels: Vec<String> = labels(&control_switches.injections).map(literal).collect();
     if !labels.is_empty() {
@@ -53,9 +57,14 @@ mod tests {
     #[test]
     fn the_condition_contains_both_annotations_and_the_labels_of_injections() {
         let mut control_switches = ControlSwitches::default();
-        let base = "has(object.metadata.annotations) && \
-            [\"k8s.v1.cni.cncf.io/networks\", \"v1.multus-cni.io/default-network\"].exists(key, \
-            key in object.metadata.annotations && object.metadata.annotations[key] != \"\")";
+        let base = concat!(
+            "has(object.metadata.annotations) && (",
+            r#""k8s.v1.cni.cncf.io/networks" in object.metadata.annotations && "#,
+            r#"!object.metadata.annotations["k8s.v1.cni.cncf.io/networks"]"#,
+            r#".matches("^(\\s*\\[\\s*\\]\\s*)?$") || "#,
+            r#""v1.multus-cni.io/default-network" in object.metadata.annotations && "#,
+            r#"object.metadata.annotations["v1.multus-cni.io/default-network"] != "")"#,
+        );
         assert_eq!(match_condition(&control_switches), base);
 
         let annotations = BTreeMap::from([("a".to_owned(), "b".to_owned())]);

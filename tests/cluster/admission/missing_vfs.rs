@@ -107,7 +107,15 @@ async fn a_required_injector_sees_later_annotations_and_blocks_only_networks() -
         "{status:?}"
     );
     admin.ask_create(&plain("plain")).await?.object()?;
-    admin.ask_create(&world::pod("empty", "")).await?.object()?;
+    for none in ["", "[]", " [ ]\n"] {
+        let empty = world::pod("empty", none);
+        admin.ask_create(&empty).await?.object()?;
+    }
+    let listed = world::pod("listed", r#"[{"name": "fast", "ips": []}]"#);
+    ensure!(!admin.ask_create(&listed).await?.allowed());
+    let mut replacing = world::pod("replacing", "[]");
+    replacing["metadata"]["annotations"]["v1.multus-cni.io/default-network"] = "fast".into();
+    ensure!(!admin.ask_create(&replacing).await?.allowed());
     pod["metadata"]["annotations"].take();
     admin.ask_create(&pod).await?.object()?;
     Ok(())

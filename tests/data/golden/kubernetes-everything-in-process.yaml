@@ -370,9 +370,11 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: >-
-      has(object.metadata.annotations) && ["k8s.v1.cni.cncf.io/networks",
-      "v1.multus-cni.io/default-network"].exists(key, key in object.metadata.annotations &&
-      object.metadata.annotations[key] != "")
+      has(object.metadata.annotations) && ("k8s.v1.cni.cncf.io/networks" in
+      object.metadata.annotations &&
+      !object.metadata.annotations["k8s.v1.cni.cncf.io/networks"].matches("^(\\s*\\[\\s*\\]\\s*)?$") || "v1.multus-cni.io/default-network" in
+      object.metadata.annotations &&
+      object.metadata.annotations["v1.multus-cni.io/default-network"] != "")
     name: include-networks-annotation
   matchPolicy: Equivalent
   name: network-resources-injector-config.k8s.io
