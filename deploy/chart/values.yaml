@@ -38,7 +38,7 @@ operator:
             labelSelector:
               matchLabels:
                 app.kubernetes.io/name: sriov-operator
-  # -- Resources of the operator's container. There are no limits, because a throttled replica makes webhook calls fail.
+  # -- Resources of the operator's container, and of the Jobs of the cleanup. There are no limits, because a throttled replica makes webhook calls fail.
   resources:
     requests:
       cpu: 100m
@@ -157,7 +157,7 @@ networkPolicy:
       podSelector:
         matchLabels:
           app.kubernetes.io/name: prometheus
-  # -- Ports of the API server that the operator's pods can reach. Empty: the pods can reach everything.
+  # -- Ports of the API server that the operator's pods and the Jobs of the cleanup can reach. Empty: the chart has no rule for egress.
   apiServerPorts: []
 
 # -- Allow `spec.externalIPs` of a Service only for users who may update the Services of the operator. With such an address, every

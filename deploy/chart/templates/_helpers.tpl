@@ -140,6 +140,39 @@ helm.sh/hook-weight: "0"
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 {{- end -}}
 
+{{/*
+The NetworkPolicy with which a Job reaches the API server under a default denial of egress. Takes a dict of root, name and hook.
+It is a hook, because Helm deletes the policy of the replicas before the last Job, and replicas in the host network have none.
+*/}}
+{{- define "sriov-operator.cleanupEgress" -}}
+{{- $settings := .root.Values.networkPolicy -}}
+{{- if and $settings.enabled $settings.apiServerPorts }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ .name }}
+  namespace: {{ .root.Release.Namespace }}
+  labels:
+    {{- include "sriov-operator.labels" .root | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ .hook }}
+    helm.sh/hook-weight: "0"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: sriov-operator-cleanup
+  policyTypes: [Egress]
+  egress:
+    - ports:
+        {{- range $settings.apiServerPorts }}
+        - port: {{ . }}
+          protocol: TCP
+        {{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* The operator's rules for the objects of the components, below the keys `namespace` and `cluster`. */}}
 {{- define "sriov-operator.objectRights" -}}
 {{- get (.Files.Get "files/object-rights.yaml" | fromYaml) .Values.operator.admissionControllers.serving | toYaml }}

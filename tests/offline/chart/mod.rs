@@ -3,6 +3,7 @@
 pub(crate) mod bundle;
 mod documents;
 mod footprint;
+mod hardened;
 mod matrix;
 mod object_rights;
 mod objects;

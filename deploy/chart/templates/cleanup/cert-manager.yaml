@@ -62,12 +62,12 @@ spec:
             - cleanup
             - --namespace={{ $.Release.Namespace }}
             - --cert-manager-secrets={{ join "," $secrets }}
+          # A ResourceQuota that admits the replicas must admit this pod too.
           resources:
-            requests:
-              cpu: 10m
-              memory: 50Mi
+            {{- toYaml $.Values.operator.resources | nindent 12 }}
           securityContext:
             {{- include "sriov-operator.containerSecurity" $ | nindent 12 }}
 {{- end }}
 {{- end }}
+{{- include "sriov-operator.cleanupEgress" (dict "root" . "name" $name "hook" "post-delete") }}
 {{- end }}

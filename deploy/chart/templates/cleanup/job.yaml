@@ -48,10 +48,10 @@ spec:
             - name: METRICS_EXPORTER_SECRET_NAME
               value: {{ $.Values.operator.metricsExporter.certificates.secretName | quote }}
           {{- end }}
+          # A ResourceQuota that admits the replicas must admit this pod too.
           resources:
-            requests:
-              cpu: 10m
-              memory: 50Mi
+            {{- toYaml .Values.operator.resources | nindent 12 }}
           securityContext:
             {{- include "sriov-operator.containerSecurity" . | nindent 12 }}
+{{- include "sriov-operator.cleanupEgress" (dict "root" . "name" (include "sriov-operator.cleanupName" .) "hook" "pre-delete") }}
 {{- end }}
