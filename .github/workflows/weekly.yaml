@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: stable
+          go-version: "1.26"
           cache: false
       # Reads the cache of ci.yaml, which matches only with the same paths.
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
@@ -34,6 +34,25 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       # Without --keep-going, a failed test would hide a new advisory.
       - run: make long deny --keep-going
+
+  # Users build with the Go that they have. This job has no cache, so it compiles each program.
+  newest-go:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: stable
+          check-latest: true
+          cache: false
+      - run: make control-plane helm bundle --keep-going
+      - run: tests/cert-manager/build.sh
+        if: ${{ !cancelled() }}
 
   simulation:
     runs-on: ubuntu-24.04

@@ -135,7 +135,7 @@ replace (
 	go.opentelemetry.io/proto/otlp => go.opentelemetry.io/proto/otlp v1.9.0
 	go.yaml.in/yaml/v2 => go.yaml.in/yaml/v2 v2.4.3
 	golang.org/x/crypto => golang.org/x/crypto v0.52.0
-	golang.org/x/net => golang.org/x/net v0.54.0
+	golang.org/x/net => golang.org/x/net v0.55.0
 	golang.org/x/oauth2 => golang.org/x/oauth2 v0.34.0
 	golang.org/x/sync => golang.org/x/sync v0.20.0
 	golang.org/x/sys => golang.org/x/sys v0.45.0

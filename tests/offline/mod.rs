@@ -16,3 +16,4 @@ mod set_up;
 mod settings;
 mod stand_in;
 mod waits;
+mod workflows;
