@@ -108,6 +108,11 @@ pub(crate) fn missing_pods(daemon_set: &str, missing: i32, desired: i32, cause: 
     }
 }
 
+/// Describes the pods that Kubernetes cannot create beside the old pods of a DaemonSet.
+pub(crate) fn missing_successors(daemon_set: &str, old: i32, cause: &str) -> String {
+    format!("DaemonSet {daemon_set} has no pods to replace {old} of its old ones: {cause}")
+}
+
 /// `workload` has the kind and the name.
 pub(crate) fn has_missing_pods(message: &str, workload: &str) -> bool {
     message.contains(&format!("{workload} has no pods"))

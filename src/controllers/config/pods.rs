@@ -13,7 +13,7 @@ use std::{
 };
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Event;
+use k8s_openapi::{api::core::v1::Event, apimachinery::pkg::util::intstr::IntOrString};
 use kube::Client;
 use parking_lot::Mutex;
 use tracing::debug;
@@ -72,6 +72,18 @@ fn count_missing_pods(live: &LiveObject) -> Option<(i32, i32)> {
     Some((desired - created, desired))
 }
 
+/// Returns the number of old pods that a DaemonSet of the operator keeps until their successors are
+/// ready, and the number of its nodes with a pod.
+fn count_kept_pods(live: &LiveObject) -> Option<(i32, i32)> {
+    let daemon_set = live.as_daemon_set()?;
+    let strategy = daemon_set.spec.as_ref()?.update_strategy.as_ref()?;
+    let keeps_pods = strategy.rolling_update.as_ref()?.max_unavailable == Some(IntOrString::Int(0));
+    let status = daemon_set.status.as_ref()?;
+    let nodes = status.current_number_scheduled;
+    let kept = nodes - status.updated_number_scheduled.unwrap_or_default();
+    (live.is_managed && keeps_pods && kept > 0).then_some((kept, nodes))
+}
+
 /// The problems of the components' pods.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PodFindings {
@@ -108,7 +120,7 @@ impl ComponentPods {
         let follow_daemon_sets = daemon_sets.subscribe({
             let queue = queue.clone();
             move |change| {
-                if change.has_changed(count_missing_pods) {
+                if change.has_changed(count_missing_pods) || change.has_changed(count_kept_pods) {
                     queue.add_after(ConfigKey::Status, BATCH_DELAY);
                 }
             }
@@ -217,7 +229,9 @@ impl ComponentPods {
             let Some(live) = self.daemon_sets.get(&self.namespace, name) else {
                 continue;
             };
-            let Some((missing, desired)) = count_missing_pods(&live) else {
+            let lacking = count_missing_pods(&live);
+            let Some((missing, desired)) = lacking.or(self.count_missing_successors(name, &live))
+            else {
                 self.record_complete(component, now);
                 continue;
             };
@@ -228,13 +242,26 @@ impl ComponentPods {
             if is_overdue
                 && let Some(warning) = self.last_warning(DENIED_PODS, name, completed).await
             {
-                let text = condition_message::missing_pods(name, missing, desired, &warning);
+                let text = if lacking.is_some() {
+                    condition_message::missing_pods(name, missing, desired, &warning)
+                } else {
+                    condition_message::missing_successors(name, missing, &warning)
+                };
                 findings.failing.push((component, text));
             } else {
                 is_explained = false;
             }
         }
         is_explained
+    }
+
+    /// Like [`count_kept_pods`], if none of these pods has a successor. The status of a DaemonSet
+    /// counts one pod for each node, so only the pods show that.
+    fn count_missing_successors(&self, name: &str, live: &LiveObject) -> Option<(i32, i32)> {
+        let (kept, nodes) = count_kept_pods(live)?;
+        let pods = self.cache.names();
+        let pods = pods.iter().filter(|pod| pod.starts_with(name)).count();
+        (i32::try_from(pods) == Ok(nodes)).then_some((kept, nodes))
     }
 
     /// Records the end of a time in which the DaemonSet of a component has lacked pods.

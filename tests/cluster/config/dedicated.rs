@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::support::chart;
 use crate::support::issuer::{Issuer, Role, StandIn, trust_only};
-use crate::support::kinds::{CONFIG, DAEMON_SET, MUTATING, NODE, POLICY, SERVICE, text};
+use crate::support::kinds::{CONFIG, DAEMON_SET, EVENT, MUTATING, NODE, POLICY, SERVICE, text};
 use crate::support::load::Load;
 use crate::support::scene::{INJECTOR_WEBHOOK, OPERATOR_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::{eventually, throughout};
@@ -208,4 +208,38 @@ async fn the_condition_names_a_workload_without_a_node() -> Result<()> {
         Ok(())
     })
     .await
+}
+
+#[tokio::test]
+async fn the_condition_names_the_reason_why_a_server_gets_no_successor() -> Result<()> {
+    let mut scene = start_dedicated().await?;
+    let admin = scene.admin().clone();
+    let name = "operator-webhook";
+    let spec = json!({ "enableOperatorWebhook": true, "enableInjector": false });
+    scene.configure(&spec).await?;
+    // The status has no updated pod, as at the beginning of an update.
+    let _server = scene.run_pod_of(name, 11).await?;
+    scene.is_ready().await?;
+    let live = admin.must_get(DAEMON_SET, name).await?;
+    let update = &live["spec"]["updateStrategy"]["rollingUpdate"];
+    ensure!(*update == json!({ "maxUnavailable": 0, "maxSurge": "33%" }));
+
+    let pod = |suffix: &str| {
+        let metadata = json!({ "name": format!("{name}-{suffix}"), "namespace": NAMESPACE, "labels": { "app": name } });
+        json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": live["spec"]["template"]["spec"] })
+    };
+    let event = json!({
+        "apiVersion": EVENT.api_version, "kind": EVENT.name,
+        "metadata": { "name": "denied", "namespace": NAMESPACE },
+        "involvedObject": { "kind": "DaemonSet", "name": name, "namespace": NAMESPACE },
+        "type": "Warning", "reason": "FailedCreate", "message": "exceeded quota", "lastTimestamp": "2026-01-01T00:00:00Z",
+    });
+    admin.create(&event).await?;
+    admin.create(&pod("old")).await?;
+    let said = "has no pods to replace 1 of its old ones: exceeded quota";
+    scene
+        .is_not_ready("OperatorConfigSyncFailed", &[said])
+        .await?;
+    admin.create(&pod("new")).await?;
+    scene.is_ready().await
 }
