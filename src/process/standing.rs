@@ -27,14 +27,19 @@ impl Readiness {
             error.is_some_and(|error| error.is_forbidden())
         };
         let has_forbidden = self.services.iter().any(is_forbidden);
-        if !(self.certificates.is_filled() || has_forbidden) {
+        let has_fault = |it: &ServedWebhook| {
+            self.certificates.is_broken(&it.endpoint.service) || is_forbidden(it)
+        };
+        let enabled = self.enabled();
+        let is_known = self.certificates.is_filled() || has_forbidden;
+        if !(is_known && enabled.iter().any(|it| has_fault(it))) {
             return None;
         }
         let owner = caches.config().current()?.controller_owner_ref(&())?;
         let repair = |webhook: &ServedWebhook| {
             // A leader lists all its Secrets before it writes one.
             if has_forbidden {
-                return Some(Prospect::None);
+                return None;
             }
             let TlsEndpoint { service, secret } = &webhook.endpoint;
             let secret = caches.secret(secret).get(caches.namespace(), secret);
@@ -46,15 +51,15 @@ impl Readiness {
             Some(webhook.prospect(mode, &owner, time::now()))
         };
         let fault = |webhook: &ServedWebhook| {
-            if !(self.certificates.is_broken(&webhook.endpoint.service) || is_forbidden(webhook)) {
-                return None;
-            }
-            Some(WebhookFault {
-                repair: repair(webhook)?,
-                is_served: self.check_certificate(webhook).is_ok(),
+            // A new certificate that the API server rejects is a fault only after some seconds. It
+            // must not count as working meanwhile, or it would win the Lease.
+            let is_served = self.check_certificate(webhook).is_ok();
+            (has_fault(webhook) || !is_served).then(|| WebhookFault {
+                repair: repair(webhook).unwrap_or(Prospect::None),
+                is_served,
             })
         };
-        let faults: Vec<_> = self.enabled().into_iter().map(fault).collect();
+        let faults: Vec<_> = enabled.into_iter().map(fault).collect();
         standing_with(&faults)
     }
 }

@@ -123,7 +123,11 @@ async fn a_new_ca_with_only_one_correct_name_leaves_the_old_replica_serving() ->
         }
         let load = Load::start(scene.admin(), 10).await?;
         has_logged(&new, "the probe fails").await?;
-        throughout(HANDOVER_TIME * 2, "the old replica alone", async || {
+        tokio::time::sleep(HANDOVER_TIME).await;
+        // The administrator creates the missing Secret, but with a CA that nobody trusts.
+        let untrusted = Issuer::new("untrusted")?;
+        provide(&scene, &untrusted, &[(ENDPOINTS[1].0, "mistyped")]).await?;
+        throughout(HANDOVER_TIME, "the old replica alone", async || {
             ensure!(holder(&scene).await? == first, "the Lease has moved");
             ensure!(new.health().ready().await.is_err(), "the new one is ready");
             scene.operator.health().ready().await
