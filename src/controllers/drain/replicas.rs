@@ -12,7 +12,9 @@ use crate::{
         drain::{
             DRAIN_COMPLETE, DRAINING, REBOOT_REQUIRED,
             protocol::is_draining_or_drained,
-            replicas::{Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps},
+            replicas::{
+                Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps, tolerates_cordon,
+            },
         },
         model::vf_use::is_finished,
     },
@@ -72,6 +74,7 @@ impl DrainController {
             uid: pod.metadata.uid.as_deref()?,
             place,
             is_ready: is_ready(pod) && !is_stopping,
+            tolerates_cordon: pod.spec.as_ref().is_some_and(tolerates_cordon),
         })
     }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{NodeSelectorRequirement, NodeSelectorTerm, PodSpec};
 
-use crate::rules::model::NodeSummary;
+use crate::rules::model::{NodeSummary, taint::NodeTaint};
 
 /// The place of a replica, as seen from the draining node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub(crate) struct Replica<'a> {
     pub(crate) uid: &'a str,
     pub(crate) place: ReplicaPlace,
     pub(crate) is_ready: bool,
+    /// True if its successor can start on a cordoned node.
+    pub(crate) tolerates_cordon: bool,
 }
 
 /// The action of a drain for a replica.
@@ -60,8 +62,16 @@ pub(crate) fn replica_steps(
     } else {
         ReplicaStep::Evict
     };
+    let step = |replica: &Replica<'_>| {
+        // An eviction would only start the successor on this node.
+        if replica.tolerates_cordon && !has_other_node {
+            ReplicaStep::Stay
+        } else {
+            leave
+        }
+    };
     let mut steps: BTreeMap<Box<str>, _> = at(ReplicaPlace::Here)
-        .map(|replica| (replica.uid.into(), leave))
+        .map(|replica| (replica.uid.into(), step(replica)))
         .collect();
     if at(ReplicaPlace::Elsewhere).any(|replica| replica.is_ready) {
         return steps;
@@ -80,6 +90,11 @@ pub(crate) fn replica_steps(
         steps.insert(last.uid.into(), step);
     }
     steps
+}
+
+/// Returns true if the scheduler can place a pod on a cordoned node.
+pub(crate) fn tolerates_cordon(pod: &PodSpec) -> bool {
+    NodeTaint::of_cordon().allows(pod.tolerations.as_deref().unwrap_or_default())
 }
 
 /// Returns true if the scheduler can place a replica on a node now.
@@ -186,12 +201,27 @@ mod tests {
                     uid,
                     place,
                     is_ready,
+                    tolerates_cordon: false,
                 })
                 .collect();
             let steps: Vec<_> = replica_steps(&replicas, has_other_node, is_late)
                 .into_values()
                 .collect();
             assert_eq!(steps, expected, "{pods:?} {has_other_node} {is_late}");
+        }
+    }
+
+    #[test]
+    fn no_replica_leaves_if_its_successor_would_return_to_the_node() {
+        let replicas = ["a", "b"].map(|uid| Replica {
+            uid,
+            place: Here,
+            is_ready: true,
+            tolerates_cordon: true,
+        });
+        for (has_other_node, expected) in [(false, [Stay, Stay]), (true, [Evict, Wait])] {
+            let steps = replica_steps(&replicas, has_other_node, false);
+            assert_eq!(Vec::from_iter(steps.into_values()), expected);
         }
     }
 
