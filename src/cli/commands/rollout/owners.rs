@@ -13,6 +13,8 @@ pub(super) const FIELD_MANAGER: &str = "sriov-rollout";
 /// The manager to which the API server gives the fields without an owner, for example after a
 /// restore. Flux removes its fields too.
 const UNKNOWN_MANAGER: &str = "before-first-apply";
+/// The manager of `kubectl apply`. It removes a field that its file has lost, whoever owns it.
+const CLIENT_SIDE_APPLY: &str = "kubectl-client-side-apply";
 /// The label of each object that a Kustomization applies.
 const FLUX_LABEL: &str = "kustomize.toolkit.fluxcd.io/name";
 
@@ -49,8 +51,10 @@ impl<'a> PauseOwners<'a> {
 
     /// Returns a manager that applies the annotation from a file, and so can restore its value.
     pub(super) fn program(&self) -> Option<&'a str> {
-        let programs = self.entries.iter().filter(|entry| !self.is_manual(entry));
-        programs
+        let is_from_file = |entry| !self.is_manual(entry) || manager_of(entry) == CLIENT_SIDE_APPLY;
+        self.entries
+            .iter()
+            .filter(|entry| is_from_file(entry))
             .map(|entry| manager_of(entry))
             .find(|manager| *manager != FIELD_MANAGER)
     }
@@ -87,6 +91,12 @@ mod tests {
             (&[annotate], false, true, None),
             (&[("kubectl-edit", "Update")], true, true, None),
             (&[(UNKNOWN_MANAGER, "Update")], true, true, None),
+            (
+                &[(CLIENT_SIDE_APPLY, "Update")],
+                false,
+                true,
+                Some(CLIENT_SIDE_APPLY),
+            ),
             (&[apply], true, true, None),
             (&[apply], false, false, Some(apply.0)),
             (&[annotate, (FIELD_MANAGER, "Apply")], true, false, None),
