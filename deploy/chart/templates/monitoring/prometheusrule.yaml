@@ -39,7 +39,7 @@ spec:
             namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: A replica of the SR-IOV operator is not ready.
-            description: The path /readyz of the pod says which check fails. kubectl describe shows the Events of the pod.
+            description: If the pod runs, its log says which check fails. Otherwise, kubectl describe shows its Events.
         - alert: SriovOperatorWebhookUnreachable
           # The API server counts the calls without an answer, for both failure policies. "for" is
           # longer than the range, because some calls can fail while a replica is lost.

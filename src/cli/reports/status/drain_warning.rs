@@ -12,8 +12,8 @@ use super::gather::StatusObjects;
 use crate::{
     cli::snapshot::operator_settings::is_operator,
     rules::{
-        drain::replicas::fits,
-        model::taint::{CORDON_TAINT, NodeTaint},
+        drain::replicas::{fits, tolerates_cordon},
+        model::taint::CORDON_TAINT,
     },
 };
 
@@ -33,9 +33,11 @@ pub(super) fn find(gathered: &StatusObjects) -> Option<(String, String)> {
         .collect();
     let first = fitting.first()?;
     let count = fitting.len();
-    let tolerations = pod.tolerations.as_deref().unwrap_or_default();
-    let tolerates_cordon = NodeTaint::of_cordon().allows(tolerations);
-    let tolerate = format!("add {{key: {CORDON_TAINT}, operator: Exists}} to operator.tolerations");
+    let tolerates_cordon = tolerates_cordon(pod);
+    let tolerate = format!(
+        "add {{key: {CORDON_TAINT}, operator: Exists}} to operator.tolerations of the chart. \
+         Without the chart, see docs/install/helm.md"
+    );
 
     let has_budget = replicas > 1 && has_budget(gathered, &spec.template);
     if has_budget && count < replicas && needs_own_node(&spec.template, pod) {
@@ -55,7 +57,7 @@ pub(super) fn find(gathered: &StatusObjects) -> Option<(String, String)> {
             "the PodDisruptionBudget of the operator blocks kubectl drain of node {first}, because \
              the replicas fit no other node"
         );
-        let remedy = format!("let them fit a second node, or {tolerate} of the chart");
+        let remedy = format!("let them fit a second node, or {tolerate}");
         return Some((what, remedy));
     }
     (replicas > 0 && count > 1 && tolerates_cordon).then(|| {

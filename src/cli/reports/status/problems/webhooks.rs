@@ -74,6 +74,7 @@ impl Problems<'_> {
                     "cert-manager" => {
                         format!("{kubectl} get certificates. One must have the name of the Secret")
                     }
+                    "provided" => "create it, or correct its name in the chart".to_owned(),
                     _ => "the condition Ready names the reason".to_owned(),
                 };
                 let what = format!("the Secret {secret} with a serving certificate is missing");

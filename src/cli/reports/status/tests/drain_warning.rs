@@ -50,8 +50,12 @@ fn the_remedy_fits_the_placement_of_the_replicas() {
     let two = [json!({}), json!({})];
     let one_reserved = [json!({}), tainted("gpu")];
     let one_cordoned = [json!({}), tainted(CORDON)];
-    let toleration = "to operator.tolerations of the chart";
-    let both = format!("to 1, and add {{key: {CORDON}, operator: Exists}} to operator.tolerations");
+    let add = format!(
+        "add {{key: {CORDON}, operator: Exists}} to operator.tolerations of the chart. \
+         Without the chart, see docs/install/helm.md"
+    );
+    let toleration = &*format!("a second node, or {add}");
+    let both = format!("operator.replicas to 1, and {add}");
     for (replicas, pod, nodes, end) in [
         (2, &plain, &one[..], Some(toleration)),
         (2, &selecting, &two, Some(toleration)),

@@ -53,3 +53,16 @@ fn errors_of_the_firmware_have_their_remedies() {
         });
     }
 }
+
+#[test]
+fn a_replica_that_runs_but_is_not_ready_has_its_reason_in_the_log() {
+    one_problem(&["1 of 2 pods are ready", "logs operator-2"], |world| {
+        let mut unready = operator_pod();
+        unready["metadata"]["name"] = "operator-2".into();
+        unready["status"]["conditions"][0]["status"] = "False".into();
+        world.pods = Readable::Read(vec![object(operator_pod()), object(unready)]);
+        let mut deployments = world.deployments.read().unwrap().clone();
+        deployments[0].status = Some(object(json!({"readyReplicas": 1})));
+        world.deployments = Readable::Read(deployments);
+    });
+}
