@@ -167,15 +167,22 @@ struct CheckedWebhook {
 /// also serve each one with a `caBundle`, so that it never replaces a replica that serves more.
 fn judge(webhooks: impl Iterator<Item = CheckedWebhook>, has_been_ready: bool) -> CheckResult {
     let mut serves_one = false;
-    let mut first_error = None;
+    let mut lacks_required = false;
+    // The reason names each webhook, because one can fail only as a result of the other.
+    let mut errors = Vec::new();
     for webhook in webhooks {
         match webhook.certificate {
             Ok(()) => serves_one = true,
-            Err(error) if webhook.has_bundle && !has_been_ready => return Err(error),
-            Err(error) => first_error = first_error.or(Some(error)),
+            Err(error) => {
+                lacks_required |= webhook.has_bundle && !has_been_ready;
+                errors.push(error);
+            }
         }
     }
-    first_error.filter(|_| !serves_one).map_or(Ok(()), Err)
+    if errors.is_empty() || (serves_one && !lacks_required) {
+        return Ok(());
+    }
+    Err(errors.join("; "))
 }
 
 /// Checks that the webhook server listens. A slow connection or a lack of resources is no failure,

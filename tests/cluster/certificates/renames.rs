@@ -122,7 +122,7 @@ async fn a_new_ca_with_only_one_correct_name_leaves_the_old_replica_serving() ->
             renew_watches(&scene, &gateway).await?;
         }
         let load = Load::start(scene.admin(), 10).await?;
-        has_logged(&new, "the probe fails").await?;
+        has_logged(&new, "Secret mistyped does not exist").await?;
         tokio::time::sleep(HANDOVER_TIME).await;
         // The administrator creates the missing Secret, but with a CA that nobody trusts.
         let untrusted = Issuer::new("untrusted")?;
