@@ -221,7 +221,7 @@ mod tests {
         });
         for (has_other_node, expected) in [(false, [Stay, Stay]), (true, [Evict, Wait])] {
             let steps = replica_steps(&replicas, has_other_node, false);
-            assert_eq!(Vec::from_iter(steps.into_values()), expected);
+            assert_eq!(steps.into_values().collect::<Vec<_>>(), expected);
         }
     }
 
