@@ -656,6 +656,9 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list]
   # The objects of the components.
   - apiGroups:
     - ""

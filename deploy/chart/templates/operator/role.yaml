@@ -67,6 +67,9 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list]
   # The objects of the components.
   {{- (include "sriov-operator.objectRights" . | fromYaml).namespace | toYaml | nindent 2 }}
   {{- if include "sriov-operator.hasDra" . }}
