@@ -162,6 +162,6 @@ impl Problems<'_> {
 /// Returns true if the pods of a component run this program. The Event of a failed probe has only
 /// the status code, and their log has the reason.
 fn logs_its_readiness(component: &str) -> bool {
-    let servers = [Component::OperatorWebhook, Component::Injector].map(Component::name);
-    component == "operator" || servers.contains(&component)
+    let is_server = |it: Component| it.is_webhook() && it.name() == component;
+    component == "operator" || Component::ALL.into_iter().any(is_server)
 }
