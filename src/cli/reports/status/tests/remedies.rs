@@ -66,3 +66,16 @@ fn a_replica_that_runs_but_is_not_ready_has_its_reason_in_the_log() {
         world.deployments = Readable::Read(deployments);
     });
 }
+
+#[test]
+fn a_missing_provided_secret_does_not_point_to_the_condition() {
+    one_problem(&["is missing", "create it, or correct its name"], |world| {
+        let variables = json!([{"name": crate::settings::OPERATOR_CA_CRT}]);
+        let pod = json!({"containers": [{"name": "operator", "env": variables}]});
+        let mut deployments = world.deployments.read().unwrap().clone();
+        deployments[0].spec.as_mut().unwrap().template.spec = Some(object(pod));
+        world.deployments = Readable::Read(deployments);
+        let name = "operator-webhook-cert".to_owned();
+        world.secrets.insert(name, Readable::Read(None));
+    });
+}
