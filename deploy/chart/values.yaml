@@ -89,7 +89,7 @@ operator:
   admissionControllers:
     # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates.
     enabled: false
-    # -- Deny pods with a network annotation while the injector does not answer. Otherwise, they start without their VFs.
+    # -- Deny pods with a network annotation while the injector does not answer. Otherwise, they get no VF, and stay in `ContainerCreating`.
     requireInjector: false
     # -- The pods that serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).
     serving: in-process

@@ -2,9 +2,9 @@
 //! server.
 //!
 //! The freshness of the stores is a metric and no check. If the API server throttles the watches of
-//! all replicas, they would all become unready together, and pods would start without their virtual
-//! functions. For the same reason, a replica that has been ready stays so while it can serve one
-//! webhook: all replicas read the same Secrets.
+//! all replicas, they would all become unready together, and new pods would get no VFs. For the
+//! same reason, a replica that has been ready stays so while it can serve one webhook: all replicas
+//! read the same Secrets.
 
 use std::{
     future::ready,

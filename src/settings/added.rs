@@ -17,7 +17,7 @@ pub(crate) const SERVICE_PORT: u16 = 443;
 #[derive(Clone, Debug, Args)]
 pub(crate) struct AddedSettings {
     /// Deny pods with a network annotation while the injector does not answer, so that they do not
-    /// start without their VFs. Other pods follow --injector-failure-policy.
+    /// stay in ContainerCreating without a VF. Other pods follow --injector-failure-policy.
     #[arg(long, env, value_name = "BOOLEAN", default_value = "false", value_parser = boolean)]
     #[arg(action = ArgAction::Set, help_heading = "Injector")]
     pub(crate) require_injector: bool,

@@ -1,4 +1,4 @@
-//! No pod starts without its VF, and no pod is denied without a need.
+//! No pod is admitted without a request for its VF, and no pod is denied without a need.
 
 use std::sync::Arc;
 

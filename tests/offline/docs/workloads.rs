@@ -41,8 +41,7 @@ fn files(directory: &str) -> Result<Vec<PathBuf>> {
     entries.map(|entry| Ok(entry?.path())).collect()
 }
 
-/// Runs `check` on the objects of an example, and on a pod of each Deployment, because `check`
-/// skips Deployments.
+/// Runs `check` on the objects of an example, and on a pod of each Deployment.
 fn check(example: &Path) -> Result<()> {
     let objects = read_yaml(example)?;
     let of_kind = |kind: &'static str| objects.iter().filter(move |it| it["kind"] == kind);

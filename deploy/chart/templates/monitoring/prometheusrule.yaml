@@ -59,7 +59,7 @@ spec:
           annotations:
             summary: The API server cannot call the webhook {{ "{{ $labels.name }}" }}.
             description: >-
-              The API server denies custom resources, or creates pods without their virtual functions. Check that a replica is ready,
+              The API server denies custom resources, or new pods with networks are denied or stay in ContainerCreating. Check that a replica is ready,
               that the API server can connect to it, and that the caBundle of the webhook verifies its certificate.
         - alert: SriovOperatorWebhookFailing
           expr: |-
