@@ -86,7 +86,8 @@ fn the_quick_start_shows_real_objects_and_their_plan() -> Result<()> {
     page.settle("plan", &fenced("text", &output_for(&objects, &PLAN)?))
 }
 
-/// Each page shows the custom resources of its example, and their plan for a node without VFs.
+/// Each page shows the custom resources of its example, and warns if their plan has a reboot. The
+/// page about VLANs also shows that plan.
 #[test]
 fn the_workloads_show_their_objects_and_their_plan() -> Result<()> {
     for file in std::fs::read_dir(root().join("examples"))? {
@@ -103,7 +104,15 @@ fn the_workloads_show_their_objects_and_their_plan() -> Result<()> {
         }
         let mut page = Page::read(&format!("docs/workloads/{name}.md"))?;
         page.settle("objects", &fenced("yaml", &objects.join("---\n")))?;
-        page.settle("plan", &fenced("text", &output_for(&example, &PLAN)?))?;
+        let plan = output_for(&example, &PLAN)?;
+        if path.ends_with("vlan.yaml") {
+            page.settle("plan", &fenced("text", &plan))?;
+        }
+        let may_reboot = plan.contains("  reboot ") || plan.contains("  maybe reboot ");
+        ensure!(
+            !may_reboot || page.text.contains("reboot"),
+            "{name}.md does not warn of the reboot in this plan:\n{plan}"
+        );
     }
     Ok(())
 }
