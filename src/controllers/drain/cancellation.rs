@@ -2,7 +2,9 @@
 //! `rules::node::config_daemon`).
 //!
 //! The operator never decides that a node is configured. It only makes a new config daemon compare
-//! the node again, which repeats the request if it needs the drain.
+//! the node again, which repeats the request if it needs the drain. For a node that is already
+//! drained, the operator only deletes the pod, and the new config daemon ends the drain. If the
+//! node state cannot show all work of the config daemon, this waits for the progress timeout.
 //!
 //! ```text
 //! request that `rollout::drain_request` cancels ------+

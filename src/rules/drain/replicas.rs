@@ -2,7 +2,8 @@
 //!
 //! One replica must survive to end the drain, and the disruption budget of the operator must not
 //! wait for a successor that cannot start. Nodes that each keep a replica reboot in turn, so that
-//! one replica serves the webhooks.
+//! one replica serves the webhooks. A node does not wait for one that is `Degraded` or whose drain
+//! is blocked, or beyond the time limit of its own drain.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,9 @@
 //! Decides when the operator believes a report that lacks something: after the report has stayed
 //! the same for some minutes.
+//!
+//! A config daemon leaves a PF out of its report if it cannot read the PF. After a boot, the report
+//! can also lack names or VFs. The deletion of a policy, and a change for another NIC, do not wait
+//! for a complete report.
 
 use std::{
     sync::Arc,

@@ -1,4 +1,9 @@
 //! Brings the stored trials of a pool up to date with its nodes, and finds the proven changes.
+//!
+//! A canary that moves to another pool proves nothing there. Only a pool that replaces a deleted
+//! one takes over its canaries. A deleted canary no longer counts if it was ready with the change
+//! at its deletion, or when the cluster autoscaler tainted it. If its Node returns, it counts
+//! again.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,9 @@
 //! changed that resource.
 //!
 //! A node that has always offered fewer VFs than its spec has no loss, because the device plugin
-//! can omit a VF on purpose.
+//! can omit a VF on purpose. A loss also ends if the Node registers again, or if the config daemon
+//! leaves a ready node. A canary fails because of a new loss, but a loss that is older than the
+//! change neither fails nor delays its trial.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
