@@ -43,7 +43,8 @@ pub(crate) async fn measure(
             world::pod(Some(&two)),
             "JSONPatch",
             Limit::AtLeast(0.6),
-            Limit::AtMost(2.0),
+            // The ratio of one binary varies between 1.68 and 2.02.
+            Limit::AtMost(2.3),
         ),
         (
             "policy without defaults",

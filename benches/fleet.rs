@@ -38,9 +38,16 @@ const PLAIN_WRITERS: usize = 16;
 /// The time after which a new leader has listed the nodes again. The audit log shows no write for
 /// this work.
 const LEADS: Duration = Duration::from_secs(30);
-// These three limits are above their goals. docs/develop/benchmarks.md gives the measured causes.
+// These three limits are above the goals in docs/develop/benchmarks.md. The causes come from perf,
+// heaptrack and `cargo bench --profile cli --bench bench -- fleet 5000`.
+/// The caches, the index of labels and the verdicts need about 5 KB for each node, although nodes
+/// share equal NICs and origins. The allocator also keeps memory that a rollout has freed.
 const MOST_HEAP: Limit = Limit::AtMost(56.0);
+/// The operator shares its cores with the API server. It plans each node and decodes each watch
+/// event, which adds a quarter to the CPU time of the API server.
 const MOST_WRITE_RATIO: Limit = Limit::AtMost(1.7);
+/// The ratio depends on the machine and the build. The periodic reconciles of all nodes take most
+/// of the time, and no step of them dominates.
 const MOST_IDLE_RATIO: Limit = Limit::AtMost(0.45);
 /// The series that counts the reconciles of the controller of policies.
 const RECONCILES: &str =

@@ -2,6 +2,9 @@
 //!
 //! A rollout with more nodes also takes longer. So any work that each node causes in each second
 //! grows with the square of the nodes.
+//!
+//! The status of a policy or pool lags further while the operator writes the conditions of
+//! thousands of node states, because they share one queue.
 
 use std::{
     collections::{BTreeSet, HashMap},
