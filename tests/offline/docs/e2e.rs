@@ -1,6 +1,7 @@
 //! The end-to-end suite runs the commands of the pages: it extracts each code block with a mark
 //! such as `e2e:install`. The tests in `tests/cluster/procedures` also run the blocks with a mark
-//! such as `test:back-up`.
+//! such as `test:back-up`, with the real Helm or Argo CD. One cluster test runs all blocks with the
+//! mark `on-cluster` beside a running operator. A mark follows the language of its block.
 
 use std::collections::{BTreeMap, BTreeSet};
 
