@@ -27,6 +27,7 @@ fn the_reference_has_every_field() -> Result<()> {
         position.unwrap_or(FIRST_KINDS.len())
     });
     let mut text = String::new();
+    let mut described = Vec::new();
     for crd in &crds {
         let kind = crd["spec"]["names"]["kind"].as_str().context("no kind")?;
         let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
@@ -37,15 +38,29 @@ fn the_reference_has_every_field() -> Result<()> {
         write!(text, "\nFor kubectl: `{}`.\n", short_names.join("` or `"))?;
         for part in ["spec", "status"] {
             text.push_str("\n| Field | Type | Description |\n| --- | --- | --- |\n");
-            write_fields(&mut text, part, &schema["properties"][part])?;
+            let object = &schema["properties"][part];
+            write_fields(&mut text, &mut described, kind, part, object)?;
         }
     }
     text.push('\n');
     Page::read("docs/reference/custom-resources.md")?.settle("kinds", &text)
 }
 
-/// Writes a row for each field of an object and of its nested objects.
-fn write_fields(text: &mut String, parent: &str, object: &Value) -> Result<()> {
+/// An object whose fields the page already lists.
+struct Described<'a> {
+    fields: &'a Value,
+    place: String,
+}
+
+/// Writes a row for each field of an object and of its nested objects. A nested object with the
+/// fields of an earlier one only refers to it.
+fn write_fields<'a>(
+    text: &mut String,
+    described: &mut Vec<Described<'a>>,
+    kind: &str,
+    parent: &str,
+    object: &'a Value,
+) -> Result<()> {
     let mut fields: Vec<_> = object["properties"]
         .as_object()
         .into_iter()
@@ -56,20 +71,29 @@ fn write_fields(text: &mut String, parent: &str, object: &Value) -> Result<()> {
         let path = format!("{parent}.{name}");
         let mut required = object["required"].as_array().into_iter().flatten();
         let is_required = required.any(|required| required == name);
-        writeln!(
+        write!(
             text,
-            "| `{path}` | {}{} | {}{} |",
+            "| `{path}` | {}{} | {}{}",
             type_name(field),
             if is_required { ", required" } else { "" },
             description(field, &path)?,
             constraints(field)?
         )?;
+        if let Some(fields) = field.get("properties") {
+            if let Some(earlier) = described.iter().find(|it| it.fields == fields) {
+                writeln!(text, " The fields are those of {}. |", earlier.place)?;
+                continue;
+            }
+            let place = format!("`{path}` in {kind}");
+            described.push(Described { fields, place });
+        }
+        text.push_str(" |\n");
         match field.get("items") {
             // Conditions have the fields that Kubernetes defines, and
             // `docs/reference/conditions.md` lists their values.
             Some(_) if name == "conditions" => {}
-            Some(item) => write_fields(text, &format!("{path}[]"), item)?,
-            None => write_fields(text, &path, field)?,
+            Some(item) => write_fields(text, described, kind, &format!("{path}[]"), item)?,
+            None => write_fields(text, described, kind, &path, field)?,
         }
     }
     Ok(())
