@@ -1,12 +1,13 @@
 //! Calls commands in the process of a test, and returns the JSON that they would print.
 
+use anyhow::Result;
 use kube::Client;
 use serde_json::{Value, json};
 
 use super::{
-    commands::{explain, rollout},
+    commands::{explain, plan::PlanCommand, rollout},
     reports::status::StatusReport,
-    snapshot::client::ConnectedCluster,
+    snapshot::{client::ConnectedCluster, input::Document},
 };
 use crate::settings::SecretNames;
 
@@ -28,6 +29,18 @@ impl Commands {
 
     pub(crate) async fn explain_node(&self, name: &str) -> Value {
         json!(Box::pin(explain::node_report(&self.0, name)).await.unwrap())
+    }
+
+    /// Returns the plan for a file with these objects.
+    pub(crate) async fn plan(&self, flags: &[&str], objects: Vec<Value>) -> Result<Value> {
+        let documents: Vec<Document> = objects
+            .into_iter()
+            .map(|object| Document::new("test", object))
+            .collect();
+        let command = PlanCommand::with_flags(flags)?;
+        Ok(json!(
+            Box::pin(command.report_for(&self.0, &documents)).await?
+        ))
     }
 
     /// Returns the report of `rollout status --watch=false`.

@@ -224,7 +224,7 @@ fn change_two_policies(world: &World, intent: &mut Intent) {
     }
 }
 
-fn edit_policy(random: &Random, number: usize, policy: &mut Policy) {
+pub(super) fn edit_policy(random: &Random, number: usize, policy: &mut Policy) {
     let settings = &mut policy.settings;
     match random.number(1..=12) {
         1..=5 => settings.num_vfs = random.number(2..=6),

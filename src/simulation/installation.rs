@@ -159,26 +159,51 @@ fn replace_all(world: &World, collection: &str, objects: Vec<Value>) {
     }
 }
 
-/// Writes the config, and does the work of its controller.
-pub(super) fn write_config(world: &World, intent: &Intent) {
-    write_device_plugin(world);
-    let disabled: &[&str] = if intent.disables_firmware_plugin {
+/// Returns the objects that the administrator keeps in files, with the zones as parts of Nodes.
+pub(super) fn files(world: &World, intent: &Intent) -> Vec<Value> {
+    let mut objects = vec![config(world, intent)];
+    objects.extend(intent.pools.iter().map(|(name, it)| pool(name, it)));
+    objects.extend(
+        intent
+            .policies
+            .iter()
+            .map(|(number, it)| policy(*number, it)),
+    );
+    for server in world.members() {
+        let zone = intent.zones[&server.name];
+        let labels = json!({ ZONE_LABEL: (zone != NO_ZONE).then_some(zone) });
+        let metadata = json!({ "name": server.name, "labels": labels });
+        objects.push(json!({ "apiVersion": "v1", "kind": "Node", "metadata": metadata }));
+    }
+    objects
+}
+
+fn disabled_plugins(intent: &Intent) -> &'static [&'static str] {
+    if intent.disables_firmware_plugin {
         &["mellanox"]
     } else {
         &[]
-    };
-    let config = json!({
+    }
+}
+
+fn config(world: &World, intent: &Intent) -> Value {
+    json!({
         "apiVersion": API_VERSION, "kind": "SriovOperatorConfig",
         "metadata": { "name": "default", "annotations": hold_annotations(&intent.holds) },
         "spec": {
             "configDaemonNodeSelector": { DAEMON_LABEL: "true" }, "enableInjector": false, "enableOperatorWebhook": false,
-            "disableDrain": intent.disables_drain, "disablePlugins": disabled,
+            "disableDrain": intent.disables_drain, "disablePlugins": disabled_plugins(intent),
             "featureGates": {
                 "blockDevicePluginUntilConfigured": !world.platform.has_old_daemons(), "draPools": world.platform.has_dra,
             },
         },
-    });
-    world.api.put_as(ADMIN, CONFIGS, config);
+    })
+}
+
+/// Writes the config, and does the work of its controller.
+pub(super) fn write_config(world: &World, intent: &Intent) {
+    write_device_plugin(world);
+    world.api.put_as(ADMIN, CONFIGS, config(world, intent));
     let config = world.api.read(CONFIGS, "default").unwrap();
     if config.condition("Ready")["observedGeneration"] != config.generation() {
         let mut conditions = config["status"]["conditions"].items().to_vec();
@@ -195,7 +220,7 @@ pub(super) fn write_config(world: &World, intent: &Intent) {
     }
     let mut arguments = vec!["start".to_owned()];
     arguments.extend(
-        disabled
+        disabled_plugins(intent)
             .iter()
             .map(|plugin| format!("--disable-plugins={plugin}")),
     );

@@ -1,6 +1,6 @@
-//! The last part of a seed: in the repaired cluster, the administrator makes mistakes, and takes
-//! them back after seconds or minutes. This part comes last, so that it leaves each seed the
-//! situations of its other parts.
+//! A part of a seed: in the repaired cluster, the administrator makes mistakes, and takes them
+//! back after seconds or minutes. This part comes late, so that it leaves each seed the situations
+//! of its earlier parts.
 
 use std::{rc::Rc, time::Duration};
 

@@ -13,6 +13,7 @@
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
+//! | `planned_changes` | changes of the settled cluster, each after its `plan` |
 //! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
 //! | `script`, `timers`, `reverts`, `reboots`, `pools`, `losses`, `large_pool` | scripted tests, with exact limits |
@@ -49,6 +50,7 @@ mod nic;
 mod objects;
 mod offers;
 mod operator;
+mod planned_changes;
 mod pools;
 mod random;
 mod reboots;

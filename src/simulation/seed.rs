@@ -1,5 +1,5 @@
-//! The course of one seed: the first rollout, the disturbances, the repair, and mistakes with their
-//! reverts. The cluster settles after each of the last three.
+//! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
+//! reverts, and planned changes. The cluster settles after each part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 
 use tokio::{
     task::spawn_local,
-    time::{Instant, sleep, sleep_until, timeout},
+    time::{sleep, timeout},
 };
 
 use super::{
@@ -23,14 +23,11 @@ use super::{
     journal::{Detail, SeedResult},
     mistakes::{self, MISTAKES},
     objects::ObjectFields,
-    repair,
+    planned_changes, repair,
     server::Server,
     situations::SituationSearch,
     world::World,
 };
-
-/// The longest wait for a cluster to settle.
-const SETTLE_LIMIT: Duration = Duration::from_secs(6 * 3600);
 
 /// Groups of disturbances that affect each other, by a part of their names.
 const SUBJECTS: [&[&str]; 7] = [
@@ -80,6 +77,7 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
             world.operator.cancel_faults();
             check_settled(&world, &activity).await;
         }
+        planned_changes::plan_and_perform(&world).await;
         world.journal.take()
     })
 }
@@ -256,20 +254,7 @@ async fn check_while_calm(world: Rc<World>, activity: Rc<RefCell<Activity>>) {
 
 /// Waits until the cluster has settled, and checks it. Returns true if all nodes are ready.
 async fn check_settled(world: &World, activity: &RefCell<Activity>) -> bool {
-    let limit = Instant::now() + SETTLE_LIMIT;
-    while Instant::now() < limit.min(world.active_until() + settled::QUIET) {
-        sleep_until(limit.min(world.active_until() + settled::QUIET)).await;
-    }
-    let has_settled = Instant::now() < limit;
-    if has_settled {
-        world.journal.step("cluster", "has settled");
-    } else {
-        world.journal.fail(
-            6,
-            "the cluster does not settle",
-            format_args!("within {SETTLE_LIMIT:?}"),
-        );
-    }
+    let has_settled = settled::wait(world).await;
     settled::check_outcome(world, &activity.borrow());
     // The API server keeps an Event for an hour, and a settled cluster stays as it is for longer.
     faults::delete_events(world);

@@ -123,6 +123,7 @@ impl Summary {
         let phases = PHASES.map(|name| format!("phase: {name}"));
         let zeros = seed::disturbance_names()
             .chain(phases)
+            .chain(["drains", "reboots", "smaller offers"].map(|name| format!("plan: {name}")))
             .map(|what| (what, 0));
         zeros.chain(self.counts.clone()).collect()
     }

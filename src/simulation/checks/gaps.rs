@@ -10,7 +10,7 @@ use crate::simulation::{
 pub(super) const MODE_GAP: &str = "the node lacks the device allocation of its pool";
 
 /// Returns the first difference between a server and what the administrator wants.
-pub(super) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
+pub(in crate::simulation) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
     let intent = world.intent();
     let truth = server.truth();
     let node = world.node(server);

@@ -15,6 +15,7 @@
 //! | 10 | With drains, no pod has a VF when its NIC changes, or runs at a reboot. The device plugin and the DRA driver never run together. | `harm` |
 //! | 11 | A cordon that somebody else set before ours stays. | `harm` |
 //! | 12 | When the operator cordons a node, a new config daemon would request that drain too. | `causes` |
+//! | 13 | In a settled cluster without faults, `plan` names each drain, reboot and smaller offer that follows. Those that it calls certain happen, unless something holds the node. | `plans` |
 //!
 //! A check takes its facts from the servers, the pods and the intent, and not from marks of the
 //! operator. An excuse is for one node, one cause and a limited time.
@@ -22,9 +23,10 @@
 mod causes;
 pub(super) mod commands;
 mod drains;
-mod gaps;
+pub(super) mod gaps;
 pub(super) mod harm;
 mod holds;
+pub(super) mod plans;
 pub(super) mod readiness;
 pub(super) mod settled;
 pub(super) mod specs;

@@ -4,7 +4,7 @@ use std::{cell::RefCell, time::Duration};
 
 use futures::{FutureExt as _, StreamExt as _};
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{
     gaps::{MODE_GAP, find_gap},
@@ -26,6 +26,27 @@ use crate::simulation::{
 pub(in crate::simulation) const QUIET: Duration = Duration::from_secs(36 * 60);
 /// The number of drains or boots for one spec, within [`QUIET`], that needs a condition.
 const MANY: usize = 5;
+/// The longest wait for a cluster to settle.
+const SETTLE_LIMIT: Duration = Duration::from_secs(6 * 3600);
+
+/// Waits until the cluster has settled. Returns false if it does not settle.
+pub(in crate::simulation) async fn wait(world: &World) -> bool {
+    let limit = Instant::now() + SETTLE_LIMIT;
+    while Instant::now() < limit.min(world.active_until() + QUIET) {
+        sleep_until(limit.min(world.active_until() + QUIET)).await;
+    }
+    let has_settled = Instant::now() < limit;
+    if has_settled {
+        world.journal.step("cluster", "has settled");
+    } else {
+        world.journal.fail(
+            6,
+            "the cluster does not settle",
+            format_args!("within {SETTLE_LIMIT:?}"),
+        );
+    }
+    has_settled
+}
 
 /// Checks that each node has its settings, or that the conditions say what a person must do. After
 /// the repair, only the first counts.

@@ -32,7 +32,7 @@ use crate::{
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
             part::Part,
-            reader::FactReader,
+            reader::{ConnectedCluster, FactReader},
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
     },
@@ -130,22 +130,30 @@ impl PlanCommand {
     async fn live_report(&self, documents: &[Document]) -> Result<PlanReport> {
         let cluster = self.source.cluster.connect_to_installation().await?;
         warn_about_namespace(&cluster, documents);
+        self.report_for(&cluster, documents).await
+    }
+
+    pub(in crate::cli) async fn report_for(
+        &self,
+        cluster: &ConnectedCluster,
+        documents: &[Document],
+    ) -> Result<PlanReport> {
         let mut kinds = kinds(documents);
         // Reads everything that node states depend on.
         kinds.insert(ResourceKind::NodePolicy.as_str());
-        let state = live::read(&cluster, &self.source.given_settings(), &kinds, documents).await;
+        let state = live::read(cluster, &self.source.given_settings(), &kinds, documents).await;
         let mut state = state.context("failed to read the cluster")?;
         if !documents.is_empty() {
             // The networks only add warnings, so the user needs no permission to list them.
             let networks = NETWORK_KINDS.map(Part::Everywhere);
-            FactReader::new(&cluster)
+            FactReader::new(cluster)
                 .for_each_of(&networks, |network| state.insert(&network))
                 .await;
         }
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
         let mut report = self.plan(state, documents)?;
-        let reader = FactReader::new(&cluster);
+        let reader = FactReader::new(cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
         report.daemon_set_pods =
@@ -193,5 +201,19 @@ impl PlanCommand {
             let mut checker = Checker::new(state.clone()).applying(&self.apply);
             checker.check_all(documents).iter().any(|it| !it.allowed)
         }
+    }
+}
+
+#[cfg(test)]
+impl PlanCommand {
+    pub(in crate::cli) fn with_flags(flags: &[&str]) -> Result<Self> {
+        use clap::Parser;
+
+        #[derive(Parser)]
+        struct Line {
+            #[command(flatten)]
+            plan: PlanCommand,
+        }
+        Ok(Line::try_parse_from(["plan"].iter().chain(flags).copied())?.plan)
     }
 }

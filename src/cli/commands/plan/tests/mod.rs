@@ -8,7 +8,6 @@ mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use clap::Parser;
 use serde_json::{Value, json};
 
 use super::*;
@@ -29,12 +28,7 @@ fn plan(objects: &[Value]) -> Result<Value> {
 }
 
 fn command(flags: &[&str]) -> Result<PlanCommand> {
-    #[derive(Parser)]
-    struct Line {
-        #[command(flatten)]
-        plan: PlanCommand,
-    }
-    Ok(Line::try_parse_from(["plan"].iter().chain(flags).copied())?.plan)
+    PlanCommand::with_flags(flags)
 }
 
 fn plan_with(flags: &[&str], objects: &[Value]) -> Result<Value> {
