@@ -22,7 +22,8 @@ pub(crate) use self::{
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, node,
-        operator_image, operator_settings, part, pod_networks, polling, readable, reader, source,
+        operator_image, operator_settings, part, platform, pod_networks, polling, readable, reader,
+        source,
     },
     files::{directory, file, images, input, workload},
     preview::{cluster_preview, held_nodes},

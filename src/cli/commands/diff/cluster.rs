@@ -14,13 +14,9 @@ use crate::{
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
         deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, live,
-        nic_list::NicListEffects, part::Part, reader::FactReader,
+        nic_list::NicListEffects, part::Part, platform::read_platform, reader::FactReader,
     },
-    k8s::collection::Collection,
-    rules::{
-        model::platform::{ApiServerConfig, Infrastructure, Platform},
-        validate::ResourceKind,
-    },
+    rules::{model::platform::Platform, validate::ResourceKind},
     settings::{ClusterType, Settings},
 };
 
@@ -138,20 +134,4 @@ impl DiffCluster {
             .is_none()
             .then_some(config)
     }
-}
-
-async fn read_platform(reader: &FactReader<'_>) -> Result<Platform> {
-    let read = async |plural: &str| -> Result<Option<Value>> {
-        let path = format!("/apis/config.openshift.io/v1/{plural}");
-        let only = Collection::new(path).named("cluster");
-        Ok(reader.list(&only).await.or_absent().required()?.pop())
-    };
-    let infrastructure = read("infrastructures").await?;
-    let infrastructure =
-        infrastructure.and_then(|it| serde_json::from_value::<Infrastructure>(it).ok());
-    let api_server = read("apiservers").await?.map(ApiServerConfig::from);
-    Ok(Platform {
-        is_hosted: infrastructure.is_some_and(|infrastructure| infrastructure.is_hosted()),
-        tls_profile: api_server.and_then(|config| config.tls_profile),
-    })
 }

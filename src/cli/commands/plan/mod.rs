@@ -6,11 +6,14 @@
 //! ```
 
 mod daemon_set_pods;
+mod machine_configs;
 mod moved_vf_pods;
 mod nodes;
+mod pace;
 mod protected_pods;
 mod report;
 mod requests;
+mod resources;
 mod screen;
 #[cfg(test)]
 mod tests;
@@ -32,6 +35,7 @@ use crate::{
             kubectl_apply::{ApplyArgs, warn_about_namespace},
             live,
             part::Part,
+            platform::read_platform,
             reader::{ConnectedCluster, FactReader},
             source::{SourceArgs, check_dump_has_nodes, kinds},
         },
@@ -130,7 +134,7 @@ impl PlanCommand {
     async fn live_report(&self, documents: &[Document]) -> Result<PlanReport> {
         let cluster = self.source.cluster.connect_to_installation().await?;
         warn_about_namespace(&cluster, documents);
-        self.report_for(&cluster, documents).await
+        Box::pin(self.report_for(&cluster, documents)).await
     }
 
     pub(in crate::cli) async fn report_for(
@@ -149,6 +153,11 @@ impl PlanCommand {
             FactReader::new(cluster)
                 .for_each_of(&networks, |network| state.insert(&network))
                 .await;
+        }
+        if state.cluster.daemon_settings().is_openshift {
+            // Without the permission, the plan assumes that MachineConfigs reboot nodes.
+            let platform = read_platform(&FactReader::new(cluster)).await;
+            state.is_hosted = platform.is_ok_and(|it| it.is_hosted);
         }
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();

@@ -4,7 +4,10 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde::Serialize;
 
-use super::requests::{cancellation, is_canceled, requested_change};
+use super::{
+    machine_configs::WantedMachineConfigs,
+    requests::{cancellation, is_canceled, requested_change},
+};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::fingerprint, time},
@@ -13,6 +16,7 @@ use crate::{
         cluster_state::ClusterState,
     },
     rules::{
+        drain::DrainRequest,
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
@@ -38,6 +42,7 @@ use crate::{
 /// The parts of the cluster that the files and deletions replace.
 pub(super) struct Baseline {
     settings: DaemonSettings,
+    pub(super) machine_configs: WantedMachineConfigs,
     /// The fingerprint of the configuration of each device plugin, if the cluster state lacks the
     /// ConfigMap.
     plugins: HashMap<String, u64>,
@@ -61,6 +66,7 @@ impl Baseline {
         };
         Self {
             settings: state.cluster.daemon_settings(),
+            machine_configs: WantedMachineConfigs::new(state),
             plugins,
             after_deletions: HashMap::new(),
         }
@@ -90,8 +96,9 @@ impl Baseline {
 }
 
 /// A node with its changes.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct PlannedNode {
     pub(super) name: String,
     pub(super) effect: NodeEffect,
@@ -111,6 +118,34 @@ pub(super) struct PlannedNode {
     /// show this.
     #[serde(skip)]
     pub(super) disturbs_pods: bool,
+    /// True if the config daemon acts without a new spec, for example with new settings of its own.
+    #[serde(skip)]
+    pub(super) needs_no_spec: bool,
+    /// True if the node has VFs, and the config no longer selects the node.
+    #[serde(skip)]
+    pub(super) loses_programs: bool,
+    /// The pods that a drain evicts.
+    #[serde(skip)]
+    pub(super) eviction: Option<DrainRequest>,
+}
+
+impl PlannedNode {
+    pub(super) fn unchanged(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    /// Adds a reboot by OpenShift, which drains the node also with `disableDrain`.
+    pub(super) fn add_machine_reboot(&mut self, reboot: NodeChange) {
+        if reboot.is_certain {
+            self.eviction = Some(DrainRequest::Reboot);
+        }
+        self.changes.insert(0, reboot);
+        self.effect = certain_effect(&self.changes);
+        self.possible_effect = possible_effect(&self.changes);
+    }
 }
 
 /// Describes the changes of nodes.
@@ -143,7 +178,10 @@ impl<'a> NodeEffects<'a> {
                 let text =
                     "the config does not select the node: config daemon and device plugin stop";
                 let changes = vec![NodeChange::of_node(NodeEffect::Configure, text)];
-                Some(self.planned(name, changes, Some(PluginEffect::Stop)))
+                let mut node = self.planned(name, changes, Some(PluginEffect::Stop));
+                let state = self.state.node_state(name);
+                node.loses_programs = state.is_some_and(|it| it.written.configures);
+                Some(node)
             }
             NodeOutcome::Blocked { .. } => {
                 let hold = node.hold.as_ref()?;
@@ -221,6 +259,8 @@ impl<'a> NodeEffects<'a> {
             node.moved_resources = moved_resources(applied, &plan.spec);
         }
         node.cancels_request = cancels_request;
+        node.needs_no_spec =
+            planned.next != NextChange::Spec || settings.replaces_daemon(self.before.settings);
         node
     }
 
@@ -325,15 +365,20 @@ impl<'a> NodeEffects<'a> {
             .into_iter()
             .map(|it| it.with_settings(settings))
             .collect();
+        let effect = certain_effect(&changes);
+        let eviction = match effect {
+            NodeEffect::Drain => Some(DrainRequest::Drain),
+            NodeEffect::Restart if !settings.disables_drain => Some(DrainRequest::Reboot),
+            _ => None,
+        };
         PlannedNode {
-            name: name.to_owned(),
-            effect: certain_effect(&changes),
+            effect,
             possible_effect: possible_effect(&changes),
             changes,
             device_plugin,
-            cancels_request: false,
-            moved_resources: BTreeSet::new(),
             disturbs_pods,
+            eviction,
+            ..PlannedNode::unchanged(name)
         }
     }
 }

@@ -6,9 +6,12 @@ use serde::Serialize;
 
 use super::{
     daemon_set_pods::DaemonSetPod,
+    machine_configs::{MachineConfigChange, WantedMachineConfigs},
     moved_vf_pods::MovedVfPod,
     nodes::{Baseline, NodeEffects, PlannedNode},
+    pace::{self, PlannedDrains},
     protected_pods::ProtectedPod,
+    resources::{self, ShrinkingResource},
 };
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
@@ -18,7 +21,7 @@ use crate::{
         held_nodes::HeldGroup,
     },
     rules::{
-        drain::{DrainRequest, protocol::is_draining_or_drained, queue::drain_queues},
+        drain::{DrainRequest, protocol::is_draining_or_drained},
         model::ClusterView,
         node::config_daemon::NodeEffect,
         rollout::firmware_risks::FirmwareRisks,
@@ -41,6 +44,10 @@ pub(crate) struct PlanReport {
     warnings: Vec<String>,
     /// The nodes that change, sorted by name.
     pub(super) nodes: Vec<PlannedNode>,
+    /// The resources of which a node will offer fewer VFs.
+    pub(super) shrinking_resources: Vec<ShrinkingResource>,
+    /// The MachineConfigs for which OpenShift reboots nodes.
+    machine_configs: Vec<MachineConfigChange>,
     /// The order in which the nodes drain.
     pub(super) drains: Vec<PlannedDrains>,
     /// The nodes whose changes wait.
@@ -70,46 +77,33 @@ pub(super) struct EffectCounts {
     pub(super) unclear: usize,
 }
 
-/// The nodes that drain under one limit.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct PlannedDrains {
-    /// `None` for nodes without a pool.
-    pub(super) pool: Option<String>,
-    /// The number of nodes that drain at the same time. `None` if no node drains.
-    pub(super) at_once: Option<usize>,
-    /// The reason why no node drains.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) blocked: Option<String>,
-    pub(super) nodes: Vec<String>,
+impl EffectCounts {
+    fn of(nodes: &[PlannedNode]) -> Self {
+        let mut counts = Self::default();
+        for node in nodes {
+            counts.unclear += usize::from(node.possible_effect.is_some());
+            match node.effect {
+                NodeEffect::Nothing => counts.nothing += usize::from(node.changes.is_empty()),
+                NodeEffect::Configure => counts.configure += 1,
+                NodeEffect::Drain => counts.drain += 1,
+                NodeEffect::Restart => counts.restart += 1,
+                NodeEffect::Fail => counts.fail += 1,
+            }
+        }
+        counts
+    }
 }
 
 impl PlanReport {
     /// Describes the future of all nodes.
-    pub(crate) fn new(state: &ClusterState, before: &Baseline) -> Self {
+    pub(super) fn new(state: &ClusterState, before: &Baseline) -> Self {
         let preview = ClusterPreview::new(state, time::now());
         let mut effects = NodeEffects::new(state, before);
         let mut notes = Vec::new();
-        let mut nodes = Vec::new();
-        let mut summary = EffectCounts::default();
-        for (name, node) in &preview.nodes {
-            let Some(node) = effects.describe(name, node) else {
-                continue;
-            };
-            if node.changes.is_empty() {
-                summary.nothing += 1;
-                continue;
-            }
-            summary.unclear += usize::from(node.possible_effect.is_some());
-            match node.effect {
-                NodeEffect::Nothing => {}
-                NodeEffect::Configure => summary.configure += 1,
-                NodeEffect::Drain => summary.drain += 1,
-                NodeEffect::Restart => summary.restart += 1,
-                NodeEffect::Fail => summary.fail += 1,
-            }
-            nodes.push(node);
-        }
+        let described = preview.nodes.iter();
+        let mut nodes: Vec<PlannedNode> = described
+            .filter_map(|(name, node)| effects.describe(name, node))
+            .collect();
         notes.extend(preview.extension_warning.map(str::to_owned));
         if effects.needs_pause {
             notes.push(TWO_STEPS.to_owned());
@@ -128,11 +122,27 @@ impl PlanReport {
         notes.extend(describe_waiting_policies(state));
         let rebooted = nodes.iter().filter(|it| it.effect == NodeEffect::Restart);
         let risks = FirmwareRisks::of_nodes(&state.cluster, rebooted.map(|it| &*it.name));
+        let mut warnings = risks.warnings();
+        warnings.extend(pace::describe_unheld(state, &nodes));
+        let drains = pace::drains(state, &nodes);
+        let shrinking_resources = resources::find_shrinking(state, &preview, &nodes);
+        // OpenShift sets the pace of its own reboots, so they are no part of the drains.
+        let machine_configs = before
+            .machine_configs
+            .changes_to(&WantedMachineConfigs::new(state));
+        for change in &machine_configs {
+            warnings.push(change.warning());
+            add_machine_reboots(state, change, &mut nodes);
+        }
+        let summary = EffectCounts::of(&nodes);
+        nodes.retain(|node| !node.changes.is_empty());
         Self {
             pruned: Vec::new(),
             summary,
-            warnings: risks.warnings(),
-            drains: drains(state, &nodes),
+            warnings,
+            shrinking_resources,
+            machine_configs,
+            drains,
             nodes,
             held: HeldGroup::all(preview.holds()),
             protected_pods: Vec::new(),
@@ -144,20 +154,9 @@ impl PlanReport {
 
     /// Returns which pods are evicted from each node.
     pub(crate) fn evictions(&self) -> BTreeMap<&str, DrainRequest> {
-        // With `disableDrain`, nodes restart without a drain.
-        if self.drains.is_empty() {
-            return BTreeMap::new();
-        }
-        self.nodes
-            .iter()
-            .filter_map(|node| {
-                let request = match node.effect {
-                    NodeEffect::Drain => DrainRequest::Drain,
-                    NodeEffect::Restart => DrainRequest::Reboot,
-                    _ => return None,
-                };
-                Some((node.name.as_str(), request))
-            })
+        let nodes = self.nodes.iter();
+        nodes
+            .filter_map(|node| Some((node.name.as_str(), node.eviction?)))
             .collect()
     }
 
@@ -174,6 +173,25 @@ impl PlanReport {
     pub(crate) fn disturbed_nodes(&self) -> BTreeSet<&str> {
         let nodes = self.nodes.iter().filter(|node| node.disturbs_pods);
         nodes.map(|node| node.name.as_str()).collect()
+    }
+}
+
+/// Adds the reboots for a MachineConfig to the sorted nodes, also for those without a config daemon.
+fn add_machine_reboots(
+    state: &ClusterState,
+    change: &MachineConfigChange,
+    nodes: &mut Vec<PlannedNode>,
+) {
+    for (name, node) in &state.nodes {
+        let Some(reboot) = change.reboot_of(node) else {
+            continue;
+        };
+        let index = nodes.binary_search_by(|it| it.name.cmp(name));
+        let index = index.unwrap_or_else(|index| {
+            nodes.insert(index, PlannedNode::unchanged(name));
+            index
+        });
+        nodes[index].add_machine_reboot(reboot);
     }
 }
 
@@ -203,29 +221,4 @@ fn describe_waiting_policies(state: &ClusterState) -> impl Iterator<Item = Strin
             "policy {name} waits for nodes, so its NICs were not checked: {cause}"
         ))
     })
-}
-
-fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
-    if state.cluster.daemon_settings().disables_drain {
-        return Vec::new();
-    }
-    let drained: BTreeSet<&str> = nodes
-        .iter()
-        .filter(|node| matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart))
-        .map(|node| node.name.as_str())
-        .collect();
-    let queues = drain_queues(&state.pools(), state.cluster.nodes(), &drained);
-    queues
-        .into_iter()
-        .map(|queue| PlannedDrains {
-            pool: queue.pool.map(|pool| pool.to_string()),
-            at_once: queue
-                .limit
-                .as_ref()
-                .ok()
-                .map(|limit| *limit.min(&queue.nodes.len())),
-            blocked: queue.limit.err().map(|denial| denial.to_string()),
-            nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
-        })
-        .collect()
 }

@@ -8,8 +8,10 @@ use super::{
     daemon_set_pods::DaemonSetPod,
     moved_vf_pods::MovedVfPod,
     nodes::PlannedNode,
+    pace::PlannedDrains,
     protected_pods::ProtectedPod,
-    report::{EffectCounts, PlanReport, PlannedDrains},
+    report::{EffectCounts, PlanReport},
+    resources::ShrinkingResource,
 };
 use crate::{
     base::text::node_count,
@@ -25,6 +27,8 @@ struct PlanScreen<'a> {
     groups: Vec<ChangeTable<'a>>,
     /// The number of nodes in the groups that are not shown.
     hidden_nodes: usize,
+    /// The list is complete, because a hidden resource would be hidden harm.
+    resources: Vec<String>,
     drains: Vec<DrainRow<'a>>,
     /// The reasons why pools drain no node.
     blocked: Vec<&'a str>,
@@ -79,6 +83,11 @@ impl Report for PlanReport {
                 .map(|group| change_table(group, is_wide))
                 .collect(),
             hidden_nodes: self.nodes.len() - shown_nodes,
+            resources: self
+                .shrinking_resources
+                .iter()
+                .map(|it| resource_text(it, is_wide))
+                .collect(),
             drains: self
                 .drains
                 .iter()
@@ -152,10 +161,27 @@ fn change_row(change: &NodeChange) -> ChangeRow<'_> {
     }
 }
 
+fn resource_text(shrinking: &ShrinkingResource, is_wide: bool) -> String {
+    let ShrinkingResource {
+        resource,
+        before,
+        after,
+        ..
+    } = shrinking;
+    let names: Vec<String> = shrinking.nodes.iter().map(|it| it.name.clone()).collect();
+    let nodes = join_names(&names, is_wide);
+    if shrinking.is_certain {
+        format!("{resource}: {before} -> {after} VFs, with fewer on {nodes}")
+    } else {
+        format!("maybe {resource}: {before} -> {after} VFs, if isRdma finds no RDMA on {nodes}")
+    }
+}
+
 fn drain_row(drains: &PlannedDrains, is_wide: bool) -> DrainRow<'_> {
     DrainRow {
         pool: drains.pool.as_deref(),
         at_once: match drains.at_once {
+            _ if drains.unlimited.is_some() => "all".to_owned(),
             Some(count) => count.to_string(),
             None => "none".to_owned(),
         },

@@ -51,6 +51,8 @@ pub(crate) struct ClusterState {
     pub(crate) plugins: Vec<ConfigMap>,
     pub(crate) plugin_volume: PluginVolume,
     pub(crate) trials: Trials,
+    /// True if OpenShift is known to have a hosted control plane, and so no MachineConfigs.
+    pub(crate) is_hosted: bool,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
     pub(crate) claims: ClaimObjects,
@@ -95,6 +97,7 @@ impl ClusterState {
             plugins: Vec::new(),
             plugin_volume: PluginVolume::default(),
             trials: Trials::default(),
+            is_hosted: false,
             cluster,
             nads: Nads::default(),
             claims: ClaimObjects::default(),

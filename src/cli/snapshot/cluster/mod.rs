@@ -11,6 +11,7 @@ pub(crate) mod node;
 pub(crate) mod operator_image;
 pub(crate) mod operator_settings;
 pub(crate) mod part;
+pub(crate) mod platform;
 pub(crate) mod pod_networks;
 pub(crate) mod polling;
 pub(crate) mod readable;

@@ -7,8 +7,9 @@
 pub(crate) mod restart;
 pub(crate) mod selection;
 
+use self::selection::Selectors;
 use crate::{
-    api::SriovNetworkNodePolicySpec,
+    api::{SriovNetworkNodePolicySpec, node_state::VfGroup},
     base::{field_error::FieldError, text::non_empty},
 };
 
@@ -61,6 +62,21 @@ impl DeviceFilter {
         }
         let is_vfio = other.device_type.as_deref() == Some("vfio-pci");
         (resource.is_rdma == Some(true) && is_vfio).then_some(Self::Rdma)
+    }
+
+    /// Like [`Self::removing`], for the selectors of a resource and a group of a node state.
+    pub(crate) fn removing_group(selectors: &Selectors, group: &VfGroup) -> Option<Self> {
+        let resource = SriovNetworkNodePolicySpec {
+            is_rdma: selectors.is_rdma,
+            vdpa_type: Some(selectors.vdpa_type.clone()),
+            ..SriovNetworkNodePolicySpec::default()
+        };
+        let other = SriovNetworkNodePolicySpec {
+            device_type: group.device_type.clone(),
+            vdpa_type: group.vdpa_type.clone(),
+            ..SriovNetworkNodePolicySpec::default()
+        };
+        Self::removing(&resource, &other)
     }
 
     /// Returns the effect of the filter, as a part of a message.

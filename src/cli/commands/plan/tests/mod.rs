@@ -1,6 +1,7 @@
 //! The plan for the recorded cluster in `tests/data/rollout.yaml`, and the pods that delay drains.
 
 mod firmware;
+mod harm;
 mod pruning;
 mod recordings;
 mod version;
@@ -239,7 +240,9 @@ fn with_disable_drain_a_node_restarts_without_a_drain() {
     let config = custom_resource("SriovOperatorConfig", "default", spec);
     let plan = plan(&[config, policy(&json!({"numVfs": 16}))]).unwrap();
     assert_eq!(effects(&plan)[0], "worker-0 restart");
-    assert_eq!(plan["drains"], json!([]));
+    assert_eq!(plan["drains"][0]["nodes"], json!(["worker-0"]));
+    let reason = plan["drains"][0]["unlimited"].to_string();
+    assert!(reason.contains("reboot with their pods"), "{reason}");
 }
 
 #[test]

@@ -1,0 +1,107 @@
+//! The number of nodes that drain or reboot at the same time, and the changes that no hold delays.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::nodes::PlannedNode;
+use crate::{
+    base::text::ShortList,
+    cli::snapshot::cluster_state::ClusterState,
+    rules::{drain::queue::drain_queues, node::config_daemon::NodeEffect},
+};
+
+const WITHOUT_DRAINS: &str = "with spec.disableDrain, the nodes reboot with their pods, and \
+    maxUnavailable has no effect. Canaries can test a change of a policy or a pool first";
+const EXTERNAL_DRAINER: &str =
+    "the external drainer sets the pace, and maxUnavailable has no effect";
+
+/// The nodes that drain under one limit.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PlannedDrains {
+    /// `None` for nodes without a pool.
+    pub(super) pool: Option<String>,
+    /// The number of nodes that drain at the same time. `None` if no node drains.
+    pub(super) at_once: Option<usize>,
+    /// The reason why no node drains.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) blocked: Option<String>,
+    /// The reason why the operator does not limit the number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unlimited: Option<&'static str>,
+    pub(super) nodes: Vec<String>,
+}
+
+/// Returns why the operator does not decide when a node drains or reboots.
+fn find_lack_of_control(state: &ClusterState, node: &str) -> Option<&'static str> {
+    if state.cluster.daemon_settings().disables_drain {
+        return Some(WITHOUT_DRAINS);
+    }
+    let is_external = state.settings.components.use_external_drainer
+        || state.node_state(node).is_some_and(|it| it.view().external);
+    is_external.then_some(EXTERNAL_DRAINER)
+}
+
+/// Returns the pace of the drains and reboots that the config daemons request.
+pub(super) fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<PlannedDrains> {
+    let mut limited = BTreeSet::new();
+    let mut without_limit = Vec::new();
+    let mut unlimited = None;
+    for node in nodes {
+        let is_certain = matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart);
+        match find_lack_of_control(state, &node.name) {
+            None if is_certain => {
+                limited.insert(node.name.as_str());
+            }
+            Some(reason) if is_certain || node.possible_effect == Some(NodeEffect::Restart) => {
+                without_limit.push(node.name.clone());
+                unlimited = Some(reason);
+            }
+            _ => {}
+        }
+    }
+    let queues = drain_queues(&state.pools(), state.cluster.nodes(), &limited);
+    let mut rows: Vec<PlannedDrains> = queues
+        .into_iter()
+        .map(|queue| PlannedDrains {
+            pool: queue.pool.map(|pool| pool.to_string()),
+            at_once: queue
+                .limit
+                .as_ref()
+                .ok()
+                .map(|limit| *limit.min(&queue.nodes.len())),
+            blocked: queue.limit.err().map(|denial| denial.to_string()),
+            unlimited: None,
+            nodes: queue.nodes.into_iter().map(str::to_owned).collect(),
+        })
+        .collect();
+    if unlimited.is_some() {
+        rows.push(PlannedDrains {
+            pool: None,
+            at_once: Some(without_limit.len()),
+            blocked: None,
+            unlimited,
+            nodes: without_limit,
+        });
+    }
+    rows
+}
+
+/// Returns a warning about the harm that no hold delays. A hold delays only a new spec, and a drain
+/// by the operator.
+pub(super) fn describe_unheld(state: &ClusterState, nodes: &[PlannedNode]) -> Option<String> {
+    let is_unheld = |node: &&PlannedNode| {
+        let harms = node.disturbs_pods || node.possible_effect == Some(NodeEffect::Restart);
+        let is_free = node.needs_no_spec && find_lack_of_control(state, &node.name).is_some();
+        node.loses_programs || harms && is_free
+    };
+    let names: ShortList = nodes.iter().filter(is_unheld).map(|it| &it.name).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "a pause, a window or canaries do not hold the change of {}, because it needs neither \
+             a new node state nor a drain by the operator",
+            names.join(", ")
+        )
+    })
+}

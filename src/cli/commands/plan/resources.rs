@@ -1,0 +1,186 @@
+//! The resources of which a node offers fewer VFs after the change. A pod that requests such a
+//! resource may not start again.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::nodes::PlannedNode;
+use crate::{
+    api::{SriovNetworkNodeStateSpec, node_state::VfGroup},
+    cli::snapshot::{
+        cluster_preview::{ClusterPreview, NodeOutcome},
+        cluster_state::ClusterState,
+    },
+    rules::{
+        model::vf_range::VfRange,
+        node::device_plugin::{DeviceFilter, selection::Selectors},
+        node_state::NodePlan,
+    },
+};
+
+/// A resource that shrinks on some nodes. Its total can stay, if other nodes get more VFs.
+#[derive(Debug, Serialize)]
+pub(super) struct ShrinkingResource {
+    /// The name without the prefix.
+    pub(super) resource: String,
+    /// False if the numbers assume that the NICs with a new `isRdma` lack RDMA.
+    #[serde(rename = "certain")]
+    pub(super) is_certain: bool,
+    /// The VFs of the whole cluster.
+    pub(super) before: u64,
+    pub(super) after: u64,
+    pub(super) nodes: Vec<ShrinkingNode>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct ShrinkingNode {
+    pub(super) name: String,
+    before: u64,
+    after: u64,
+}
+
+/// The VFs of one resource on one node.
+#[derive(Clone, Copy, Default)]
+struct VfCounts {
+    before: u64,
+    after: u64,
+    /// The part of `after` that the device plugin offers only if a NIC turns out to have RDMA.
+    unproven: u64,
+}
+
+type CountsByResource<'a> = BTreeMap<&'a str, VfCounts>;
+
+/// Returns the resources that shrink, sorted by name. `nodes` also has the nodes without a change.
+pub(super) fn find_shrinking(
+    state: &ClusterState,
+    preview: &ClusterPreview,
+    nodes: &[PlannedNode],
+) -> Vec<ShrinkingResource> {
+    let mut resources: BTreeMap<&str, Vec<(&str, VfCounts)>> = BTreeMap::new();
+    for node in nodes {
+        let mut counts = present_vfs(state, &node.name);
+        match preview.nodes.get(&node.name).map(|it| &it.outcome) {
+            Some(NodeOutcome::Unselected { .. }) => {}
+            Some(NodeOutcome::Planned(planned)) if !node.changes.is_empty() => {
+                add_planned_vfs(
+                    state.node_state_spec(&node.name),
+                    &planned.plan,
+                    &mut counts,
+                );
+            }
+            _ => counts.values_mut().for_each(|it| it.after = it.before),
+        }
+        for (resource, counts) in counts {
+            resources
+                .entry(resource)
+                .or_default()
+                .push((&node.name, counts));
+        }
+    }
+    let mut shrinking = Vec::new();
+    for (resource, nodes) in &resources {
+        shrinking.extend(ShrinkingResource::new(resource, nodes, true));
+        shrinking.extend(ShrinkingResource::new(resource, nodes, false));
+    }
+    shrinking
+}
+
+impl ShrinkingResource {
+    fn new(resource: &str, nodes: &[(&str, VfCounts)], is_certain: bool) -> Option<Self> {
+        let mut sum = Self {
+            resource: resource.to_owned(),
+            is_certain,
+            before: 0,
+            after: 0,
+            nodes: Vec::new(),
+        };
+        for &(name, counts) in nodes {
+            let before = counts.before;
+            let after = counts.after - if is_certain { 0 } else { counts.unproven };
+            sum.before += before;
+            sum.after += after;
+            if after < before && (is_certain || counts.unproven > 0) {
+                let name = name.to_owned();
+                sum.nodes.push(ShrinkingNode {
+                    name,
+                    before,
+                    after,
+                });
+            }
+        }
+        (!sum.nodes.is_empty()).then_some(sum)
+    }
+}
+
+/// Returns the VFs that a node has now. The allocatable VFs come first, because the stored spec can
+/// still wait for its drain. A Node has none while its device plugin restarts.
+fn present_vfs<'a>(state: &'a ClusterState, name: &str) -> CountsByResource<'a> {
+    let Some((node, stored)) = state.nodes.get(name).zip(state.node_state(name)) else {
+        return CountsByResource::new();
+    };
+    let prefix = state.settings.components.resource_prefix.as_str();
+    let resources = stored
+        .written
+        .resources
+        .with_former(node.former_resources());
+    let offers: Vec<(&str, u32)> = resources
+        .filter_map(|resource| Some((resource, node.offered(Some(prefix), resource)?)))
+        .filter(|(_, count)| *count > 0)
+        .collect();
+    let present = if offers.is_empty() {
+        stored
+            .vfs
+            .iter()
+            .map(|(resource, count)| (&**resource, *count))
+            .collect()
+    } else {
+        offers
+    };
+    let mut counts = CountsByResource::new();
+    for (resource, count) in present {
+        counts.entry(resource).or_default().before = count.into();
+    }
+    counts
+}
+
+fn add_planned_vfs<'a>(
+    stored: Option<&SriovNetworkNodeStateSpec>,
+    plan: &'a NodePlan,
+    counts: &mut CountsByResource<'a>,
+) {
+    // Without a report of the NICs, the device plugin keeps its selectors.
+    let kept = Selectors::default();
+    for nic in plan.spec.interfaces.iter().flatten() {
+        let stored_nics = stored
+            .into_iter()
+            .flat_map(|it| it.interfaces.iter().flatten());
+        let had_rdma = stored_nics
+            .filter(|it| it.pci_address == nic.pci_address)
+            .any(|it| it.groups().any(|group| group.is_rdma == Some(true)));
+        for group in nic.groups() {
+            let name = group.resource_name.as_deref().unwrap_or_default();
+            let selectors = match &plan.resources {
+                Some(all) => all
+                    .iter()
+                    .find(|it| it.resource_name == name)
+                    .map(|it| &it.selectors),
+                None => Some(&kept),
+            };
+            let Some(selectors) =
+                selectors.filter(|it| DeviceFilter::removing_group(it, group).is_none())
+            else {
+                continue;
+            };
+            let counts = counts.entry(name).or_default();
+            counts.after += size(group);
+            if selectors.is_rdma == Some(true) && !had_rdma {
+                counts.unproven += size(group);
+            }
+        }
+    }
+}
+
+fn size(group: &VfGroup) -> u64 {
+    VfRange::of_group(group).map_or(0, |range| u64::from(range.end() - range.start()) + 1)
+}

@@ -1,0 +1,193 @@
+//! The resources that shrink, and the reboots that no limit or hold of the operator covers.
+
+use super::*;
+
+fn report(change: impl FnOnce(&mut Vec<Value>), flags: &[&str], objects: &[Value]) -> PlanReport {
+    let (_, state) = dump_with(change).unwrap();
+    let documents: Vec<Document> = objects
+        .iter()
+        .map(|it| Document::new("test", it.clone()))
+        .collect();
+    command(flags).unwrap().plan(state, &documents).unwrap()
+}
+
+/// Returns the text without its line breaks and its alignment.
+fn words(report: &PlanReport) -> String {
+    let text = report.text(false).unwrap();
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn config(spec: Value) -> Value {
+    custom_resource_in(NAMESPACE, "SriovOperatorConfig", "default", spec)
+}
+
+fn pool(name: &str, spec: Value) -> Value {
+    custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", name, spec)
+}
+
+#[test]
+fn a_resource_that_disappears_is_shown_beside_another_change_of_its_nic() {
+    let renamed = policy(&json!({"resourceName": "other", "numVfs": 2}));
+    let report = report(|_| {}, &[], &[renamed]);
+    assert_eq!(
+        json!(report)["shrinkingResources"],
+        json!([{
+            "resource": "fast_nics", "certain": true, "before": 8, "after": 0,
+            "nodes": [
+                {"name": "worker-0", "before": 4, "after": 0},
+                {"name": "worker-1", "before": 4, "after": 0},
+            ],
+        }])
+    );
+    assert!(words(&report).contains("fast_nics: 8 -> 0 VFs, with fewer on worker-0, worker-1"));
+}
+
+#[test]
+fn each_way_to_lose_vfs_is_shown() {
+    let one_node = json!({"kubernetes.io/hostname": "worker-0"});
+    let label =
+        json!({"metadata": {"labels": {"sriovnetwork.openshift.io/device-plugin": "Enabled"}}});
+    let narrower = config(json!({"configDaemonNodeSelector": one_node}));
+    for (object, expected) in [
+        // The new node makes up for the total, but a pod can need its own node.
+        (
+            policy(&json!({"numVfs": 3})),
+            "8 -> 9 VFs, with fewer on worker-0, worker-1",
+        ),
+        (
+            policy(&json!({"nicSelector": {"pfNames": ["ens1f0#0-0"]}})),
+            "8 -> 3 VFs",
+        ),
+        (
+            policy(&json!({"nodeSelector": one_node})),
+            "8 -> 4 VFs, with fewer on worker-1",
+        ),
+        (
+            policy(&json!({"isRdma": true})),
+            "shrink: maybe fast_nics: 8 -> 0 VFs, if isRdma",
+        ),
+        (narrower.clone(), "8 -> 4 VFs, with fewer on worker-1"),
+        (narrower, "do not hold the change of worker-1,"),
+    ] {
+        let text = words(&report(|it| each(it, "Node", &label), &[], &[object]));
+        assert!(text.contains(expected), "{text}");
+    }
+    assert!(words(&report(|_| {}, &["--delete", "fast"], &[])).contains("8 -> 0 VFs"));
+    assert!(report(|_| {}, &[], &[]).shrinking_resources.is_empty());
+}
+
+#[test]
+fn without_drains_all_nodes_reboot_at_once() {
+    let off = json!({"spec": {"disableDrain": true}});
+    let plan = |object| report(|it| each(it, "SriovOperatorConfig", &off), &[], &[object]);
+    let rdma = plan(pool("workers", json!({"rdmaMode": "exclusive"})));
+    let text = words(&rdma);
+    assert!(
+        text.contains("- all worker-0, worker-1, worker-2 no limit:"),
+        "{text}"
+    );
+    assert!(!text.contains("do not hold"), "{text}");
+    assert_eq!(rdma.drains[0].at_once, Some(3));
+    assert!(rdma.evictions().is_empty());
+    let text = words(&plan(config(json!({"configurationMode": "systemd"}))));
+    assert!(
+        text.contains("do not hold the change of worker-0"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_plan_shows_no_limit_for_an_external_drainer() {
+    let (command, mut state) = dump_with(|_| {}).unwrap();
+    state.settings.components.use_external_drainer = true;
+    let plan = plan_of(state, &command, &[policy(&json!({"numVfs": 16}))]).unwrap();
+    assert_eq!(plan["drains"][0]["atOnce"], 2);
+    assert!(
+        plan["drains"][0]["unlimited"]
+            .to_string()
+            .contains("external drainer")
+    );
+}
+
+/// Gives the cluster MachineConfigPools, and two nodes without a config daemon.
+fn make_openshift(items: &mut Vec<Value>) {
+    let of_pool = |pool: &str| {
+        let key = "machineconfiguration.openshift.io/desiredConfig";
+        json!({"metadata": {"annotations": {key: format!("rendered-{pool}-0a1b")}}})
+    };
+    each(items, "Node", &of_pool("worker"));
+    for pool in ["master", "worker-rt"] {
+        items.push(merged(node(pool, &json!({})), &of_pool(pool)));
+    }
+}
+
+fn offload_pool(machine_pool: &str) -> Value {
+    pool(
+        "offload",
+        json!({"ovsHardwareOffloadConfig": {"name": machine_pool}}),
+    )
+}
+
+#[test]
+fn a_machine_config_reboots_its_machine_config_pool() {
+    let created = report(make_openshift, &[], &[offload_pool("worker")]);
+    let text = words(&created);
+    for part in [
+        "OpenShift reboots the nodes of the MachineConfigPool worker,",
+        "do not hold these reboots",
+        "if the MachineConfigPool worker-rt inherits it",
+        "3 reboot, 0 drain, 0 change without a drain, 0 stay, 1 unclear",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+    assert!(created.drains.is_empty());
+
+    let with_pool = |items: &mut Vec<Value>| {
+        make_openshift(items);
+        items.push(offload_pool("worker-rt"));
+    };
+    let deleted = json!(report(with_pool, &["--delete", "pool/offload"], &[]));
+    assert_eq!(
+        effects(&deleted),
+        ["worker-2 configure", "worker-rt restart"]
+    );
+    assert_eq!(
+        deleted["machineConfigs"],
+        json!([{"name": "00-worker-rt-ovs-hw-offload", "machineConfigPool": "worker-rt", "action": "delete"}])
+    );
+    assert_eq!(
+        report(with_pool, &[], &[offload_pool("worker-rt")])
+            .summary
+            .restart,
+        0
+    );
+}
+
+#[test]
+fn the_end_of_systemd_mode_reboots_the_workers_of_openshift() {
+    let with_systemd = |items: &mut Vec<Value>| {
+        make_openshift(items);
+        each(
+            items,
+            "SriovOperatorConfig",
+            &json!({"spec": {"configurationMode": "systemd"}}),
+        );
+    };
+    let report = report(
+        with_systemd,
+        &[],
+        &[config(json!({"configurationMode": "daemon"}))],
+    );
+    assert!(words(&report).contains("will delete the MachineConfig sriov-config-service"));
+    assert_eq!(report.summary.restart, 3);
+}
+
+#[test]
+fn kubernetes_and_a_hosted_control_plane_have_no_machine_configs() {
+    let (command, mut hosted) = dump_with(make_openshift).unwrap();
+    hosted.is_hosted = true;
+    for state in [hosted, dump_with(|_| {}).unwrap().1] {
+        let plan = plan_of(state, &command, &[offload_pool("worker")]).unwrap();
+        assert_eq!(plan["machineConfigs"], json!([]));
+    }
+}
