@@ -117,7 +117,7 @@ impl AffectedNodes {
             format!(" ({reason})")
         });
         Some(format!(
-            "{at_least}{}{}; see: sriov-operator plan",
+            "{at_least}{}{}",
             parts.join(", "),
             reason.unwrap_or_default()
         ))

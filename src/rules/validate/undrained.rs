@@ -50,10 +50,7 @@ impl UndrainedNodes {
     }
 
     pub(super) fn warn(&self, validation: &mut Validation) {
-        let mut warn = |text: String| {
-            let text = format!("{text}; see: sriov-operator plan");
-            validation.add_warning_of(WarningKind::Rollout, text);
-        };
+        let mut warn = |text: String| validation.add_warning_of(WarningKind::Rollout, text);
         if self.losing > 0 {
             warn(format!(
                 "running pods can lose their VFs on {}, because spec.disableDrain of the SriovOperatorConfig is true",

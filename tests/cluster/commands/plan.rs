@@ -45,7 +45,7 @@ async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
     ensure!(protected[0]["allowedEvictions"] == 0, "{before:#}");
 
     let answer = admin.ask_create(&policy).await?;
-    let expected = "1 node will reboot (ConnectX firmware: 8 -> 16 VFs); see: sriov-operator plan";
+    let expected = "1 node will reboot (ConnectX firmware: 8 -> 16 VFs)";
     ensure!(answer.warnings == [expected], "{:?}", answer.warnings);
     answer.object()?;
 
@@ -86,7 +86,7 @@ async fn a_deletion_is_in_the_plan_and_in_a_warning_and_needs_no_server() -> Res
         ensure!(plan["nodes"][0]["effect"] == "drain", "{plan:#}");
         ensure!(plan["daemonSetPods"][0]["name"] == "router-a", "{plan:#}");
         let warnings = admin.ask_delete(&policy).await?.warnings;
-        let expected = "1 node will be drained; see: sriov-operator plan";
+        let expected = "1 node will be drained";
         ensure!(warnings == [expected], "{warnings:?}");
         Ok(())
     })

@@ -13,7 +13,7 @@ spec:
 # Output:
 # -: SriovNetworkNodePolicy sriov-network-operator/nics: ok
 #   warning: spec.numVfs: the operator uses the VFs of externally managed PFs as soon as they exist: node worker-0, interface ens1f0 has 0 of 8; node worker-1, interface ens1f0 has 0 of 8
-#   warning: 2 nodes may be drained (externally managed: as soon as the VFs exist, now 0 of 8); see: sriov-operator plan
+#   warning: 2 nodes may be drained (externally managed: as soon as the VFs exist, now 0 of 8)
 #   NODE      NIC     PCI ADDRESS   VFS
 #   worker-0  ens1f0  0000:18:00.0  0-7
 #   worker-1  ens1f0  0000:18:00.0  0-7

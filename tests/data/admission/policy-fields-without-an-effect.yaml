@@ -14,7 +14,7 @@ spec:
 # Output:
 # -: SriovNetworkNodePolicy sriov-network-operator/nics: ok
 #   warning: spec.bridge: has no effect without the feature gate manageSoftwareBridges in the SriovOperatorConfig
-#   warning: 1 node may reboot (first switchdev, if the node has Open vSwitch without hardware offload); see: sriov-operator plan
+#   warning: 1 node may reboot (first switchdev, if the node has Open vSwitch without hardware offload)
 #   NODE      NIC     PCI ADDRESS   VFS
 #   worker-1  ens1f0  0000:18:00.0  0-7
 # node states:

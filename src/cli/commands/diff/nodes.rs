@@ -91,7 +91,7 @@ fn add_planned(cluster: &DiffCluster, name: &str, planned: &PlannedState, report
     report.add(with_plugin_label(cluster, name, Some(label)));
     if let Some(mode) = planned.wanted_move {
         report.warnings.push(format!(
-            "node {name} moves to {mode}, which the diff does not show; see: sriov-operator plan"
+            "node {name} moves to {mode}, which the diff does not show, but the command plan does"
         ));
     }
     match with_spec(cluster, name, &planned.owner, &planned.plan.spec) {

@@ -245,12 +245,15 @@ impl<'a> Conflicts<'a> {
             validation.add_error(AgreedSetting::ExcludeTopology.error(self.policy, other, &shared));
         }
         for ((other, wins), places) in &self.overruled {
+            let own = quote(self.policy.name());
             let other = quote(other);
-            let places = places.join("; ");
-            let winner = if *wins { "that" } else { "this" };
-            validation.add_warning_of(WarningKind::Nodes, format!(
-                "spec.priority: policy {other} selects the same VFs, and only {winner} policy gets them: {places}"
-            ));
+            let (winner, loser) = if *wins { (other, own) } else { (own, other) };
+            let warning = format!(
+                "spec.priority: policy {winner} gets the VFs that both select, and policy {loser} \
+                 gets none of them: {}",
+                places.join("; ")
+            );
+            validation.add_warning_of(WarningKind::Nodes, warning);
         }
         for ((other, setting), places) in &self.settings {
             let field = match setting {

@@ -6,7 +6,7 @@ use super::support::{NAMESPACE, TestObject, rules, world};
 use crate::{
     rules::{
         model::{Cluster, daemon_settings::DaemonSettings},
-        validate::{ResourceKind, deletion_warnings},
+        validate::{ResourceKind, WarningKind, deletion_warnings},
     },
     testing::{merged, reported_nic},
 };
@@ -46,7 +46,7 @@ fn spec(change: &Value) -> Value {
     spec
 }
 
-/// Returns the warnings for a change of a policy, without the last words.
+/// Returns the warnings for a change of a policy.
 fn warnings(cluster: &Cluster, change: &Value) -> Vec<String> {
     let old = spec(&json!({}));
     let new = spec(change);
@@ -59,11 +59,7 @@ fn warnings(cluster: &Cluster, change: &Value) -> Vec<String> {
 fn warnings_of(cluster: &Cluster, object: &TestObject) -> Vec<String> {
     let validation = object.validation(cluster, &rules());
     assert!(validation.is_allowed(), "{}", validation.status_message());
-    validation
-        .warnings()
-        .into_iter()
-        .filter_map(|it| Some(it.strip_suffix("; see: sriov-operator plan")?.to_owned()))
-        .collect()
+    validation.warnings_of(|kind| *kind == WarningKind::Rollout)
 }
 
 #[test]
@@ -160,7 +156,7 @@ fn a_deletion_counts_the_nodes_that_it_drains() {
     let mut cluster = cluster(3, |_| json!({}));
     assert_eq!(
         deleted(&cluster, ResourceKind::NodePolicy, part("ens1f0#0-3")),
-        ["3 nodes will be drained one at a time; see: sriov-operator plan"]
+        ["3 nodes will be drained one at a time"]
     );
     let pool = deleted(
         &cluster,

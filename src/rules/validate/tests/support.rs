@@ -6,7 +6,9 @@ pub(crate) use crate::testing::NAMESPACE;
 use crate::{
     rules::{
         model::{Cluster, ClusterView},
-        validate::{ResourceKind, Validation, ValidationSettings, ValidationSubject, validate},
+        validate::{
+            ResourceKind, Validation, ValidationSettings, ValidationSubject, WarningKind, validate,
+        },
     },
     testing::{custom_resource_in, world_objects},
 };
@@ -94,8 +96,7 @@ pub(crate) fn assert_allowed(validation: &Validation, warnings: &[&str]) {
 /// Fails if there is a warning about the object. A warning about drains is no complaint.
 #[track_caller]
 pub(crate) fn assert_no_warnings(validation: &Validation) {
-    let mut warned = validation.warnings();
-    warned.retain(|warning| !warning.ends_with("see: sriov-operator plan"));
+    let warned = validation.warnings_of(|kind| *kind != WarningKind::Rollout);
     assert!(warned.is_empty(), "{warned:#?}");
 }
 

@@ -349,12 +349,7 @@ fn the_warning_counts_the_nodes_and_names_the_worst_change() {
         if is_partial {
             affected.set_partial();
         }
-        let warning = affected.warning()?;
-        Some(
-            warning
-                .strip_suffix("; see: sriov-operator plan")?
-                .to_owned(),
-        )
+        affected.warning()
     };
     let warning =
         |nodes: &[(usize, NodeEffect, bool)], is_partial| limited(nodes, None, is_partial);

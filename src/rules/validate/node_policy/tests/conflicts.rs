@@ -284,7 +284,19 @@ fn different_settings_for_a_shared_nic_cause_a_warning() {
     );
     assert_allowed(
         &by_vendor,
-        &["spec.priority: policy \"old\" selects the same VFs, and only that policy gets them"],
+        &["spec.priority: policy \"old\" gets the VFs that both select"],
+    );
+    let mut weak = cluster.clone();
+    let mut old = weak.policy("old").unwrap().spec().clone();
+    old.priority = Some(99);
+    let old = serde_json::from_value(json!({"metadata": {"name": "old"}, "spec": old}));
+    weak.insert_policy(&old.unwrap()).unwrap();
+    assert_allowed(
+        &validated_in(
+            &weak,
+            json!({"nicSelector": {"vendor": "8086"}, "priority": 1}),
+        ),
+        &["and policy \"old\" gets none of them"],
     );
     assert!(
         !by_vendor
