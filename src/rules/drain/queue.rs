@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     Pool,
-    budget::{DrainDenial, drain_limit, selecting_groups},
+    budget::{DrainDenial, drain_limit},
 };
 use crate::rules::model::Nodes;
 
@@ -30,18 +30,20 @@ pub fn drain_queues<'a>(
     nodes: &Nodes,
     drained: &BTreeSet<&'a str>,
 ) -> Vec<DrainQueue<'a>> {
-    let mut sizes = vec![0_usize; pools.len() + 1];
+    let mut sizes = Vec::new();
+    let mut selecting: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, pool) in pools.iter().enumerate() {
+        let selected: Vec<_> = pool.selected_nodes(nodes).collect();
+        sizes.push(selected.len());
+        for node in selected {
+            selecting.entry(node.name()).or_default().push(index);
+        }
+    }
     let mut queues: BTreeMap<Vec<usize>, BTreeSet<&'a str>> = BTreeMap::new();
-    for node in nodes.names().filter_map(|name| nodes.get(name)) {
-        let groups = selecting_groups(pools, |key| node.label(key));
-        for index in &groups {
-            if let Some(size) = sizes.get_mut(*index) {
-                *size += 1;
-            }
-        }
-        if let Some(name) = drained.get(node.name()).copied() {
-            queues.entry(groups).or_default().insert(name);
-        }
+    for name in drained.iter().filter(|name| nodes.get(name).is_some()) {
+        // The group of the nodes without a pool comes last.
+        let groups = selecting.remove(*name).unwrap_or_else(|| vec![pools.len()]);
+        queues.entry(groups).or_default().insert(name);
     }
     let queues = queues.into_iter().map(|(groups, nodes)| {
         let mut names: Vec<Arc<str>> = groups

@@ -61,6 +61,7 @@ impl Cluster {
             Err(ignored) => return vec![ignored],
         };
         let is_managed = head.metadata.namespace.as_deref() == Some(namespace);
+        let annotations = head.metadata.annotations.unwrap_or_default();
         let result = match head.kind.as_str() {
             "Node" => decode("Node", name, object).map(|node: Node| {
                 let labels = node
@@ -91,7 +92,8 @@ impl Cluster {
             "SriovNetworkPoolConfig" if is_managed => {
                 let spec = Option::<SriovNetworkPoolConfigSpec>::deserialize(&object["spec"]);
                 let spec = spec.map(Option::unwrap_or_default);
-                self.set_pool(name, spec.ok().and_then(|spec| Pool::new(name, &spec)));
+                let pool = spec.ok().and_then(|spec| Pool::new(name, &spec));
+                self.set_pool(name, pool.map(|pool| pool.with_annotations(&annotations)));
                 Ok(())
             }
             "SriovOperatorConfig" if is_managed && name == DEFAULT_CONFIG_NAME => {

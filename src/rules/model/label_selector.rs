@@ -71,6 +71,15 @@ impl ParsedLabelSelector {
         self.0.iter().map(|requirement| requirement.key.as_str())
     }
 
+    /// Returns the keys that each selected object has, with their allowed values. Without values,
+    /// each value is allowed.
+    pub(super) fn required_labels(&self) -> impl Iterator<Item = (&str, &[String])> {
+        self.0
+            .iter()
+            .filter(|it| matches!(it.operator, SelectorOperator::In | SelectorOperator::Exists))
+            .map(|it| (it.key.as_str(), it.values.as_slice()))
+    }
+
     /// Returns true if an object meets the requirements. `label` returns the value of a label of
     /// the object.
     pub fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
@@ -136,6 +145,7 @@ fn parse_expression(
         }
     }
     values.sort_unstable();
+    values.dedup();
     parsed.map(|operator| LabelRequirement {
         key: key.clone(),
         operator,

@@ -31,6 +31,7 @@ pub(crate) mod pod_fields;
 mod policies;
 pub(crate) mod policy_rules;
 pub mod pool;
+mod pools;
 pub mod rollout_settings;
 pub mod supported_nics;
 pub(crate) mod taint;
@@ -52,7 +53,7 @@ pub(crate) use self::nodes::work;
 use self::{
     daemon_settings::DaemonSettings, host_report::HostReport, installation::Installation,
     nic_selector::Nic, operating_system::OperatingSystem, policies::Policies, pool::Pool,
-    supported_nics::NicIds,
+    pools::Pools, supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -105,7 +106,7 @@ pub struct Cluster {
     without_nics: BTreeSet<Box<str>>,
     policies: Policies,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
-    pools: BTreeMap<Box<str>, Pool>,
+    pools: Pools,
     nic_ids: NicIds,
     daemon_settings: DaemonSettings,
     installation: Installation,
@@ -247,8 +248,8 @@ impl Cluster {
     /// it selects no nodes.
     pub fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
         match pool {
-            Some(pool) => drop(self.pools.insert(name.into(), pool)),
-            None => drop(self.pools.remove(name)),
+            Some(pool) => self.pools.insert(name, pool),
+            None => self.pools.remove(name),
         }
     }
 
@@ -354,7 +355,30 @@ impl Cluster {
 
     /// Returns the pools that select nodes, sorted by name.
     pub fn pools(&self) -> impl Iterator<Item = &Pool> {
-        self.pools.values()
+        self.pools.iter()
+    }
+
+    /// Returns the pools that select one of the nodes, those with an invalid selector, and possibly
+    /// others, sorted by name.
+    pub(crate) fn pool_candidates(&self, nodes: &[&Node]) -> Vec<&Pool> {
+        self.pools.candidates(nodes)
+    }
+
+    /// Returns the pools that select a node, sorted by name.
+    pub(crate) fn pools_of(&self, node: &Node) -> Vec<&Pool> {
+        let mut pools = self.pool_candidates(&[node]);
+        pools.retain(|pool| pool.is_match(|key| node.label(key)));
+        pools
+    }
+
+    /// Returns the nodes of a pool that have a node state, sorted by name.
+    pub(crate) fn members_of(&self, pool: &Pool) -> Vec<&Node> {
+        let mut nodes: Vec<&Node> = pool
+            .selected_nodes(&self.nodes)
+            .filter(|node| self.states.contains_key(node.name()))
+            .collect();
+        nodes.sort_unstable_by_key(|node| node.name());
+        nodes
     }
 
     /// Returns the supported NICs.

@@ -237,6 +237,33 @@ impl Nodes {
         nodes
     }
 
+    /// Returns the nodes with the rarest of these labels, or all nodes if there is no label. A key
+    /// without values stands for each of its values.
+    pub(super) fn with_rarest<'l>(
+        &self,
+        labels: impl Iterator<Item = (&'l str, &'l [String])>,
+    ) -> Vec<&Node> {
+        let names_of = |(key, values): (&str, &[String])| -> Vec<&BTreeSet<Arc<str>>> {
+            let with_value = |value: &str| self.by_label.get(&*label_text(key, value));
+            if values.is_empty() {
+                self.label_values(key).filter_map(with_value).collect()
+            } else {
+                values.iter().filter_map(|it| with_value(it)).collect()
+            }
+        };
+        let rarest = labels
+            .map(names_of)
+            .min_by_key(|sets| sets.iter().map(|names| names.len()).sum::<usize>());
+        match rarest {
+            Some(sets) => sets
+                .into_iter()
+                .flatten()
+                .filter_map(|it| self.get(it))
+                .collect(),
+            None => self.iter().collect(),
+        }
+    }
+
     /// Returns true if at least one node has this label.
     pub fn has_label(&self, key: &str, value: &str) -> bool {
         self.by_label.contains_key(&*label_text(key, value))

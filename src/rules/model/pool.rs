@@ -63,6 +63,8 @@ impl Pool {
     /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A
     /// pool with an invalid selector selects no node.
     pub fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+        #[cfg(test)]
+        super::work::count();
         self.selector
             .as_ref()
             .is_ok_and(|selector| selector.is_match(label))
@@ -71,6 +73,14 @@ impl Pool {
     /// Returns the keys of the labels that the selector reads.
     pub(crate) fn label_keys(&self) -> impl Iterator<Item = &str> {
         self.selector.iter().flat_map(ParsedLabelSelector::keys)
+    }
+
+    /// Returns the keys that each selected node has, with their allowed values. Without values,
+    /// each value is allowed.
+    pub(crate) fn required_labels(&self) -> impl Iterator<Item = (&str, &[String])> {
+        self.selector
+            .iter()
+            .flat_map(ParsedLabelSelector::required_labels)
     }
 
     /// Returns the first error of an invalid selector.
@@ -86,7 +96,8 @@ impl Pool {
 
     pub fn selected_nodes<'n>(&self, nodes: &'n Nodes) -> impl Iterator<Item = &'n Node> {
         nodes
-            .iter()
+            .with_rarest(self.required_labels())
+            .into_iter()
             .filter(|node| self.is_match(|key| node.label(key)))
     }
 

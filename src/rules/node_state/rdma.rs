@@ -51,7 +51,7 @@ pub(crate) fn is_exclusive(cluster: &Cluster, node: &Node) -> Option<bool> {
     if nics.iter().any(|nic| nic.net_filter.is_some()) {
         return host?.is_exclusive;
     }
-    match find_mode(cluster.pools(), |key| node.label(key)) {
+    match find_mode(cluster.pool_candidates(&[node]), |key| node.label(key)) {
         RdmaMode::Desired(Some(mode)) => Some(mode == "exclusive"),
         // The node loses the mode of its former pool, and the default of its host is unknown.
         RdmaMode::Desired(None) if host?.has_managed_mode => None,

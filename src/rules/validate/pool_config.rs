@@ -90,10 +90,9 @@ pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: 
 fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validation) {
     let mut shared = ShortList::default();
     let mut virtual_machines = ShortList::default();
-    let nodes = view.cluster.daemon_nodes().take(MAX_COMPARED);
-    for node in nodes.filter(|node| pool.is_match(|key| node.label(key))) {
-        let mut others = view.cluster.pools().filter(|it| it.name() != pool.name());
-        if let Some(other) = others.find(|other| other.is_match(|key| node.label(key))) {
+    for node in view.cluster.members_of(pool).into_iter().take(MAX_COMPARED) {
+        let pools = view.cluster.pools_of(node);
+        if let Some(other) = pools.iter().find(|other| other.name() != pool.name()) {
             shared.add(|| format!("{} (pool {})", node.name(), other.name()));
         }
         if pool.rdma_mode().is_some() && is_virtual(node, view) {
@@ -145,7 +144,13 @@ pub(super) fn warn_about_restarts(
     let can_cancel = allows_cancellation(view.cluster.daemon_settings());
     let in_progress: HashSet<&str> = view.cluster.in_progress().collect();
     let mut by_new_mode: BTreeMap<&str, Vec<&Node>> = BTreeMap::new();
-    for (index, node) in view.cluster.daemon_nodes().enumerate() {
+    let selected: BTreeMap<&str, &Node> = old
+        .iter()
+        .chain(new)
+        .flat_map(|pool| view.cluster.members_of(pool))
+        .map(|node| (node.name(), node))
+        .collect();
+    for (index, node) in selected.into_values().enumerate() {
         if index == MAX_COMPARED {
             affected.set_partial();
             break;
@@ -175,7 +180,8 @@ pub(super) fn warn_about_restarts(
     if !view.cluster.daemon_settings().disables_drain {
         let others = view
             .cluster
-            .pools()
+            .pool_candidates(&drained)
+            .into_iter()
             .filter(|pool| **pool.name() != *subject.name);
         let pools: Vec<&Pool> = others.chain(new).collect();
         affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &drained));

@@ -14,9 +14,8 @@ use crate::{
     api::{SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec},
     rules::{
         model::{
-            Cluster, ClusterView, Node, ParsedPolicy,
-            daemon_settings::DaemonSettings,
-            pool::{Pool, common_drain_limit},
+            Cluster, ClusterView, Node, ParsedPolicy, daemon_settings::DaemonSettings,
+            pool::common_drain_limit,
         },
         node::config_daemon::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
@@ -201,7 +200,7 @@ impl<'a> Rollout<'a> {
             }
         }
         if !self.settings.disables_drain {
-            let pools: Vec<&Pool> = self.cluster.pools().collect();
+            let pools = self.cluster.pool_candidates(&drained);
             affected.set_limit(common_drain_limit(&pools, self.cluster.nodes(), &drained));
         }
         validation.warn_about_risks(&risks);

@@ -330,21 +330,7 @@ impl ClusterState {
 
     /// Returns the pools, sorted by name.
     pub(crate) fn pools(&self) -> Vec<Pool> {
-        let mut pools: Vec<Pool> = self
-            .stored
-            .iter()
-            .filter(|((kind, namespace, _), _)| {
-                *kind == ResourceKind::PoolConfig.as_str() && *namespace == self.namespace
-            })
-            .filter_map(|((_, _, name), pool)| {
-                let spec = Option::deserialize(&pool["spec"]).ok()?.unwrap_or_default();
-                let annotations = serde_json::from_value(pool["metadata"]["annotations"].clone());
-                let pool = Pool::new(name, &spec)?;
-                Some(pool.with_annotations(&annotations.unwrap_or_default()))
-            })
-            .collect();
-        pools.sort_by(|a, b| a.name().cmp(b.name()));
-        pools
+        self.cluster.pools().cloned().collect()
     }
 }
 

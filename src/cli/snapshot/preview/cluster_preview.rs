@@ -17,11 +17,7 @@ use crate::{
         judged_node::{NodeContext, stored_verdict},
     },
     rules::{
-        model::{
-            NodeSummary,
-            allocation::AllocationMode,
-            pool::{Pool, selecting_pools},
-        },
+        model::{NodeSummary, allocation::AllocationMode, pool::Pool},
         node_state::{
             NodePlan, hash_spec,
             placement::{DaemonPlacement, SelectedNode, find_placement},
@@ -214,20 +210,36 @@ impl<'a> Predictor<'a> {
         self.state.node_state(name).unwrap_or(&self.unknown_state)
     }
 
+    /// Returns the pools that can affect a node, so that no step compares it with all pools.
+    fn pool_candidates(&self, name: &str) -> Vec<&'a Pool> {
+        let cluster = &self.state.cluster;
+        cluster.pool_candidates(cluster.nodes().get(name).as_slice())
+    }
+
     fn placement(&self, name: &str) -> DaemonPlacement {
         let stored = self.state.node_state_spec(name);
         let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
         let cluster = &self.state.cluster;
         let config = Some(&self.config);
         let deployed = self.state.daemon_selector.as_ref();
-        find_placement(name, cluster, config, &self.pools, rdma_mode, deployed)
+        let pools = self.pool_candidates(name);
+        find_placement(name, cluster, config, pools, rdma_mode, deployed)
     }
 
     /// Returns a node as the holds see it, without its change.
     fn member(&self, name: &'a str) -> RolloutMember<'a> {
         let node = self.node(name);
         let known = self.node_state(name);
-        let pools = selecting_pools(&self.pools, |key| node.labels.get(key));
+        let pools = self
+            .pool_candidates(name)
+            .into_iter()
+            .filter(|pool| pool.is_match(|key| node.labels.get(key)))
+            .filter_map(|pool| {
+                self.pools
+                    .binary_search_by_key(&pool.name(), Pool::name)
+                    .ok()
+            })
+            .collect();
         let verdict = stored_verdict(node, known, NodeContext::default(), self.now);
         verdict.rollout_member(name, node, known, Some(pools), &self.state.cluster)
     }
@@ -332,7 +344,8 @@ impl<'a> Predictor<'a> {
         member.content = compared.content(next, &self.state.cluster);
         if !compared.has_new_spec() {
             let is_complete = !known.nics.is_empty();
-            member.origin = compared.new_origin(None, &self.pools, is_complete).into();
+            // The holds read only the versions of the origin, which need no pools.
+            member.origin = compared.new_origin(None, &[], is_complete).into();
         } else if let Some(change) = &mut member.node.change
             && let Some(reported) = self.state.reported(name)
         {
@@ -353,12 +366,13 @@ impl<'a> Predictor<'a> {
     fn choose_mode(&self, name: &str, spec: &SriovNetworkNodeStateSpec) -> Option<ModeChoice> {
         let node = self.node(name);
         let state = self.state.node_state(name)?;
+        let pools: Vec<Pool> = self.pool_candidates(name).into_iter().cloned().collect();
         Some(choose_mode(&ModeInput {
             name,
             node,
             cluster: &self.state.cluster,
             config: &self.config,
-            pools: &self.pools,
+            pools: &pools,
             spec,
             has_driver: node.allocation_problem() != Some(NO_DRIVER),
             has_external_drainer: self.state.settings.components.use_external_drainer

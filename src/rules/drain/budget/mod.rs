@@ -406,10 +406,7 @@ fn groups_of(pools: &[Pool], labels: Option<&LabelList>) -> Vec<usize> {
 }
 
 /// Returns the groups of a node. `label` returns the value of a label of the node.
-pub(super) fn selecting_groups<'l>(
-    pools: &[Pool],
-    label: impl Fn(&str) -> Option<&'l str>,
-) -> Vec<usize> {
+fn selecting_groups<'l>(pools: &[Pool], label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
     let groups = selecting_pools(pools, label);
     if groups.is_empty() {
         vec![pools.len()]

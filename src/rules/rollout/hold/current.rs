@@ -21,6 +21,8 @@ pub struct CurrentHolds<'a> {
     pools: &'a [Pool],
     /// The holds of the pools in the order of `pools`, followed by the hold of the config.
     holds: Vec<CurrentHold>,
+    /// The indexes of the pools with an invalid selector.
+    invalid: Vec<usize>,
 }
 
 /// The current holds of one object.
@@ -40,8 +42,13 @@ impl<'a> CurrentHolds<'a> {
             .iter()
             .map(|pool| CurrentHold::of_pool(pool, now))
             .chain([CurrentHold::new(config, now)]);
+        let invalid = pools
+            .iter()
+            .enumerate()
+            .filter_map(|(index, pool)| pool.selector_error().map(|_| index));
         Self {
             pools,
+            invalid: invalid.collect(),
             holds: holds.collect(),
         }
     }
@@ -56,26 +63,19 @@ impl<'a> CurrentHolds<'a> {
     /// it. The config comes first, because it holds all nodes.
     pub fn hold(&self, pools: &[usize], needs_drain: bool) -> Option<(&Hold, Option<&Arc<str>>)> {
         let config = self.holds.last();
+        let pools = if pools.is_empty() {
+            &self.invalid
+        } else {
+            pools
+        };
         let of_pools = pools.iter().filter_map(|index| self.holds.get(*index));
-        let is_without_pool = pools.is_empty();
-        let of_invalid_pools = self
-            .pools
-            .iter()
-            .zip(&self.holds)
-            .filter_map(|(pool, hold)| {
-                (is_without_pool && pool.selector_error().is_some()).then_some(hold)
-            });
-        let holds = config
-            .into_iter()
-            .chain(of_pools)
-            .chain(of_invalid_pools)
-            .filter_map(|current| {
-                if current.is_for_drains && !needs_drain {
-                    return None;
-                }
-                let hold = current.hold.as_ref()?;
-                Some((hold, current.pool.as_ref()))
-            });
+        let holds = config.into_iter().chain(of_pools).filter_map(|current| {
+            if current.is_for_drains && !needs_drain {
+                return None;
+            }
+            let hold = current.hold.as_ref()?;
+            Some((hold, current.pool.as_ref()))
+        });
         // A window must not hide a pause, which holds more and does not end by itself.
         holds.min_by_key(|(hold, _)| hold.reason != HoldReason::Paused)
     }
