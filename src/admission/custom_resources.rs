@@ -130,6 +130,10 @@ impl ValidatingWebhook {
             {
                 validation.add_warning(warning);
             }
+            let labels = &resource.metadata.labels;
+            for gap in validate::ineffective_labels(subject.kind, labels, subject.annotations) {
+                validation.add_warning(gap.to_string());
+            }
             Decision::from_validation(&subject, &validation)
         }))
     }
@@ -166,6 +170,7 @@ struct ResourceMetadata {
     uid: Option<String>,
     deletion_timestamp: Option<String>,
     annotations: Value,
+    labels: Value,
 }
 
 impl ResourceMetadata {

@@ -33,6 +33,7 @@ use crate::{
         },
         network::NetworkSettings,
         rollout::{
+            hold::rollout_settings,
             status::DaemonReport,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
         },
@@ -259,6 +260,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                     cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
                     cluster.set_succeeded(name, has_succeeded);
                     cluster.set_host(name, &state.details.host);
+                    cluster.set_externally_drained(name, state.view().external);
                 });
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
@@ -331,7 +333,13 @@ fn follow_config(
         let config = change
             .after
             .map(|config| DaemonSettings::from(&config.spec));
-        cluster.update(|cluster| cluster.set_daemon_settings(config.unwrap_or_default()));
+        let has_canaries = change
+            .after
+            .is_some_and(|it| rollout_settings(Some(it)).canary.is_some());
+        cluster.update(|cluster| {
+            cluster.set_daemon_settings(config.unwrap_or_default());
+            cluster.set_config_canaries(has_canaries);
+        });
     })
 }
 

@@ -18,12 +18,13 @@ mod preview;
 pub(crate) use self::{
     api_server::{
         checked_object, checker, cluster_state, deletions, kubectl_apply, network_warnings,
-        nic_list, pod_check, resource_check, schema, skipped_pods, taken_names,
+        nic_list, pod_check, protection_warnings, resource_check, schema, skipped_pods,
+        taken_names,
     },
     cluster::{
-        claims, client, daemon_log, installation, judged_node, listed_state, live, node,
-        operator_image, operator_settings, part, platform, pod_networks, polling, readable, reader,
-        source,
+        claims, client, daemon_log, installation, judged_node, listed_state, live, misplaced_pools,
+        node, operator_image, operator_settings, part, platform, pod_networks, polling, readable,
+        reader, source,
     },
     files::{directory, file, images, input, workload},
     preview::{cluster_preview, held_nodes},

@@ -13,12 +13,13 @@ use super::{
     nic_selector::Nic,
     operating_system::OperatingSystem,
     pool::Pool,
+    rollout_settings::RolloutSettings,
     supported_nics::{CONFIG_MAP, NicIds},
 };
 use crate::{
     api::{
         DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, KEEP_STATE_UNTIL, SriovNetworkPoolConfigSpec,
-        SriovOperatorConfigSpec,
+        SriovOperatorConfigSpec, annotations::EXTERNAL_DRAINER,
     },
     base::field_error::decode_field,
 };
@@ -62,6 +63,7 @@ impl Cluster {
         };
         let is_managed = head.metadata.namespace.as_deref() == Some(namespace);
         let annotations = head.metadata.annotations.unwrap_or_default();
+        let annotation = |key: &str| annotations.get(key).map(String::as_str);
         let result = match head.kind.as_str() {
             "Node" => decode("Node", name, object).map(|node: Node| {
                 let labels = node
@@ -81,6 +83,7 @@ impl Cluster {
                     self.insert_state(name, state.status);
                     let host = host_report(object, self.nics(name).unwrap_or_default());
                     self.set_host(name, &host);
+                    self.set_externally_drained(name, annotation(EXTERNAL_DRAINER) == Some("true"));
                     if is_daemon_gone(object) {
                         self.in_progress.remove(name);
                     }
@@ -99,6 +102,7 @@ impl Cluster {
             "SriovOperatorConfig" if is_managed && name == DEFAULT_CONFIG_NAME => {
                 let spec = SriovOperatorConfigSpec::deserialize(&object["spec"]);
                 self.set_daemon_settings(DaemonSettings::from(&spec.unwrap_or_default()));
+                self.set_config_canaries(RolloutSettings::of_config(annotation).canary.is_some());
                 Ok(())
             }
             "ConfigMap" if is_managed && name == CONFIG_MAP => {

@@ -22,6 +22,8 @@ pub(crate) struct Installation {
     pub(crate) kubernetes_minor: Option<u32>,
     /// The time for which a node waits for a missing label.
     pub(crate) missing_label_delay: Duration,
+    /// True if the settings are known to leave the drains to another controller.
+    pub(crate) has_external_drainer: bool,
 }
 
 impl Default for Installation {
@@ -31,6 +33,7 @@ impl Default for Installation {
             infiniband_cni_image: Box::default(),
             cluster_type: None,
             networks_in_all_namespaces: true,
+            has_external_drainer: false,
             kubernetes_minor: None,
             missing_label_delay: MISSING_LABEL_DELAY,
         }
@@ -43,6 +46,7 @@ impl From<&ComponentSettings> for Installation {
             resource_prefix: settings.resource_prefix.as_str().into(),
             infiniband_cni_image: settings.images.infiniband_cni.as_str().into(),
             cluster_type: Some(settings.cluster_type),
+            has_external_drainer: settings.use_external_drainer,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
             missing_label_delay: MISSING_LABEL_DELAY,
@@ -60,6 +64,7 @@ impl From<&InstallationSettings> for Installation {
                 .into(),
             infiniband_cni_image: Box::default(),
             cluster_type: settings.cluster_type,
+            has_external_drainer: false,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
             missing_label_delay: MISSING_LABEL_DELAY,

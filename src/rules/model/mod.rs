@@ -9,6 +9,7 @@ mod annotation_reader;
 pub mod daemon_nodes;
 pub mod daemon_settings;
 pub mod drain_timeout;
+pub(crate) mod drainer;
 pub(crate) mod from_objects;
 pub(crate) mod host_report;
 mod ignored_object;
@@ -51,9 +52,9 @@ pub(crate) use self::nodes::SelectionIndex;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
 use self::{
-    daemon_settings::DaemonSettings, host_report::HostReport, installation::Installation,
-    nic_selector::Nic, operating_system::OperatingSystem, policies::Policies, pool::Pool,
-    pools::Pools, supported_nics::NicIds,
+    daemon_settings::DaemonSettings, drainer::Drainer, host_report::HostReport,
+    installation::Installation, nic_selector::Nic, operating_system::OperatingSystem,
+    policies::Policies, pool::Pool, pools::Pools, supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -104,6 +105,9 @@ pub struct Cluster {
     in_progress: BTreeSet<Box<str>>,
     /// The nodes whose config daemon has finished, and has found no NIC.
     without_nics: BTreeSet<Box<str>>,
+    /// The nodes whose node state names an external drainer.
+    externally_drained: Arc<BTreeSet<Box<str>>>,
+    has_config_canaries: bool,
     policies: Policies,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
     pools: Pools,
@@ -197,7 +201,37 @@ impl Cluster {
         self.hosts.get(node)
     }
 
+    /// Records if a node state names an external drainer. A dedicated webhook and a dump show it
+    /// nowhere else.
+    pub(crate) fn set_externally_drained(&mut self, name: &str, is_external: bool) {
+        if self.externally_drained.contains(name) == is_external {
+            return;
+        }
+        let names = Arc::make_mut(&mut self.externally_drained);
+        if is_external {
+            names.insert(name.into());
+        } else {
+            names.remove(name);
+        }
+    }
+
+    pub(crate) fn drainer(&self) -> Drainer {
+        self.drainer_with(self.daemon_settings)
+    }
+
+    /// Returns the program that drains the nodes once the config has these settings.
+    pub(crate) fn drainer_with(&self, settings: DaemonSettings) -> Drainer {
+        if settings.disables_drain {
+            Drainer::Disabled
+        } else if self.installation.has_external_drainer || !self.externally_drained.is_empty() {
+            Drainer::External
+        } else {
+            Drainer::Operator
+        }
+    }
+
     pub fn remove_state(&mut self, name: &str) {
+        self.set_externally_drained(name, false);
         self.set_host(name, &HostReport::default());
         self.states.remove(name);
         self.without_nics.remove(name);
@@ -261,6 +295,15 @@ impl Cluster {
     /// Replaces the settings of the config daemon.
     pub fn set_daemon_settings(&mut self, settings: DaemonSettings) {
         self.daemon_settings = settings;
+    }
+
+    /// Records if the config has canaries, which apply to the nodes without a pool.
+    pub(crate) fn set_config_canaries(&mut self, has_canaries: bool) {
+        self.has_config_canaries = has_canaries;
+    }
+
+    pub(crate) fn has_config_canaries(&self) -> bool {
+        self.has_config_canaries
     }
 
     pub fn daemon_settings(&self) -> DaemonSettings {
@@ -353,6 +396,11 @@ impl Cluster {
             .collect()
     }
 
+    /// Returns a pool, unless it has OVS hardware offload.
+    pub(crate) fn pool(&self, name: &str) -> Option<&Pool> {
+        self.pools.get(name)
+    }
+
     /// Returns the pools that select nodes, sorted by name.
     pub fn pools(&self) -> impl Iterator<Item = &Pool> {
         self.pools.iter()
@@ -379,6 +427,12 @@ impl Cluster {
             .collect();
         nodes.sort_unstable_by_key(|node| node.name());
         nodes
+    }
+
+    /// Returns the nodes that have a node state and no pool, sorted by name.
+    pub(crate) fn nodes_without_pool(&self) -> impl Iterator<Item = &Node> {
+        self.daemon_nodes()
+            .filter(|node| self.pools_of(node).is_empty())
     }
 
     /// Returns the supported NICs.

@@ -113,6 +113,11 @@ impl Pool {
         }
     }
 
+    /// Returns true if the pool sets `maxUnavailable`.
+    pub(crate) fn has_limit(&self) -> bool {
+        self.max_unavailable != Ok(None)
+    }
+
     /// Returns the mode that the nodes should have.
     pub(crate) fn allocation(&self) -> Result<AllocationMode, &FieldError> {
         self.allocation.as_ref().copied()

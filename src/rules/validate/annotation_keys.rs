@@ -3,9 +3,12 @@
 
 use serde_json::Value;
 
-use super::subject::ResourceKind::{self, NodePolicy, OperatorConfig, PoolConfig};
+use super::{
+    protection_gap::{GapKind, ProtectionGap},
+    subject::ResourceKind::{self, NodePolicy, OperatorConfig, PoolConfig},
+};
 use crate::{
-    base::field_error::annotation_path,
+    base::field_error::{annotation_path, entry_path},
     rules::model::{
         allocation::DEVICE_ALLOCATION,
         drain_timeout::{DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION},
@@ -39,16 +42,71 @@ pub(crate) fn ineffective_annotations(
     annotations: &Value,
     spec: &Value,
 ) -> Vec<String> {
+    let gaps = annotation_gaps(kind, annotations, spec);
+    gaps.iter().map(ToString::to_string).collect()
+}
+
+pub(super) fn annotation_gaps(
+    kind: ResourceKind,
+    annotations: &Value,
+    spec: &Value,
+) -> Vec<ProtectionGap> {
     annotations
         .as_object()
         .into_iter()
         .flatten()
         .filter_map(|(key, _)| {
             let advice = find_mistake(key, kind, annotations, spec)?;
-            Some(format!("{}: has no effect; {advice}", annotation_path(key)))
+            let what = format!("{}: has no effect", annotation_path(key));
+            Some(ProtectionGap::new(GapKind::Annotation, what, advice))
         })
         .take(MAX_WARNINGS)
         .collect()
+}
+
+/// Returns a gap for each label that works only as an annotation. A copy of an annotation is no
+/// mistake, because users can select objects by it.
+pub(crate) fn ineffective_labels(
+    kind: ResourceKind,
+    labels: &Value,
+    annotations: &Value,
+) -> Vec<ProtectionGap> {
+    if !matches!(kind, NodePolicy | PoolConfig | OperatorConfig) {
+        return Vec::new();
+    }
+    labels
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter_map(|(key, value)| {
+            let (known, kinds, _) = KNOWN
+                .into_iter()
+                .find(|(known, ..)| name_of(known) == name_of(key))?;
+            if has_foreign_prefix(key) || annotations[known] == *value {
+                return None;
+            }
+            let what = format!(
+                "{}: has no effect as a label",
+                entry_path("metadata.labels", key)
+            );
+            let remedy = if kinds.contains(&kind) {
+                format!("set the annotation {known}")
+            } else {
+                format!("set the annotation on a {}", join_kinds(kinds))
+            };
+            Some(ProtectionGap::new(GapKind::Label, what, remedy))
+        })
+        .take(MAX_WARNINGS)
+        .collect()
+}
+
+fn has_foreign_prefix(key: &str) -> bool {
+    key.contains('/') && !key.contains("sriov")
+}
+
+fn join_kinds(kinds: &[ResourceKind]) -> String {
+    let kinds: Vec<&str> = kinds.iter().map(|kind| kind.as_str()).collect();
+    kinds.join(" or ")
 }
 
 /// Returns how to correct an annotation, or `None` if it works or belongs to another program.
@@ -75,13 +133,11 @@ fn find_mistake(
             ),
         });
     };
-    let has_foreign_prefix = key.contains('/') && !key.contains("sriov");
-    if has_foreign_prefix {
+    if has_foreign_prefix(key) {
         return None;
     }
     if !kinds.contains(&kind) {
-        let kinds: Vec<&str> = kinds.iter().map(|kind| kind.as_str()).collect();
-        return Some(format!("set {known} on a {}", kinds.join(" or ")));
+        return Some(format!("set {known} on a {}", join_kinds(kinds)));
     }
     if key != known {
         return Some(format!("did you mean {known}?"));

@@ -18,6 +18,8 @@ pub mod node_policy;
 mod operating_systems;
 mod operator_config;
 mod pool_config;
+pub(crate) mod protection_gap;
+pub(crate) mod protections;
 mod rollout;
 mod rollout_annotations;
 mod size;
@@ -26,7 +28,8 @@ mod undrained;
 pub mod validation;
 
 pub(crate) use self::{
-    annotation_keys::ineffective_annotations, rollout_annotations::invalid_holds,
+    annotation_keys::{ineffective_annotations, ineffective_labels},
+    rollout_annotations::invalid_holds,
     validation::WarningKind,
 };
 pub use self::{

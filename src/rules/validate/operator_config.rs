@@ -4,6 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
+    protections::Protections,
     rollout::Rollout,
     subject::{ValidationSettings, ValidationSubject},
     validation::{Validation, WarningKind},
@@ -43,6 +44,10 @@ pub(crate) fn validate(
         check_no_drain_in_progress(subject, view, validation);
     }
     warn_about_nodes(subject, &spec, view, validation);
+    let disables_drain = spec.disable_drain == Some(true);
+    for gap in Protections::new(view).of_config(subject.annotations, disables_drain) {
+        validation.add_warning_of(WarningKind::Protection, gap.to_string());
+    }
     warn_about_ignored_fields(&spec, view, validation);
     warn_about_missing_units(&spec, view, validation);
     let node_selector = spec.config_daemon_node_selector.iter().flatten();

@@ -7,6 +7,7 @@ use serde::Deserialize;
 
 use super::{
     operating_systems::warn_about_arguments,
+    protections::Protections,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::{Validation, WarningKind},
 };
@@ -22,6 +23,7 @@ use crate::{
             ClusterView, Node,
             allocation::{AllocationMode, DEVICE_ALLOCATION},
             drain_timeout::DrainTimeoutSettings,
+            drainer::Drainer,
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
             pool::{Pool, common_drain_limit},
@@ -64,7 +66,7 @@ pub(crate) fn validate(
         }
     }
     if let Some(max_unavailable) = &spec.max_unavailable {
-        check_max_unavailable(max_unavailable, validation);
+        check_max_unavailable(max_unavailable, view.cluster.drainer(), validation);
     }
     let selector = ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref());
     validation.add_errors(selector.err().into_iter().flatten());
@@ -73,6 +75,9 @@ pub(crate) fn validate(
         warn_about_restarts(subject, pool.as_ref(), view, validation);
         if let Some(pool) = &pool {
             warn_about_nodes(pool, view, validation);
+            for gap in Protections::new(view).of_pool(pool, subject.annotations) {
+                validation.add_warning_of(WarningKind::Protection, gap.to_string());
+            }
         }
     }
 }
@@ -100,10 +105,13 @@ fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validat
         }
     }
     if !shared.is_empty() {
-        validation.add_warning_of(WarningKind::Nodes, format!(
-            "spec.nodeSelector: a node with two pools does not drain, and keeps its RDMA mode: {}",
-            shared.join(", ")
-        ));
+        let effect = match view.cluster.drainer() {
+            Drainer::Operator => "does not drain, and keeps its RDMA mode",
+            Drainer::External | Drainer::Disabled => "keeps its RDMA mode",
+        };
+        let nodes = shared.join(", ");
+        let warning = format!("spec.nodeSelector: a node with two pools {effect}: {nodes}");
+        validation.add_warning_of(WarningKind::Nodes, warning);
     }
     if !virtual_machines.is_empty() {
         validation.add_warning_of(
@@ -177,15 +185,12 @@ pub(super) fn warn_about_restarts(
     for (mode, nodes) in by_new_mode {
         warn_about_arguments("spec.rdmaMode", host::rdma_step(mode), nodes, validation);
     }
-    if !view.cluster.daemon_settings().disables_drain {
-        let others = view
-            .cluster
-            .pool_candidates(&drained)
-            .into_iter()
-            .filter(|pool| **pool.name() != *subject.name);
-        let pools: Vec<&Pool> = others.chain(new).collect();
-        affected.set_limit(common_drain_limit(&pools, view.cluster.nodes(), &drained));
-    }
+    affected.set_limit(view.cluster.drainer().pace(|| {
+        let mut pools = view.cluster.pool_candidates(&drained);
+        pools.retain(|pool| **pool.name() != *subject.name);
+        pools.extend(new);
+        common_drain_limit(&pools, view.cluster.nodes(), &drained)
+    }));
     validation.warn_about_nodes(&affected);
 }
 
@@ -223,12 +228,16 @@ fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut V
     }
 }
 
-fn check_max_unavailable(value: &IntOrString, validation: &mut Validation) {
+fn check_max_unavailable(value: &IntOrString, drainer: Drainer, validation: &mut Validation) {
     match MaxUnavailable::parse(value) {
-        Ok(MaxUnavailable::Nodes(0)) => validation.add_warning(format!(
-            "{}: with 0, no node of the pool drains, so that changes that need a drain never apply",
-            max_unavailable::FIELD
-        )),
+        Ok(MaxUnavailable::Nodes(0)) if drainer == Drainer::Operator => {
+            let warning = format!(
+                "{}: with 0, no node of the pool drains, so that changes that need a drain never \
+                 apply",
+                max_unavailable::FIELD
+            );
+            validation.add_warning_of(WarningKind::DrainLimit, warning);
+        }
         Ok(_) => {}
         Err(error) => validation.add_error(error),
     }

@@ -199,10 +199,10 @@ impl<'a> Rollout<'a> {
                 }
             }
         }
-        if !self.settings.disables_drain {
+        affected.set_limit(self.cluster.drainer_with(self.settings).pace(|| {
             let pools = self.cluster.pool_candidates(&drained);
-            affected.set_limit(common_drain_limit(&pools, self.cluster.nodes(), &drained));
-        }
+            common_drain_limit(&pools, self.cluster.nodes(), &drained)
+        }));
         validation.warn_about_risks(&risks);
         validation.warn_about_nodes(&affected);
         undrained.warn(validation);

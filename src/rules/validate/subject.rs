@@ -102,10 +102,12 @@ impl<'a> ValidationSubject<'a> {
         validation: &mut Validation,
     ) {
         if self.namespace != settings.namespace {
-            validation.add_warning(format!(
-                "metadata.namespace: {objects} outside namespace {:?} have no effect",
-                settings.namespace
-            ));
+            validation.add_warning(describe_other_namespace(objects, &settings.namespace));
         }
     }
+}
+
+/// Returns the warning about `objects` that are not in the operator's `namespace`.
+pub(super) fn describe_other_namespace(objects: &str, namespace: &str) -> String {
+    format!("metadata.namespace: {objects} outside namespace {namespace:?} have no effect")
 }

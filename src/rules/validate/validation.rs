@@ -43,6 +43,10 @@ pub(crate) enum WarningKind {
     Devices,
     /// The feature gate for bridges is off.
     BridgeGate,
+    /// The operator drains the nodes, so that `maxUnavailable` applies.
+    DrainLimit,
+    /// The pools, the config and the nodes, which decide whom a protection covers.
+    Protection,
 }
 
 /// One item of `status.details.causes`.

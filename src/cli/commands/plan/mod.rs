@@ -11,6 +11,7 @@ mod moved_vf_pods;
 mod nodes;
 mod pace;
 mod protected_pods;
+mod protections;
 mod report;
 mod requests;
 mod resources;
@@ -159,6 +160,7 @@ impl PlanCommand {
             let platform = read_platform(&FactReader::new(cluster)).await;
             state.is_hosted = platform.is_ok_and(|it| it.is_hosted);
         }
+        protections::read_misplaced_pools(cluster, &mut state).await;
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
         let mut report = self.plan(state, documents)?;
@@ -193,10 +195,14 @@ impl PlanCommand {
         } else {
             Vec::new()
         };
-        let mut checker = Checker::new(state).applying(&self.apply);
+        let mut checker = Checker::new(state)
+            .applying(&self.apply)
+            .omitting_protections();
         checker.accept_all(documents)?;
         checker.nic_list.print();
         let mut report = PlanReport::new(&checker.state, &before);
+        let gaps = protections::find(&checker.state, documents, &report.nodes);
+        report.warnings.extend(gaps);
         report.pruned = pruned;
         if needs_pruning {
             report.notes.insert(0, ONE_STEP.to_owned());

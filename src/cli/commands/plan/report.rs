@@ -41,7 +41,7 @@ pub(crate) struct PlanReport {
     pub(super) pruned: Vec<PrunedObject>,
     pub(super) summary: EffectCounts,
     /// The effects that can be worse than a reboot.
-    warnings: Vec<String>,
+    pub(super) warnings: Vec<String>,
     /// The nodes that change, sorted by name.
     pub(super) nodes: Vec<PlannedNode>,
     /// The resources of which a node will offer fewer VFs.

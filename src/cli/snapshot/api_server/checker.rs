@@ -12,6 +12,7 @@ use super::{
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
     pod_check::check_pod,
+    protection_warnings,
     resource_check::ResourceCheck,
     schema::Schema,
     server_side,
@@ -22,7 +23,7 @@ use crate::{
     base::field_error::FieldError,
     cli::{output::print_warning, snapshot::input::Document},
     rules::{
-        model::ClusterView,
+        model::{ClusterView, drainer::Drainer},
         network::NetworkSettings,
         validate::{ResourceKind, ValidationSettings, WarningKind},
     },
@@ -33,6 +34,7 @@ pub(crate) struct Checker {
     rules: ValidationSettings,
     networks: NetworkSettings,
     apply: ApplyArgs,
+    omits_protections: bool,
     pub(crate) state: ClusterState,
     /// The effects of a list of supported NICs among the checked documents.
     pub(crate) nic_list: NicListEffects,
@@ -47,6 +49,7 @@ impl Checker {
             },
             networks: NetworkSettings::new(&state.settings, &state.namespace),
             apply: ApplyArgs::default(),
+            omits_protections: false,
             nic_list: NicListEffects::default(),
             state,
         }
@@ -56,6 +59,14 @@ impl Checker {
     pub(crate) fn applying(self, apply: &ApplyArgs) -> Self {
         Self {
             apply: apply.clone(),
+            ..self
+        }
+    }
+
+    /// Omits the warnings about protections without effect, because the caller reports them.
+    pub(crate) fn omitting_protections(self) -> Self {
+        Self {
+            omits_protections: true,
             ..self
         }
     }
@@ -111,8 +122,9 @@ impl Checker {
         let resources: HashSet<&String> = policies.map(|it| &it.spec().resource_name).collect();
         let is_fact = |kind: &WarningKind| match kind {
             WarningKind::Object => true,
-            // A later policy or pool can change the devices, so they are compared again below.
-            WarningKind::Devices => false,
+            // A later object can change these facts, so they are compared again below.
+            WarningKind::Devices | WarningKind::Protection => false,
+            WarningKind::DrainLimit => state.cluster.drainer() == Drainer::Operator,
             WarningKind::Nodes | WarningKind::Rollout => state.has_nodes,
             WarningKind::MissingResource(name) => state.is_complete && !resources.contains(name),
             WarningKind::BridgeGate => {
@@ -125,6 +137,11 @@ impl Checker {
             object
                 .warnings
                 .splice(..0, object.validation.warnings_of(is_fact));
+            if self.omits_protections {
+                protection_warnings::remove(state, object);
+            } else {
+                protection_warnings::add(state, object);
+            }
             for (network, warning) in &of_networks {
                 if object.allowed && object.is_network(network) {
                     object.warnings.push((*warning).to_owned());

@@ -9,6 +9,7 @@ mod metadata;
 pub(crate) mod network_warnings;
 pub(crate) mod nic_list;
 pub(crate) mod pod_check;
+pub(crate) mod protection_warnings;
 pub(crate) mod resource_check;
 pub(crate) mod schema;
 mod server_side;

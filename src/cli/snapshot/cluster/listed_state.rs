@@ -49,6 +49,10 @@ impl ListedNodeState {
         self.object.metadata.name.as_deref().unwrap_or_default()
     }
 
+    pub(crate) fn has_external_drainer(&self) -> bool {
+        self.summary.as_ref().is_some_and(|it| it.view().external)
+    }
+
     /// Returns each NIC of the spec with its reported number of VFs, which is `None` if the config
     /// daemon does not report the NIC.
     pub(crate) fn nics(&self) -> impl Iterator<Item = (&Interface, Option<i64>)> {

@@ -19,7 +19,7 @@ mod without_nodes;
 use serde::Deserialize;
 
 pub use self::claims::{NicClaim, claims};
-pub(crate) use self::without_nodes::find_wait;
+pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
 use super::{
     rollout::Rollout,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},

@@ -44,7 +44,7 @@ fn selector_error(selector: &BTreeMap<String, String>, cause: &str) -> FieldErro
 }
 
 /// Returns why a node selector selects no node.
-pub(super) fn describe_no_node(selector: &BTreeMap<String, String>, nodes: &Nodes) -> String {
+pub(crate) fn describe_no_node(selector: &BTreeMap<String, String>, nodes: &Nodes) -> String {
     let unknown = selector
         .iter()
         .filter(|(key, value)| !nodes.has_label(key, value));

@@ -119,11 +119,11 @@ fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
         assert_eq!(validation.warnings().len(), 1, "no node restarts");
     }
     for effective in [
-        json!({"rdmaMode": "exclusive"}),
+        json!({"rdmaMode": "exclusive", "maxUnavailable": 1}),
         json!({"ovsHardwareOffloadConfig": offload}),
         // Without a name, there is no hardware offload, and the mode applies.
-        json!({"ovsHardwareOffloadConfig": {}, "rdmaMode": "exclusive"}),
-        json!({"ovsHardwareOffloadConfig": {"name": ""}, "rdmaMode": "exclusive"}),
+        json!({"ovsHardwareOffloadConfig": {}, "rdmaMode": "exclusive", "maxUnavailable": 1}),
+        json!({"ovsHardwareOffloadConfig": {"name": ""}, "rdmaMode": "exclusive", "maxUnavailable": 1}),
     ] {
         let validation = with(effective);
         assert_allowed(&validation, &[]);

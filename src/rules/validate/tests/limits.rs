@@ -93,7 +93,7 @@ fn each_change_of_the_rdma_mode_names_its_kernel_argument() {
         (Some("shared"), None, "first remove the kernel argument"),
     ] {
         let spec =
-            |mode: Option<&str>| merged(json!({"nodeSelector": {}}), &json!({"rdmaMode": mode}));
+            |mode: Option<&str>| merged(json!({"maxUnavailable": 1}), &json!({"rdmaMode": mode}));
         let pool = TestObject::update(PoolConfig, "pool", spec(old), spec(new));
         assert_warning(&pool, &cluster(UBUNTU, &json!({}), &[]), warning);
         assert_warning(&pool, &cluster(COREOS, &json!({}), &[]), "");

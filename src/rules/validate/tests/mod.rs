@@ -7,6 +7,7 @@ mod kinds;
 mod limits;
 mod networks;
 mod properties;
+mod protections;
 mod rdma_hardware;
 mod rollouts;
 mod scale;

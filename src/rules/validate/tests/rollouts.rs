@@ -103,7 +103,7 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
     assert_eq!(
         warnings(&cluster, &json!({"numVfs": 16})),
         [
-            "3 nodes will reboot (ConnectX firmware: 8 -> 16 VFs)",
+            "3 nodes will reboot at the same time (ConnectX firmware: 8 -> 16 VFs)",
             "running pods can lose their VFs on 12 nodes, because spec.disableDrain of the SriovOperatorConfig is true"
         ]
     );

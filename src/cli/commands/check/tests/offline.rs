@@ -113,7 +113,7 @@ fn a_dump_shows_the_namespace_of_the_operator() {
 
 #[test]
 fn policies_show_the_namespace_and_no_warning_is_about_an_invented_node() {
-    let spec = json!({"rdmaMode": "exclusive", "nodeSelector": {}});
+    let spec = json!({"rdmaMode": "exclusive", "nodeSelector": {}, "maxUnavailable": 1});
     let pool = custom_resource("SriovNetworkPoolConfig", "rdma", spec);
     let mut documents =
         [policy("a", "ens1f0#0-3"), policy("b", "ens1f0#3-7"), pool].map(|mut object| {

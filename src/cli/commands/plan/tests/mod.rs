@@ -2,6 +2,7 @@
 
 mod firmware;
 mod harm;
+mod pools;
 mod pruning;
 mod recordings;
 mod version;
