@@ -34,6 +34,7 @@ use crate::{
         held_nodes::{self, HeldGroup, HoldsByNode},
         judged_node::{NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,
+        misplaced_pools,
         node::{NameAndNode, NodesByName},
         operator_settings::find_variable,
         part::Part,
@@ -65,6 +66,8 @@ pub(crate) struct StatusObjects {
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
+    /// The namespaces and the names of the pools in other namespaces.
+    pub(crate) misplaced_pools: Vec<(String, String)>,
     pub(crate) node_states: Readable<Vec<ListedNodeState>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
@@ -215,6 +218,7 @@ pub(crate) async fn gather(
         services,
         policies: kept.all(Part::POLICIES).await,
         pools: kept.all(Part::POOLS).await,
+        misplaced_pools: misplaced_pools::read(cluster).await,
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
@@ -373,7 +377,7 @@ mod tests {
         for part in [
             "/sriovoperatorconfigs",
             "/sriovnetworknodepolicies",
-            "/sriovnetworkpoolconfigs",
+            "/sriov/sriovnetworkpoolconfigs",
             "/sriovnetworknodestates",
             "/v1/nodes",
         ] {

@@ -17,7 +17,8 @@ use super::{
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
-    replicas,
+    pools::PoolStatus,
+    protections, replicas,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
@@ -64,6 +65,7 @@ pub(crate) struct StatusReport {
     /// The policies in the order in which they apply. A later policy overrides an earlier one.
     pub(crate) policies: Readable<Vec<PolicyStatus>>,
     pub(crate) nodes: Readable<NodesStatus>,
+    pub(crate) pools: Readable<Vec<PoolStatus>>,
     /// The nodes whose changes wait because of a pause, a canary or a maintenance window.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
     /// The last errors of the config daemons that have failed or make no progress, by node.
@@ -119,6 +121,8 @@ impl StatusReport {
         let reasons = parts
             .iter()
             .filter_map(|(_, part)| part.reason().map(str::to_owned));
+        let cluster = protections::cluster_of(gathered);
+        let gaps = cluster.read().map(|it| protections::warnings(gathered, it));
         Self {
             verdict: StatusVerdict::Unknown,
             summary: String::new(),
@@ -143,6 +147,7 @@ impl StatusReport {
                 .node_states
                 .as_ref()
                 .map(|it| NodesStatus::new(it, gathered)),
+            pools: cluster.map(|it| PoolStatus::all(gathered, &it)),
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
             networks: networks::all(&gathered.networks, &gathered.nads),
@@ -163,11 +168,17 @@ impl StatusReport {
                 .and_then(AdmissionPolicies::warning)
                 .into_iter()
                 .chain(drain_warning::find(gathered))
+                .chain(gaps.unwrap_or_default())
                 .map(|(what, remedy)| StatusProblem { what, remedy })
                 .collect(),
             not_checked: reasons.collect::<BTreeSet<_>>().into_iter().collect(),
             has_failed_read: parts.iter().any(|(_, part)| part.failure().is_some()),
         }
+    }
+
+    /// Returns the label and the text of each row about a pool.
+    pub(super) fn pool_rows(&self) -> Vec<(&'static str, String)> {
+        PoolStatus::rows(self.pools.read().map_or(&[], Vec::as_slice))
     }
 
     /// Returns the nodes whose config daemon has failed or has not finished.

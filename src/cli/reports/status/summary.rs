@@ -24,6 +24,8 @@ use crate::{
 
 /// The most items of each list.
 const MAX_ITEMS: usize = 5;
+/// The most warnings, each of which takes several lines.
+const MAX_WARNINGS: usize = 3;
 
 pub(super) const PAUSED: &str = "paused; to continue: kubectl sriov rollout resume";
 
@@ -33,12 +35,14 @@ pub(super) struct StatusSummary<'a> {
     is_installed: bool,
     /// The label and the text of each row with counts.
     counts: Vec<(&'static str, String)>,
+    pools: Shortened<(&'static str, String)>,
     waits: Shortened<String>,
     /// The label and the text of each row that suggests a step.
     advice: Vec<(&'static str, String)>,
     unfinished: Shortened<NodeRow<'a>>,
     not_checked: Shortened<&'a String>,
     problems: Shortened<&'a StatusProblem>,
+    warnings: Shortened<&'a StatusProblem>,
     /// The next command, if no problem names one.
     hint: Option<String>,
 }
@@ -69,11 +73,13 @@ impl<'a> StatusSummary<'a> {
             verdict: verdict_text(report.verdict),
             is_installed: is_installed(report),
             counts: count_rows(report),
+            pools: first(report.pool_rows()),
             waits: first(waits).map(wait_text),
             advice: advice_rows(report),
             unfinished: first(unfinished).map(|node| node_row(node, report.observed_at)),
             not_checked: first(&report.not_checked),
             problems: first(&report.problems),
+            warnings: Shortened::new(&report.warnings, MAX_WARNINGS, false),
             hint,
         }
     }

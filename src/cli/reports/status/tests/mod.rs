@@ -28,6 +28,7 @@ use crate::{
 mod causes;
 mod drain_warning;
 mod nodes;
+mod pools;
 mod problems;
 mod recordings;
 mod remedies;
@@ -59,7 +60,7 @@ fn condition(type_: &str, status: &str, message: &str) -> Value {
 
 fn config(conditions: &[Value]) -> Value {
     json!({
-        "metadata": {"name": "default", "generation": 3, "finalizers": ["f"]},
+        "metadata": {"name": "default", "namespace": "sriov", "generation": 3, "finalizers": ["f"]},
         "spec": {"enableOperatorWebhook": true, "featureGates": {"metricsExporter": true}},
         "status": {"conditions": conditions},
     })
@@ -96,6 +97,7 @@ fn world() -> StatusObjects {
         webhook_test: None,
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
+        misplaced_pools: Vec::new(),
         held_nodes: Readable::Read(Vec::new()),
         admission_policies: Readable::Read(AdmissionPolicies::default()),
         now: now(),

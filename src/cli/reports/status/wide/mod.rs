@@ -35,6 +35,7 @@ pub(super) struct WideScreen<'a> {
     policies: Section<(&'a PolicyStatus, ColoredText)>,
     /// The first row has the headings, because the columns depend on the nodes.
     nodes: Section<Vec<ColoredText>>,
+    pools: Vec<String>,
     waits: Vec<String>,
     networks: Section<NetworkRow<'a>>,
     /// `None` outside of OpenShift.
@@ -67,6 +68,11 @@ impl<'a> WideScreen<'a> {
                 .collect(),
             policies: Section::of(&report.policies, |it| resources::policies(it)),
             nodes: Section::of(&report.nodes, |it| nodes::table(it, now)),
+            pools: report
+                .pool_rows()
+                .iter()
+                .map(|(label, text)| format!("{label:10} {text}"))
+                .collect(),
             waits: nodes::waits(&report.held_nodes),
             networks: Section::of(&report.networks, |it| resources::networks(it)),
             machine_pools: report
