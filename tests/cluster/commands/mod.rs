@@ -10,6 +10,7 @@ mod losses;
 mod operations;
 mod other_injectors;
 mod plan;
+mod protections;
 mod reader;
 mod released_fields;
 mod screens;

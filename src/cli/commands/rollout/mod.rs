@@ -1,5 +1,6 @@
 //! `sriov-operator rollout`: follows, pauses and resumes the rollout of policies.
 
+mod coverage;
 mod owners;
 mod pause;
 mod status;
@@ -32,7 +33,8 @@ enum RolloutAction {
     /// Pause the rollout: no node gets new settings, and no drain begins.
     ///
     /// The command sets the annotation sriovnetwork.openshift.io/rollout-paused on the
-    /// SriovOperatorConfig or on a pool. A drain that has begun continues.
+    /// SriovOperatorConfig or on a pool, and prints the number of paused nodes. A drain that has
+    /// begun continues. On OpenShift, no pause holds the reboots for a MachineConfig.
     ///
     /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
     #[command(after_help = "Examples:

@@ -11,10 +11,13 @@ use kube::{
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 
-use super::owners::{FIELD_MANAGER, PauseOwners};
+use super::{
+    coverage::PauseCoverage,
+    owners::{FIELD_MANAGER, PauseOwners},
+};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
-    base::text::{escape_control, quote},
+    base::text::{escape_control, node_count, quote},
     cli::{
         output::{self, ReportFormat, print_warning},
         snapshot::{
@@ -24,7 +27,7 @@ use crate::{
         },
     },
     k8s::call::{CallError, call},
-    rules::model::rollout_settings::PAUSED,
+    rules::model::{pool::Pool, rollout_settings::PAUSED},
     settings::dns_subdomain,
 };
 
@@ -49,34 +52,44 @@ struct PauseReport {
     changed: bool,
     /// After `resume`, the other objects that pause nodes.
     still_paused: Vec<String>,
+    /// `None` after `resume`.
+    #[serde(flatten)]
+    coverage: Option<PauseCoverage>,
 }
 
 impl PauseArgs {
     pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
         let cluster = self.cluster.connect_to_installation().await?;
         ensure_owns_nodes(&cluster).await?;
-        let (object, changed) = if let Some(name) = &self.pool {
+        let (object, pool, changed) = if let Some(name) = &self.pool {
             let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
-            if paused && pool.spec.offload_pool().is_some() {
+            if paused && let Some(machines) = pool.spec.offload_pool() {
                 bail!(
-                    "the pool {name} has OVS hardware offload, so it cannot pause its nodes. Omit \
-                     --pool to pause all nodes"
+                    "the pool {name} has OVS hardware offload, and no pause of the rollout holds \
+                     the reboots for its MachineConfig. To delay them, set spec.paused of the \
+                     MachineConfigPool {}",
+                    quote(machines)
                 );
             }
             let changed = annotate(&cluster, &pool, paused).await?;
-            (format!("pool/{name}"), changed)
+            (format!("pool/{name}"), Pool::new(name, &pool.spec), changed)
         } else {
             let config: SriovOperatorConfig = read(&cluster, DEFAULT_CONFIG_NAME).await?;
             let changed = annotate(&cluster, &config, paused).await?;
-            (format!("config/{DEFAULT_CONFIG_NAME}"), changed)
+            (format!("config/{DEFAULT_CONFIG_NAME}"), None, changed)
         };
         let mut report = PauseReport {
             object,
             paused,
             changed,
             still_paused: Vec::new(),
+            coverage: None,
         };
-        if !paused {
+        if paused {
+            let coverage = PauseCoverage::read(&cluster, pool.as_ref()).await;
+            coverage.warnings.iter().for_each(print_warning);
+            report.coverage = Some(coverage);
+        } else {
             report.still_paused = find_paused(&cluster).await;
         }
         output::report(&mut output::stdout(), self.output, &report, || {
@@ -88,12 +101,15 @@ impl PauseArgs {
 
 impl PauseReport {
     fn text(&self) -> String {
+        let nodes = self.coverage.as_ref().and_then(|coverage| coverage.nodes);
+        let nodes = nodes.map_or_else(String::new, |it| format!(" for {}", node_count(it)));
         let result = match (self.paused, self.changed) {
-            (true, true) => "paused. Drains that have begun continue",
-            (true, false) => "is already paused",
-            (false, true) => "resumed",
-            (false, false) => "is not paused",
+            (true, true) => format!("paused{nodes}. Drains that have begun continue"),
+            (true, false) => format!("is already paused{nodes}"),
+            (false, true) => "resumed".to_owned(),
+            (false, false) => "is not paused".to_owned(),
         };
+        let notes = self.coverage.iter().flat_map(|coverage| &coverage.notes);
         let others = self.still_paused.iter().map(|object| {
             let pool = object.strip_prefix("pool/");
             let flag = pool.map_or_else(String::new, |name| format!(" --pool {name}"));
@@ -101,6 +117,7 @@ impl PauseReport {
         });
         let lines = [format!("{} {result}", self.object)]
             .into_iter()
+            .chain(notes.map(|note| format!("note: {note}")))
             .chain(others);
         lines
             .map(|line| escape_control(&line).into_owned() + "\n")

@@ -37,7 +37,7 @@ async fn a_rollout_is_followed_through_a_pause() -> Result<()> {
     let pool = json!({"nodeSelector": {"matchLabels": {"rack": "a"}}});
     admin.create(&custom(POOL, "a", &pool)).await?;
     let paused = run("rollout pause --pool a").await?.succeeded()?;
-    ensure!(paused.starts_with("pool/a paused"));
+    ensure!(paused.starts_with("pool/a paused for 1 node.") && paused.contains("disableDrain"));
     let again = run("rollout pause --pool a -o json").await?.succeeded()?;
     ensure!(serde_json::from_str::<Value>(&again)?["changed"] == false);
     let unseen = run("rollout status --timeout=1s").await?;
