@@ -8,6 +8,7 @@
 //! expires.
 
 mod election;
+mod observed;
 mod succession;
 #[cfg(test)]
 mod tests;
@@ -31,11 +32,11 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-pub(crate) use self::succession::Standing;
 use self::{
     election::{Election, ElectionStep},
     succession::Successor,
 };
+pub(crate) use self::{observed::ObservedLease, succession::Standing};
 use super::{
     cache::{Cache, from_json},
     call::{CallError, call, call_within},

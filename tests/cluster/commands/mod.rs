@@ -1,6 +1,7 @@
 //! The commands that read or change a cluster.
 
 mod cleanup;
+mod clocks;
 mod connection;
 mod diff;
 mod documented;

@@ -12,11 +12,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{CHECK_EVERY, CONFIG, Cleaner, problem::CleanupProblem};
 use crate::{
-    base::time,
     cli::output,
     k8s::{
         call::CallError,
-        lease::{self, Elector, LEASE_NAME, Leadership},
+        lease::{Elector, LEASE_NAME, Leadership, ObservedLease},
     },
     settings::LeaderElection,
 };
@@ -104,10 +103,10 @@ impl Cleaner {
     /// Deletes the Lease, unless an operator holds it. Ignores errors, because a remaining Lease
     /// blocks nothing.
     pub(super) async fn delete_lease(&mut self) {
-        let Ok(Some(lease)) = self.lease().await else {
+        let observed = ObservedLease::read(&self.client, &self.namespace, LEASE_NAME).await;
+        let Ok(Some(ObservedLease { lease, is_held, .. })) = observed else {
             return;
         };
-        let is_held = lease::current_holder(&lease, time::now()).is_some();
         let api: Api<Lease> = self.namespaced();
         if !is_held && self.delete(&api, "Lease", &lease.metadata).await.is_ok() {
             self.print_step(&format!("remove Lease {LEASE_NAME}"));

@@ -6,7 +6,6 @@ use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
-    coordination::v1::Lease,
     core::v1::{Pod, Secret, Service},
     networking::v1::NetworkPolicy,
     policy::v1::PodDisruptionBudget,
@@ -32,6 +31,7 @@ use crate::{
         client::ConnectedCluster,
         daemon_log::DaemonLog,
         held_nodes::{self, HeldGroup, HoldsByNode},
+        installation::read_lease,
         judged_node::{NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,
         misplaced_pools,
@@ -41,7 +41,7 @@ use crate::{
         readable::Readable,
         reader::FactReader,
     },
-    k8s::{apply::Kind, collection::Collection, lease::LEASE_NAME, pod::find_pod},
+    k8s::{apply::Kind, collection::Collection, lease::ObservedLease, pod::find_pod},
     rules::{network::NetworkKind, render::CONFIG_DAEMON},
     settings::SecretNames,
 };
@@ -57,7 +57,7 @@ pub(crate) struct StatusObjects {
     pub(crate) namespace: String,
     pub(crate) secret_names: SecretNames,
     pub(crate) config: Readable<Option<SriovOperatorConfig>>,
-    pub(crate) lease: Readable<Option<Lease>>,
+    pub(crate) lease: Readable<Option<ObservedLease>>,
     pub(crate) daemon_sets: Readable<Vec<DaemonSet>>,
     pub(crate) deployments: Readable<Vec<Deployment>>,
     pub(crate) pods: Readable<Vec<Pod>>,
@@ -180,7 +180,7 @@ pub(crate) async fn gather(
     ) = tokio::join!(
         FactReader::keeping(cluster, &parts),
         reader.list_node_states(),
-        reader.get_own(LEASE_NAME),
+        read_lease(reader),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
@@ -196,7 +196,7 @@ pub(crate) async fn gather(
     );
     let nodes = kept.all::<NameAndNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
-    let now = time::now();
+    let now = current_time(&lease);
     let judged = judge(&node_states, &nodes, now);
     let held_nodes = read_holds(&kept, &judged, &nodes).await;
     let config = kept.one(Part::Config).await;
@@ -231,6 +231,15 @@ pub(crate) async fn gather(
             Ok(held) => Readable::Read(held),
             Err(error) => Readable::from_failure(format!("{error:#}")),
         },
+    }
+}
+
+/// Returns the time for the report. With a wrong local clock, valid certificates would seem to be
+/// invalid, and working nodes to have stalled.
+fn current_time(lease: &Readable<Option<ObservedLease>>) -> Timestamp {
+    match lease.read() {
+        Some(Some(lease)) => lease.correct_time(time::now()),
+        _ => time::now(),
     }
 }
 

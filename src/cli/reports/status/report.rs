@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use k8s_openapi::api::{coordination::v1::Lease, core::v1::Pod};
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde::Serialize;
 
@@ -26,7 +26,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
-    k8s::lease::current_holder,
+    k8s::lease::ObservedLease,
     rules::{
         model::ParsedPolicy,
         rollout::{hold::rollout_settings, status::ConditionKind},
@@ -129,7 +129,7 @@ impl StatusReport {
             namespace: gathered.namespace.clone(),
             observed_at: now,
             config: config.map(|config| config.as_ref().map(ConfigStatus::new)),
-            leader: lease.map(|lease| lease.as_ref().map(|lease| LeaderStatus::new(lease, now))),
+            leader: lease.map(|lease| lease.as_ref().map(LeaderStatus::new)),
             webhook_access: webhooks::access(gathered),
             replicas_on_every_node: replicas::can_run_on_every_node(&gathered.deployments),
             missing_admission_policies: gathered
@@ -196,6 +196,7 @@ impl StatusReport {
             report.observed_at = Timestamp::UNIX_EPOCH;
             if let Readable::Read(Some(leader)) = &mut report.leader {
                 leader.renewed = None;
+                leader.stored_at = None;
             }
             report
         };
@@ -294,15 +295,19 @@ pub(crate) struct LeaderStatus {
     /// Empty if the last leader released the Lease.
     pub(crate) holder: String,
     pub(crate) renewed: Option<Timestamp>,
+    /// The last renewal by the clock of the API server.
+    #[serde(skip)]
+    pub(super) stored_at: Option<Timestamp>,
     /// False if the Lease has expired.
     pub(crate) in_force: bool,
 }
 
 impl LeaderStatus {
-    fn new(lease: &Lease, now: Timestamp) -> Self {
-        let spec = lease.spec.clone().unwrap_or_default();
+    fn new(observed: &ObservedLease) -> Self {
+        let spec = observed.lease.spec.clone().unwrap_or_default();
         Self {
-            in_force: current_holder(lease, now).is_some(),
+            in_force: observed.is_held,
+            stored_at: observed.stored_at,
             holder: spec.holder_identity.unwrap_or_default(),
             renewed: spec.renew_time.map(|at| at.0),
         }

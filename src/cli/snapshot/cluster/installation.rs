@@ -17,10 +17,10 @@ use crate::{
         DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodeState,
         SriovOperatorConfig,
     },
-    base::{text::ShortList, time},
+    base::text::ShortList,
     k8s::{
         collection::Collection,
-        lease::{LEASE_NAME, current_holder},
+        lease::{LEASE_NAME, ObservedLease},
     },
 };
 
@@ -134,9 +134,23 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
 /// Returns true if the last leader has released its Lease, or has not renewed it. With
 /// `--leader-elect=false`, there is no Lease.
 pub(crate) async fn is_stopped(reader: &FactReader<'_>) -> bool {
-    let lease = reader.get_own::<Lease>(LEASE_NAME).await;
+    let lease = read_lease(reader).await;
     let lease = lease.read().and_then(Option::as_ref);
-    lease.is_some_and(|lease| current_holder(lease, time::now()).is_none())
+    lease.is_some_and(|lease| !lease.is_held)
+}
+
+/// Reads the Lease of the operator. This takes some seconds if its holder does not renew it.
+pub(crate) async fn read_lease(reader: &FactReader<'_>) -> Readable<Option<ObservedLease>> {
+    let cluster = reader.cluster;
+    let lease = Box::pin(ObservedLease::read(
+        &cluster.client,
+        &cluster.namespace,
+        LEASE_NAME,
+    ))
+    .await;
+    reader
+        .answer(&cluster.collection::<Lease>().right("get"), lease)
+        .or_absent()
 }
 
 /// Returns the namespaces with a config, or those with a Deployment of the operator if there is no

@@ -20,6 +20,7 @@ use crate::{
         output::Report,
         snapshot::readable::{Readable, UnreadableCause},
     },
+    k8s::lease::ObservedLease,
     rules::{model::NodeSummary, network::NetworkKind},
     settings::SecretNames,
     testing::object,
@@ -153,7 +154,7 @@ fn world() -> StatusObjects {
                 Readable::Read(Some(object(ca_secret))),
             ),
         ]),
-        lease: Readable::Read(Some(object(lease("operator-1_1_f", now())))),
+        lease: Readable::Read(Some(lease("operator-1_1_f", now()))),
         policies: Readable::Read(vec![
             policy("b", &json!(10)),
             policy("z", &json!(99)),
@@ -209,11 +210,17 @@ fn policy<T: DeserializeOwned>(name: &str, priority: &Value) -> T {
     }))
 }
 
-fn lease(holder: &str, renewed: Timestamp) -> Value {
-    json!({
+/// Returns a Lease, which has expired if its renewal is in the past.
+fn lease(holder: &str, renewed: Timestamp) -> ObservedLease {
+    let lease = json!({
         "metadata": {},
         "spec": {"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": format!("{renewed:.6}")},
-    })
+    });
+    ObservedLease {
+        lease: object(lease),
+        is_held: !holder.is_empty() && renewed >= now(),
+        stored_at: None,
+    }
 }
 
 /// Returns the problems after a change. Each line has a problem and its remedy.

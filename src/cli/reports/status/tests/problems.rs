@@ -66,13 +66,13 @@ fn the_lease() {
         world.lease = Readable::Read(None);
     });
     one_problem(&["released the Lease"], |world| {
-        world.lease = Readable::Read(Some(object(lease("", now()))));
+        world.lease = Readable::Read(Some(lease("", now())));
     });
     one_problem(
         &["has not renewed the Lease since 2027-01-15T07:"],
         |world| {
             let then = crate::base::time::before(now(), HOUR);
-            world.lease = Readable::Read(Some(object(lease("a", then))));
+            world.lease = Readable::Read(Some(lease("a", then)));
         },
     );
 }
@@ -151,7 +151,7 @@ fn the_certificates() {
     );
     let late = problems(|world| {
         world.now = after(now(), HOUR * 26);
-        world.lease = Readable::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(lease("a", world.now)));
     });
     assert!(
         late[0].contains("expires at") && late[0].contains("was not renewed"),
@@ -159,7 +159,7 @@ fn the_certificates() {
     );
     let of_cert_manager = problems(|world| {
         world.now = after(now(), HOUR * 26);
-        world.lease = Readable::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(lease("a", world.now)));
         for live in world.configurations.values_mut() {
             if let Readable::Read(Some(live)) = live {
                 live["metadata"]["annotations"] = json!({"cert-manager.io/inject-ca-from": "a/b"});
@@ -172,7 +172,7 @@ fn the_certificates() {
     );
     let expired = problems(|world| {
         world.now = after(now(), Duration::from_secs(3600 * 31));
-        world.lease = Readable::Read(Some(object(lease("a", world.now))));
+        world.lease = Readable::Read(Some(lease("a", world.now)));
     });
     assert!(
         expired[0].contains("the certificate expired at"),

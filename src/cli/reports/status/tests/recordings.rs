@@ -42,7 +42,7 @@ fn the_status_has_a_problem_only_while_the_node_has_one() {
             let daemon_sets =
                 [CONFIG_DAEMON, DEVICE_PLUGIN].map(|app| object(daemon_set_of(moment, app)));
             world.now = moment.now;
-            world.lease = Readable::Read(Some(object(lease("operator-1", moment.now))));
+            world.lease = Readable::Read(Some(lease("operator-1", moment.now)));
             world.daemon_sets = Readable::Read(daemon_sets.into());
             world.pods = Readable::Read(object(json!(
                 [&moment.pods[..], &[operator_pod()]].concat()

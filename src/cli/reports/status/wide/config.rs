@@ -108,7 +108,7 @@ fn gate_names(config: &ConfigStatus, is_on: bool) -> String {
 fn leader_text(report: &StatusReport) -> String {
     match &report.leader {
         Readable::Read(Some(leader)) if leader.in_force => {
-            let age = match leader.renewed {
+            let age = match leader.stored_at.or(leader.renewed) {
                 Some(renewed) => distance(renewed, report.observed_at),
                 None => "-".to_owned(),
             };
