@@ -39,6 +39,12 @@ pub(crate) fn sriov_errors(spec: &SriovNetworkSpec) -> Vec<FieldError> {
     errors
 }
 
+/// Returns the MTU with which a VF returns from a pod of an `OVSNetwork`, if the network changes
+/// it. ovs-cni sets the MTU (`setupKernelSriovContIface`), and never restores it.
+pub(crate) fn mtu_left_by_ovs(spec: &Value) -> Option<i64> {
+    spec["mtu"].as_i64().filter(|mtu| *mtu > 0)
+}
+
 /// Returns the error that ib-sriov-cni finds (`runIPAMPlugin`).
 pub(crate) fn infiniband_error(ipam: &Map<String, Value>) -> Option<FieldError> {
     (plugin_type(ipam)? == "dhcp").then(|| {

@@ -61,6 +61,8 @@ enum DeviceProperty {
 #[derive(Default)]
 pub(crate) struct ResourceDevices {
     properties: BTreeSet<DeviceProperty>,
+    /// The MTUs that the config daemon keeps on the VFs.
+    mtus: BTreeSet<i64>,
     is_on_several_nodes: bool,
 }
 
@@ -96,7 +98,7 @@ impl ResourceDevices {
     }
 
     /// Returns the warnings about a network of this resource.
-    pub(crate) fn warnings(&self, kind: NetworkKind, spec: &Value) -> Vec<&'static str> {
+    pub(crate) fn warnings(&self, kind: NetworkKind, spec: &Value) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.plugin_warning(kind));
         let text = |field: &str| spec[field].as_str().unwrap_or_default();
         let has_rdma_plugin = cni::has_plugin(text("metaPlugins"), "rdma");
@@ -104,7 +106,20 @@ impl ResourceDevices {
         if self.is_on_several_nodes && cni::has_plugin(text("ipam"), "host-local") {
             warnings.push(REPEATS_ADDRESSES);
         }
-        warnings
+        let warnings = warnings.into_iter().map(str::to_owned);
+        warnings.chain(self.mtu_warning(kind, spec)).collect()
+    }
+
+    fn mtu_warning(&self, kind: NetworkKind, spec: &Value) -> Option<String> {
+        if kind != NetworkKind::Ovs {
+            return None;
+        }
+        let left = cni::mtu_left_by_ovs(spec)?;
+        let wanted = self.mtus.iter().find(|mtu| **mtu != left)?;
+        Some(format!(
+            "spec.mtu: the end of each pod can drain its node, because the VF keeps the MTU \
+             {left}, and a policy of the resource sets {wanted}; use the same MTU in both"
+        ))
     }
 
     fn rdma_warning(&self, kind: NetworkKind, has_plugin: bool) -> Option<&'static str> {
@@ -145,6 +160,9 @@ impl ResourceDevices {
         self.add_link_type(policy.link_type().unwrap_or_default());
         if policy.nics().net_filter().is_some() {
             self.properties.insert(DeviceProperty::InVirtualMachine);
+        }
+        if !policy.uses_vfio() && policy.vf_count() > 0 {
+            self.mtus.extend(policy.mtu().filter(|mtu| *mtu > 0));
         }
         let image = &view.cluster.installation().infiniband_cni_image;
         if policy.uses_vfio() && cni::infiniband_lacks_vfio(image) {

@@ -26,7 +26,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
             if warning == NEEDS_NEWER_PLUGIN {
                 report
                     .losses
-                    .push(network_warnings::describe(&network, warning));
+                    .push(network_warnings::describe(&network, &warning));
             }
         }
     }

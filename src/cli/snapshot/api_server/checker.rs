@@ -144,7 +144,7 @@ impl Checker {
             }
             for (network, warning) in &of_networks {
                 if object.allowed && object.is_network(network) {
-                    object.warnings.push((*warning).to_owned());
+                    object.warnings.push(warning.clone());
                 }
             }
         }

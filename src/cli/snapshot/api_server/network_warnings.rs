@@ -12,7 +12,7 @@ use crate::rules::{
 };
 
 /// Returns each warning with its network.
-pub(crate) fn find(state: &ClusterState) -> BTreeSet<(NetworkRef, &'static str)> {
+pub(crate) fn find(state: &ClusterState) -> BTreeSet<(NetworkRef, String)> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let mut resources: HashMap<String, ResourceDevices> = HashMap::new();
     let mut warnings = BTreeSet::new();

@@ -179,7 +179,7 @@ fn a_pool_warns_about_nodes_on_which_it_has_no_effect() {
         TestObject::create(
             PoolConfig,
             name,
-            json!({"nodeSelector": {"matchLabels": label}, "rdmaMode": "shared"}),
+            json!({"nodeSelector": {"matchLabels": label}, "rdmaMode": "shared", "maxUnavailable": 1}),
         )
     };
     let mut cluster = world();
@@ -236,4 +236,41 @@ fn pasted_json_works_or_the_user_is_told() {
         Network,
         json!({"ipam": "{\u{a0}\"type\": \"dhcp\"}"}),
     ));
+}
+
+#[test]
+fn an_mtu_that_differs_from_the_policy_drains_after_each_pod() {
+    for (policy, mtu, is_warned) in [
+        (json!({"mtu": 9000}), json!(1400), true),
+        (json!({"mtu": 1500}), json!(9000), true),
+        (json!({"mtu": 9000}), json!(9000), false),
+        (json!({"mtu": 9000}), json!(0), false),
+        (json!({"mtu": 9000}), Value::Null, false),
+        (
+            json!({"mtu": 9000, "deviceType": "vfio-pci"}),
+            json!(1400),
+            false,
+        ),
+        (
+            json!({"mtu": 9000, "resourceName": "other"}),
+            json!(1400),
+            false,
+        ),
+        (json!({}), json!(1400), false),
+    ] {
+        let stored = TestObject::create(ResourceKind::NodePolicy, "p", policy_spec("pf", &policy));
+        let mut cluster = Cluster::default();
+        cluster.insert_object(&stored.object, NAMESPACE);
+        let spec = json!({"resourceName": "fast", "bridge": "br", "mtu": mtu});
+        let validation = TestObject::create(OvsNetwork, "n", spec).validation(&cluster, &rules());
+        if is_warned {
+            let expected = format!(
+                "MTU {mtu}, and a policy of the resource sets {}",
+                policy["mtu"]
+            );
+            assert_allowed(&validation, &[&expected]);
+        } else {
+            assert_no_warnings(&validation);
+        }
+    }
 }
