@@ -39,6 +39,8 @@ pub(crate) struct ProtectedPod {
     pub(crate) budget: String,
     /// The number of pods of the budget that can be evicted now.
     pub(crate) allowed_evictions: i32,
+    /// Another budget that selects the pod.
+    pub(crate) overlaps_with: Option<String>,
 }
 
 /// Returns the protected pods on these nodes, sorted by node. Those that block a drain come first.
@@ -67,9 +69,24 @@ pub(crate) async fn find(
         pods.extend(join_all(found).await.into_iter().flatten());
     }
     drop_pods_without_vfs(reader, &mut pods).await;
+    let mut pods: Vec<ProtectedPod> = pods.into_iter().map(|(pod, _)| pod).collect();
     pods.sort_unstable();
-    pods.sort_by_key(|(pod, _)| pod.allowed_evictions > 0);
-    pods.into_iter().map(|(pod, _)| pod).collect()
+    mark_overlaps(&mut pods);
+    pods.sort_by_key(|pod| pod.allowed_evictions > 0);
+    pods
+}
+
+/// Marks the pods with several budgets, which the API server never evicts. `pods` are sorted.
+fn mark_overlaps(pods: &mut [ProtectedPod]) {
+    for rows in pods.chunk_by_mut(|a, b| a.namespace == b.namespace && a.name == b.name) {
+        let budgets: Vec<String> = rows.iter().map(|row| row.budget.clone()).collect();
+        for row in rows {
+            row.overlaps_with = budgets.iter().find(|it| **it != row.budget).cloned();
+            if row.overlaps_with.is_some() {
+                row.allowed_evictions = 0;
+            }
+        }
+    }
 }
 
 /// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
@@ -139,6 +156,7 @@ async fn pods_of(
                 name: pod.name.into(),
                 budget: budget.name.clone(),
                 allowed_evictions: budget.allowed_evictions,
+                overlaps_with: None,
             };
             pods.push((pod, claims));
         }

@@ -1,5 +1,6 @@
 //! The plan for the recorded cluster in `tests/data/rollout.yaml`, and the pods that delay drains.
 
+mod budgets;
 mod firmware;
 mod harm;
 mod pools;
