@@ -36,6 +36,8 @@ reasons! {
     DriftRepaired: Warning Repair,
     /// Another field manager keeps changing an object, so the operator repairs it less often.
     FieldManagerConflict: Warning Repair,
+    /// The operator deleted a NetworkAttachmentDefinition that its network does not name.
+    DefinitionDeleted: Warning Repair,
     /// A certificate was issued or renewed.
     CertificateRenewed: Normal Certificate,
     /// A serving certificate is invalid.

@@ -28,7 +28,7 @@ use super::{
 use crate::{
     api::{Condition, condition::READY, event_reason::Reason},
     base::{finalizers::FinalizerChange, fingerprint::fingerprint, time},
-    k8s::{apply::RepairReason, cache::Cached, call::Deletion, events::Events},
+    k8s::{apply::Kind, apply::RepairReason, cache::Cached, call::Deletion, events::Events},
     rules::network::{
         NadDifference, NetworkRef, NetworkSettings, WantedNad,
         plan::{
@@ -156,8 +156,25 @@ impl NetworkController {
         leftovers.retain(|stale| stale.is_leftover && stale.namespace == namespace);
         if !leftovers.is_empty() && (object.is_some() || self.writer.is_deleted(network).await?) {
             self.delete(network, &leftovers).await?;
+            for leftover in &leftovers {
+                self.record_deleted_leftover(network, leftover);
+            }
         }
         Ok(ReconcileOutcome::Done)
+    }
+
+    /// Records an Event in the namespace of a leftover, whose pods can need it after a restore.
+    fn record_deleted_leftover(&self, network: &NetworkRef, leftover: &StaleNad) {
+        let StaleNad { namespace, uid, .. } = leftover;
+        let name = &network.name;
+        let note = format!(
+            "deleted NetworkAttachmentDefinition {namespace}/{name}, because its network {network} \
+             does not exist or names another namespace; if pods need it, create a network for \
+             namespace {namespace}"
+        );
+        let about = ResourceRef::new(Kind::NETWORK_ATTACHMENT_DEFINITION, namespace, name, uid);
+        self.events
+            .publish(&about.for_events(), Reason::DefinitionDeleted, &note);
     }
 
     async fn apply(

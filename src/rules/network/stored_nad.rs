@@ -225,6 +225,18 @@ impl StoredNad {
         }
     }
 
+    /// Returns true if the annotation names a network that does not manage this object, as after a
+    /// restore into another namespace. `place` has the namespace and the name of the object.
+    pub(crate) fn is_stray_copy(&self, place: &WantedNad, operator_namespace: &str) -> bool {
+        self.marked_network().is_some_and(|marked| {
+            let can_reach =
+                marked.namespace == place.namespace || marked.namespace == operator_namespace;
+            // A dump has no field managers, so it does not show who has written the object.
+            let is_of_user = !self.is_of_operator && self.last_other_manager.is_some();
+            !can_reach || marked.name != place.network.name || is_of_user
+        })
+    }
+
     /// Returns true if neither an annotation nor a controller claims the object.
     pub(crate) fn is_unclaimed(&self) -> bool {
         self.marked.is_none() && self.controller.is_none()

@@ -17,6 +17,9 @@ pub(crate) fn name_conflict(
     let problem = match stored.owner(&wanted.network, uid, operator_namespace) {
         NadOwner::ThisNetwork => return None,
         NadOwner::User if !stored.is_terminating && stored.is_copy_of(wanted) => return None,
+        NadOwner::Other(other) if stored.is_stray_copy(wanted, operator_namespace) => {
+            format!("is a copy: delete the copy, and keep its original network {other}")
+        }
         NadOwner::Other(other) => {
             format!("belongs to {other}: rename this network or delete the other")
         }

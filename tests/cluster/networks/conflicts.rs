@@ -122,7 +122,7 @@ async fn a_nad_of_a_user_does_not_change() -> Result<()> {
         ] {
             admin.create(&network).await?;
             let said = if own == there && name == "copied" {
-                "belongs to"
+                "is a copy"
             } else {
                 said
             };

@@ -2,6 +2,7 @@
 //! content, and does not affect those of others.
 
 mod conflicts;
+mod copies;
 mod invalid;
 mod metadata;
 pub(crate) mod migration;

@@ -50,10 +50,11 @@ pub(super) fn find(
     let conflict = conflict_with(nad, wanted, settings)?;
     let stored = StoredNad::decode(&nad.to_string(), &settings.resource_name_keys).ok()?;
     // The operator deletes the definition of a network that has moved to another namespace.
-    let is_abandoned = stored
-        .marked_network()
-        .and_then(|owner| stored_network(state, owner))
-        .is_some_and(|owner| target_namespace(owner) != Some(&wanted.namespace));
+    let is_abandoned = !stored.is_stray_copy(wanted, &settings.operator_namespace)
+        && stored
+            .marked_network()
+            .and_then(|owner| stored_network(state, owner))
+            .is_some_and(|owner| target_namespace(owner) != Some(&wanted.namespace));
     // Older upstream operators wrote no annotation, and a dump lacks their field manager.
     let may_be_of_upstream = stored.is_unclaimed()
         && !has_managers(nad)
