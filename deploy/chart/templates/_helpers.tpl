@@ -133,6 +133,23 @@ imagePullSecrets:
 {{- include "sriov-operator.fullname" . | trunc 50 | trimSuffix "-" -}}-cleanup
 {{- end -}}
 
+{{/*
+The labels and annotations of the pod of a Job. They turn off the sidecars of Istio, Kuma, Linkerd
+and Consul, because a sidecar keeps the pod running, and Helm waits for its end.
+*/}}
+{{- define "sriov-operator.cleanupPodMetadata" -}}
+labels:
+  # The labels differ from those of the operator's pods, so that no Service selects this pod.
+  app.kubernetes.io/name: sriov-operator-cleanup
+  app.kubernetes.io/instance: {{ .Release.Name }}
+  sidecar.istio.io/inject: "false"
+  kuma.io/sidecar-injection: disabled
+annotations:
+  openshift.io/required-scc: restricted-v2
+  linkerd.io/inject: disabled
+  consul.hashicorp.com/connect-inject: "false"
+{{- end -}}
+
 {{/* The annotations of the objects that the cleanup needs. */}}
 {{- define "sriov-operator.cleanupHook" -}}
 helm.sh/hook: pre-delete

@@ -593,3 +593,25 @@ fn prometheus_may_discover_the_operator_without_the_metrics_exporter() -> Result
     ensure!(role["rules"] == expected, "{role}");
     Ok(())
 }
+
+#[test]
+fn the_pods_of_both_jobs_get_no_sidecar_of_a_mesh() -> Result<()> {
+    let objects = render(&everything())?;
+    ensure!(objects.of("Job").count() == 2);
+    for job in objects.of("Job") {
+        let pod = &job["spec"]["template"]["metadata"];
+        for (map, key, value) in [
+            ("labels", "sidecar.istio.io/inject", "false"),
+            ("labels", "kuma.io/sidecar-injection", "disabled"),
+            ("annotations", "linkerd.io/inject", "disabled"),
+            (
+                "annotations",
+                "consul.hashicorp.com/connect-inject",
+                "false",
+            ),
+        ] {
+            ensure!(pod[map][key] == value, "{key}: {pod}");
+        }
+    }
+    Ok(())
+}

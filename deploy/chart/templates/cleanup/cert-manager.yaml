@@ -40,11 +40,7 @@ spec:
   backoffLimit: 2
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: sriov-operator-cleanup
-        app.kubernetes.io/instance: {{ $.Release.Name }}
-      annotations:
-        openshift.io/required-scc: restricted-v2
+      {{- include "sriov-operator.cleanupPodMetadata" $ | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       restartPolicy: Never

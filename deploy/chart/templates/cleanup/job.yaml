@@ -16,12 +16,7 @@ spec:
   backoffLimit: 2
   template:
     metadata:
-      labels:
-        # The labels differ from those of the operator's pods, so that no Service selects this pod.
-        app.kubernetes.io/name: sriov-operator-cleanup
-        app.kubernetes.io/instance: {{ .Release.Name }}
-      annotations:
-        openshift.io/required-scc: restricted-v2
+      {{- include "sriov-operator.cleanupPodMetadata" . | nindent 6 }}
     spec:
       serviceAccountName: {{ include "sriov-operator.cleanupName" . }}
       restartPolicy: Never
