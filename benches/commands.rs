@@ -20,6 +20,8 @@ use crate::{
 
 const SMALL: usize = 500;
 const LARGE: usize = 5_000;
+const FEW_POOLS: usize = 5;
+const MANY_POOLS: usize = 500;
 /// The runs with the large input. The small one runs ten times as often, because the kernel counts
 /// in steps of 10 ms.
 const RUNS: usize = 2;
@@ -29,9 +31,8 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
     let directory = tempfile::tempdir()?;
     for hosts in [SMALL, LARGE] {
         let write = |name: &str, items: Vec<Value>| {
-            let list = json!({ "apiVersion": "v1", "kind": "List", "items": items });
             let path = directory.path().join(format!("{name}-{hosts}.json"));
-            fs::write(path, list.to_string())
+            write_list(&path, items)
         };
         write("policies", (0..hosts).map(world::policy_of_host).collect())?;
         let nodes = (0..hosts).flat_map(|number| [world::node(number, 1), world::state(number)]);
@@ -56,6 +57,46 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Measures the commands for a large cluster with few and with many pools. The files change each
+/// pool, and have a policy for all nodes.
+pub(crate) fn measure_pools(report: &mut Report) -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    let directory = directory.path();
+    for count in [FEW_POOLS, MANY_POOLS] {
+        let pools = |limit| (0..count).map(move |rack| world::pool_of_rack(rack, limit));
+        let nodes = (0..LARGE).flat_map(|number| {
+            let mut node = world::node(number, 1);
+            node["metadata"]["labels"]["rack"] = (number % count).to_string().into();
+            [node, world::state(number)]
+        });
+        let cluster = nodes.chain(pools(1)).chain([world::nic_ids()]);
+        write_list(&directory.join(format!("cluster-{count}.json")), cluster)?;
+        let policy = world::policy_for("all", &json!({}), "ens1f1");
+        write_list(
+            &directory.join(format!("files-{count}.json")),
+            pools(2).chain([policy]),
+        )?;
+    }
+    for name in ["check", "plan"] {
+        let time = |count: usize| {
+            let line = format!("{name} --cluster-state cluster-{count}.json -f files-{count}.json");
+            processor_time(directory, &line, RUNS)
+        };
+        report.figure(
+            format!("{name}, {MANY_POOLS} pools compared to {FEW_POOLS}"),
+            time(MANY_POOLS)? / time(FEW_POOLS)?,
+            "times",
+            Limit::AtMost(2.0),
+        );
+    }
+    Ok(())
+}
+
+fn write_list(path: &Path, items: impl IntoIterator<Item = Value>) -> Result<()> {
+    let list = json!({ "apiVersion": "v1", "kind": "List", "items": Value::from_iter(items) });
+    Ok(fs::write(path, list.to_string())?)
 }
 
 /// Measures a command that reads the cluster. Returns its CPU time in milliseconds.

@@ -123,6 +123,7 @@ fn bench(part: &Part) -> Result<bool> {
         instructions::measure(&mut report)?;
         report.section("Commands");
         commands::measure(&mut report)?;
+        commands::measure_pools(&mut report)?;
     }
     // A child process ends with the thread that started it, so that one thread starts all of them.
     let runtime = tokio::runtime::Builder::new_current_thread()

@@ -62,6 +62,21 @@ pub(crate) fn node(number: usize, of: usize) -> Value {
     })
 }
 
+/// Returns a pool with one canary for the nodes of a rack.
+pub(crate) fn pool_of_rack(rack: usize, max_unavailable: usize) -> Value {
+    let labels = json!({ "kubernetes.io/os": "linux", "rack": rack.to_string() });
+    json!({
+        "apiVersion": "sriovnetwork.openshift.io/v1",
+        "kind": "SriovNetworkPoolConfig",
+        "metadata": {
+            "name": format!("rack-{rack}"),
+            "namespace": NAMESPACE,
+            "annotations": { "sriovnetwork.openshift.io/rollout-canary-nodes": "1" },
+        },
+        "spec": { "maxUnavailable": max_unavailable, "nodeSelector": { "matchLabels": labels } },
+    })
+}
+
 /// Returns the node state of a node.
 pub(crate) fn state(number: usize) -> Value {
     let interfaces: Vec<Value> = (0..4)
