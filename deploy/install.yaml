@@ -6,11 +6,11 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   podSelector:
@@ -38,11 +38,11 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   maxUnavailable: 1
@@ -58,21 +58,21 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: sriov-network-config-daemon
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
@@ -82,10 +82,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: supported-nic-ids
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 data:
   Intel_i40e_158a: "8086 158a 154c"
@@ -145,7 +145,7 @@ metadata:
   name: sriov-operator-webhook
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
@@ -163,7 +163,7 @@ metadata:
   name: sriov-operator-injector
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [k8s.cni.cncf.io]
@@ -191,7 +191,7 @@ metadata:
   name: sriov-network-config-daemon
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # The provider of its node, and the annotation that requests a drain.
@@ -204,10 +204,10 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: sriov-network-operator
+  name: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # Nodes: policies and pools select them by label. The operator labels a node for the device plugin, and cordons it for a drain.
@@ -353,7 +353,7 @@ metadata:
   name: sriov-operator-reader
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
@@ -420,7 +420,7 @@ metadata:
   name: sriov-network-config-daemon
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -428,26 +428,26 @@ roleRef:
   name: sriov-network-config-daemon
 subjects:
   - kind: ServiceAccount
-    name: sriov-network-config-daemon
-    namespace: sriov-network-operator
+    name: "sriov-network-config-daemon"
+    namespace: "sriov-network-operator"
 ---
 # Source: sriov-operator/templates/operator/clusterrole.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: sriov-network-operator
+  name: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: sriov-network-operator
+  name: "sriov-network-operator"
 subjects:
   - kind: ServiceAccount
-    name: sriov-network-operator
-    namespace: sriov-network-operator
+    name: "sriov-network-operator"
+    namespace: "sriov-network-operator"
 ---
 # Source: sriov-operator/templates/components/roles.yaml
 # The roles of the components that the operator deploys. The operator binds them, and has no right to change a role. Their names
@@ -456,10 +456,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-device-plugin
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # The init container annotates its own pod, and waits until the config daemon removes the annotation.
@@ -473,10 +473,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-prometheus
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [""]
@@ -491,10 +491,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-webhook
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
@@ -503,7 +503,7 @@ rules:
   # Its serving certificate and the list of supported NICs, and no other Secret or ConfigMap.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [operator-webhook-cert]
+    resourceNames: ["operator-webhook-cert"]
     verbs: [list, watch]
   - apiGroups: [""]
     resources: [configmaps]
@@ -518,10 +518,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-injector
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # The log level.
@@ -531,7 +531,7 @@ rules:
   # Its serving certificate and nri-control-switches, and no other Secret or ConfigMap.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [network-resources-injector-cert]
+    resourceNames: ["network-resources-injector-cert"]
     verbs: [list, watch]
   - apiGroups: [""]
     resources: [configmaps]
@@ -546,10 +546,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-network-config-daemon
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # The daemon restarts the device plugin of its node, and removes the annotation that keeps it waiting.
@@ -579,11 +579,11 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 rules:
   # The config: its finalizer (patch), its status, and owner references that block its deletion, which some clusters allow only
@@ -867,7 +867,7 @@ rules:
   # or deletes them.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [sriov-operator-ca, operator-webhook-cert, network-resources-injector-cert, metrics-exporter-cert]
+    resourceNames: [sriov-operator-ca, "operator-webhook-cert", "network-resources-injector-cert", "metrics-exporter-cert"]
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -882,10 +882,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: sriov-network-config-daemon
-  namespace: sriov-network-operator
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -893,37 +893,37 @@ roleRef:
   name: sriov-network-config-daemon
 subjects:
   - kind: ServiceAccount
-    name: sriov-network-config-daemon
-    namespace: sriov-network-operator
+    name: "sriov-network-config-daemon"
+    namespace: "sriov-network-operator"
 ---
 # Source: sriov-operator/templates/operator/role.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: sriov-network-operator
+  name: "sriov-network-operator"
 subjects:
   - kind: ServiceAccount
-    name: sriov-network-operator
-    namespace: sriov-network-operator
+    name: "sriov-network-operator"
+    namespace: "sriov-network-operator"
 ---
 # Source: sriov-operator/templates/operator/deployment.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: sriov-network-operator
-  namespace: sriov-network-operator
+  name: "sriov-network-operator"
+  namespace: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   replicas: 2
@@ -944,12 +944,12 @@ spec:
         name: sriov-network-operator
         # The Services of the webhooks select this label.
         app.kubernetes.io/name: sriov-operator
-        app.kubernetes.io/instance: sriov-network-operator
+        app.kubernetes.io/instance: "sriov-network-operator"
       annotations:
         kubectl.kubernetes.io/default-container: operator
         openshift.io/required-scc: restricted-v2
     spec:
-      serviceAccountName: sriov-network-operator
+      serviceAccountName: "sriov-network-operator"
       priorityClassName: "system-node-critical"
       securityContext:
         # The image sets the user, and OpenShift replaces it by one from the range of the namespace.
@@ -989,63 +989,63 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
-            - name: ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME
+            - name: "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME"
               value: "network-resources-injector-cert"
-            - name: ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME
+            - name: "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME"
               value: "operator-webhook-cert"
-            - name: ADMISSION_SERVING
+            - name: "ADMISSION_SERVING"
               value: "in-process"
-            - name: CLUSTER_TYPE
+            - name: "CLUSTER_TYPE"
               value: "kubernetes"
-            - name: HEALTH_PROBE_BIND_ADDRESS
+            - name: "HEALTH_PROBE_BIND_ADDRESS"
               value: ":8081"
-            - name: INJECTOR_WEBHOOK_NETWORK_POLICY_PORT
+            - name: "INJECTOR_WEBHOOK_NETWORK_POLICY_PORT"
               value: "6443"
-            - name: METRICS_BIND_ADDRESS
+            - name: "METRICS_BIND_ADDRESS"
               value: ":8080"
-            - name: METRICS_EXPORTER_IMAGE
+            - name: "METRICS_EXPORTER_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/sriov-network-metrics-exporter:v1.2.0"
-            - name: METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE
+            - name: "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE"
               value: "quay.io/brancz/kube-rbac-proxy:v0.21.2"
-            - name: METRICS_EXPORTER_PORT
+            - name: "METRICS_EXPORTER_PORT"
               value: "9110"
-            - name: METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED
+            - name: "METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED"
               value: "false"
-            - name: METRICS_EXPORTER_SECRET_NAME
+            - name: "METRICS_EXPORTER_SECRET_NAME"
               value: "metrics-exporter-cert"
-            - name: NAMESPACE
+            - name: "NAMESPACE"
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: OPERATOR_WEBHOOK_NETWORK_POLICY_PORT
+            - name: "OPERATOR_WEBHOOK_NETWORK_POLICY_PORT"
               value: "6443"
-            - name: OVS_CNI_IMAGE
+            - name: "OVS_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0@sha256:435f374b434b3bc70a5cfaba0011fdcf5f433d96b98b06d29306cbd8db3a8c21"
-            - name: POD_NAME
+            - name: "POD_NAME"
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            - name: RDMA_CNI_IMAGE
+            - name: "RDMA_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0"
-            - name: RELEASEVERSION
+            - name: "RELEASEVERSION"
               value: "0.5.0"
-            - name: RESOURCE_PREFIX
+            - name: "RESOURCE_PREFIX"
               value: "openshift.io"
-            - name: SRIOV_CNI_BIN_PATH
+            - name: "SRIOV_CNI_BIN_PATH"
               value: "/opt/cni/bin"
-            - name: SRIOV_CNI_IMAGE
+            - name: "SRIOV_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/sriov-cni:v2.10.0@sha256:0f225c399f080445c70ff6ca5c8439c607f515688a24c7a65b733cf758e76376"
-            - name: SRIOV_DEVICE_PLUGIN_IMAGE
+            - name: "SRIOV_DEVICE_PLUGIN_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/sriov-network-device-plugin:v3.11.0@sha256:7c5901727d4500f103f038c178b41dc6450afa6f324306c1973495c9a7c4f5a5"
-            - name: SRIOV_INFINIBAND_CNI_IMAGE
+            - name: "SRIOV_INFINIBAND_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/ib-sriov-cni:v1.3.0"
-            - name: SRIOV_NETWORK_CONFIG_DAEMON_IMAGE
+            - name: "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:249e20012faf17b4f38057f29608bde2b21c5c9a"
-            - name: STALE_NODE_STATE_CLEANUP_DELAY_MINUTES
+            - name: "STALE_NODE_STATE_CLEANUP_DELAY_MINUTES"
               value: "30"
-            - name: USE_EXTERNAL_DRAINER
+            - name: "USE_EXTERNAL_DRAINER"
               value: "false"
-            - name: WEBHOOK_BIND_ADDRESS
+            - name: "WEBHOOK_BIND_ADDRESS"
               value: ":6443"
           ports:
             - name: webhook
@@ -1088,16 +1088,16 @@ spec:
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
-  name: sriov-network-operator
+  name: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
   priorityLevelConfiguration:
-    name: sriov-network-operator
+    name: "sriov-network-operator"
   distinguisherMethod:
     type: ByUser
   rules:
@@ -1105,12 +1105,12 @@ spec:
     - subjects:
         - kind: ServiceAccount
           serviceAccount:
-            namespace: sriov-network-operator
-            name: sriov-network-operator
+            namespace: "sriov-network-operator"
+            name: "sriov-network-operator"
         - kind: ServiceAccount
           serviceAccount:
-            namespace: sriov-network-operator
-            name: sriov-network-operator-cleanup
+            namespace: "sriov-network-operator"
+            name: "sriov-network-operator-cleanup"
       resourceRules:
         - apiGroups: ["*"]
           resources: ["*"]
@@ -1129,7 +1129,7 @@ metadata:
   name: sriov-network-operator-lease
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   matchingPrecedence: 990
@@ -1141,8 +1141,8 @@ spec:
     - subjects:
         - kind: ServiceAccount
           serviceAccount:
-            namespace: sriov-network-operator
-            name: sriov-network-operator
+            namespace: "sriov-network-operator"
+            name: "sriov-network-operator"
       resourceRules:
         - apiGroups: [coordination.k8s.io]
           resources: [leases]
@@ -1155,10 +1155,10 @@ spec:
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
-  name: sriov-network-operator
+  name: "sriov-network-operator"
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   type: Limited
@@ -1182,7 +1182,7 @@ metadata:
   name: config-daemon.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1194,7 +1194,7 @@ spec:
     # Nodes have no namespace, so the selector does not apply to them.
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: sriov-network-operator
+        kubernetes.io/metadata.name: "sriov-network-operator"
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -1262,14 +1262,14 @@ metadata:
   name: supported-nics.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: sriov-network-operator
+        kubernetes.io/metadata.name: "sriov-network-operator"
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -1300,7 +1300,7 @@ metadata:
   name: networks.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1399,7 +1399,7 @@ metadata:
   name: webhooks.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
@@ -1448,7 +1448,7 @@ metadata:
   name: bindings.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
@@ -1478,7 +1478,7 @@ metadata:
   name: mirror-pods.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1489,7 +1489,7 @@ spec:
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: sriov-network-operator
+        kubernetes.io/metadata.name: "sriov-network-operator"
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -1514,7 +1514,7 @@ metadata:
   name: pod-status.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1525,7 +1525,7 @@ spec:
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: sriov-network-operator
+        kubernetes.io/metadata.name: "sriov-network-operator"
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -1569,7 +1569,7 @@ metadata:
   name: new-objects.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1605,7 +1605,7 @@ metadata:
   name: service-ports.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   failurePolicy: Fail
@@ -1648,7 +1648,7 @@ metadata:
   name: config-daemon.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1665,7 +1665,7 @@ metadata:
   name: supported-nics.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
@@ -1678,7 +1678,7 @@ metadata:
   name: networks.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1695,7 +1695,7 @@ metadata:
   name: webhooks.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
@@ -1708,7 +1708,7 @@ metadata:
   name: bindings.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: bindings.sriovnetwork.openshift.io
@@ -1721,7 +1721,7 @@ metadata:
   name: mirror-pods.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1738,7 +1738,7 @@ metadata:
   name: pod-status.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1755,7 +1755,7 @@ metadata:
   name: new-objects.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
@@ -1772,7 +1772,7 @@ metadata:
   name: service-ports.sriovnetwork.openshift.io
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
 spec:
   policyName: service-ports.sriovnetwork.openshift.io

@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: Namespace
 metadata:
-  name: sriov-network-operator
+  name: "sriov-network-operator"
   annotations:
     # The deletion of the namespace would delete all policies and node states.
     helm.sh/resource-policy: keep
@@ -13,7 +13,7 @@ metadata:
     openshift.io/node-selector: ""
   labels:
     app.kubernetes.io/name: sriov-operator
-    app.kubernetes.io/instance: sriov-network-operator
+    app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.5.0"
     # The pods of the config daemon and the device plugin are privileged, because they configure the node. Those of the operator are not.
     pod-security.kubernetes.io/enforce: privileged

@@ -81,7 +81,7 @@ METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES: {{ .deployRules | quote }}
 {{ .certificate.caCrt | quote }}
 {{- else -}}
 secretKeyRef:
-  name: {{ .secret }}
+  name: {{ .secret | quote }}
   key: ca.crt
 {{- end -}}
 {{- end -}}

@@ -15,7 +15,7 @@ can be upgraded in place. */}}
 {{/* The labels of all objects. The label app.kubernetes.io/managed-by is missing, because it marks the objects that the operator changes. */}}
 {{- define "sriov-operator.labels" -}}
 app.kubernetes.io/name: sriov-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{- end -}}
 
@@ -92,8 +92,8 @@ stays open until the next upgrade, because the old pods answer on it while an up
 {{/* A subject of bindings: a ServiceAccount of the release's namespace. Takes a dict of name and root. */}}
 {{- define "sriov-operator.subject" -}}
 - kind: ServiceAccount
-  name: {{ .name }}
-  namespace: {{ .root.Release.Namespace }}
+  name: {{ .name | quote }}
+  namespace: {{ .root.Release.Namespace | quote }}
 {{- end -}}
 
 {{/* The settings that the Pod Security level "restricted" requires of a container. */}}
@@ -124,7 +124,7 @@ seccompProfile:
 {{- with .Values.imagePullSecrets -}}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ . }}
+  - name: {{ . | quote }}
   {{- end }}
 {{- end }}
 {{- end -}}
@@ -141,7 +141,7 @@ and Consul, because a sidecar keeps the pod running, and Helm waits for its end.
 labels:
   # The labels differ from those of the operator's pods, so that no Service selects this pod.
   app.kubernetes.io/name: sriov-operator-cleanup
-  app.kubernetes.io/instance: {{ .Release.Name }}
+  app.kubernetes.io/instance: {{ .Release.Name | quote }}
   sidecar.istio.io/inject: "false"
   kuma.io/sidecar-injection: disabled
 annotations:
@@ -168,8 +168,8 @@ It is a hook, because Helm deletes the policy of the replicas before the last Jo
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .name }}
-  namespace: {{ .root.Release.Namespace }}
+  name: {{ .name | quote }}
+  namespace: {{ .root.Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" .root | nindent 4 }}
   annotations:

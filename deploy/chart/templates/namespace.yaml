@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: Namespace
 metadata:
-  name: {{ .Release.Namespace }}
+  name: {{ .Release.Namespace | quote }}
   annotations:
     # The deletion of the namespace would delete all policies and node states.
     {{- include "sriov-operator.keptAnnotations" . | nindent 4 }}

@@ -5,6 +5,7 @@ mod documents;
 mod footprint;
 mod hardened;
 mod matrix;
+mod names;
 mod object_rights;
 mod objects;
 mod ports;

@@ -6,7 +6,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: sriov-operator-selfsigned
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
@@ -16,7 +16,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: sriov-operator-cert-manager-ca
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
@@ -39,7 +39,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: sriov-operator-cert-manager
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
@@ -51,12 +51,12 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   # The annotations of the webhook configurations name this Certificate for the CA injector.
-  name: {{ $secret }}
-  namespace: {{ $.Release.Namespace }}
+  name: {{ $secret | quote }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" $ | nindent 4 }}
 spec:
-  secretName: {{ $secret }}
+  secretName: {{ $secret | quote }}
   dnsNames:
     - {{ $service }}.{{ $.Release.Namespace }}.svc
     - {{ $service }}.{{ $.Release.Namespace }}.svc.cluster.local

@@ -8,8 +8,8 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ index $certificates.secretNames $name }}
-  namespace: {{ $.Release.Namespace }}
+  name: {{ index $certificates.secretNames $name | quote }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" $ | nindent 4 }}
 # The type is that of the upstream chart, because the type of a Secret cannot change.

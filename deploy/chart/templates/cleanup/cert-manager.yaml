@@ -10,8 +10,8 @@
 apiVersion: {{ get (dict "ServiceAccount" "v1" "Job" "batch/v1") $kind | default "rbac.authorization.k8s.io/v1" }}
 kind: {{ $kind }}
 metadata:
-  name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" $ | nindent 4 }}
   annotations:
@@ -32,7 +32,7 @@ rules:
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: {{ $name }}
+  name: {{ $name | quote }}
 subjects:
   {{- include "sriov-operator.subject" (dict "root" $ "name" $name) | nindent 2 }}
 {{- else }}
@@ -42,7 +42,7 @@ spec:
     metadata:
       {{- include "sriov-operator.cleanupPodMetadata" $ | nindent 6 }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ $name | quote }}
       restartPolicy: Never
       securityContext:
         {{- include "sriov-operator.podSecurity" $ | nindent 8 }}

@@ -5,7 +5,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ include "sriov-operator.fullname" . | trunc 46 | trimSuffix "-" }}-pre-delete-hook
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
   annotations:
@@ -18,7 +18,7 @@ spec:
     metadata:
       {{- include "sriov-operator.cleanupPodMetadata" . | nindent 6 }}
     spec:
-      serviceAccountName: {{ include "sriov-operator.cleanupName" . }}
+      serviceAccountName: {{ include "sriov-operator.cleanupName" . | quote }}
       restartPolicy: Never
       securityContext:
         {{- include "sriov-operator.podSecurity" . | nindent 8 }}

@@ -6,8 +6,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
   annotations:
@@ -19,8 +19,8 @@ metadata:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
   annotations:
@@ -39,7 +39,7 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
   annotations:
@@ -57,17 +57,17 @@ kind: {{ $kind }}Binding
 metadata:
   name: {{ $name }}{{ if ne $role $name }}-as-operator{{ end }}
   {{- if eq $kind "Role" }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   {{- end }}
   labels:
     app.kubernetes.io/name: sriov-operator-cleanup
-    app.kubernetes.io/instance: {{ $.Release.Name }}
+    app.kubernetes.io/instance: {{ $.Release.Name | quote }}
   annotations:
     {{- include "sriov-operator.cleanupHook" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ $kind }}
-  name: {{ $role }}
+  name: {{ $role | quote }}
 subjects:
   {{- include "sriov-operator.subject" (dict "root" $ "name" $name) | nindent 2 }}
 {{- end }}

@@ -7,7 +7,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-device-plugin
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -22,7 +22,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-metrics-exporter
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -34,7 +34,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-prometheus
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -65,7 +65,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-webhook
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -75,7 +75,7 @@ rules:
   # Its serving certificate and the list of supported NICs, and no other Secret or ConfigMap.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [{{ $secrets.operator }}]
+    resourceNames: [{{ $secrets.operator | quote }}]
     verbs: [list, watch]
   - apiGroups: [""]
     resources: [configmaps]
@@ -113,7 +113,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: sriov-operator-injector
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -124,7 +124,7 @@ rules:
   # Its serving certificate and nri-control-switches, and no other Secret or ConfigMap.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [{{ $secrets.injector }}]
+    resourceNames: [{{ $secrets.injector | quote }}]
     verbs: [list, watch]
   - apiGroups: [""]
     resources: [configmaps]

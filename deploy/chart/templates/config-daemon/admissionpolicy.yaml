@@ -12,7 +12,7 @@ spec:
     # Nodes have no namespace, so the selector does not apply to them.
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+        kubernetes.io/metadata.name: {{ .Release.Namespace | quote }}
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -93,7 +93,7 @@ spec:
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+        kubernetes.io/metadata.name: {{ .Release.Namespace | quote }}
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]

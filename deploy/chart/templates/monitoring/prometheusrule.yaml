@@ -5,8 +5,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
     {{- with .Values.monitoring.prometheusRule.labels }}

@@ -107,7 +107,7 @@ spec:
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+        kubernetes.io/metadata.name: {{ .Release.Namespace | quote }}
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]
@@ -144,7 +144,7 @@ spec:
   matchConstraints:
     namespaceSelector:
       matchLabels:
-        kubernetes.io/metadata.name: {{ .Release.Namespace }}
+        kubernetes.io/metadata.name: {{ .Release.Namespace | quote }}
     resourceRules:
       - apiGroups: [""]
         apiVersions: ["*"]

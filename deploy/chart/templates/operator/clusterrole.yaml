@@ -3,7 +3,7 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -92,12 +92,12 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ include "sriov-operator.fullname" . }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
 subjects:
   {{- include "sriov-operator.subject" (dict "root" . "name" (include "sriov-operator.fullname" .)) | nindent 2 }}

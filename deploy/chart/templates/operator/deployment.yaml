@@ -3,8 +3,8 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
   {{- /* Users of a subchart, of "helm template" or of GitOps do not see NOTES.txt. */}}
@@ -36,7 +36,7 @@ spec:
         name: sriov-network-operator
         # The Services of the webhooks select this label.
         app.kubernetes.io/name: sriov-operator
-        app.kubernetes.io/instance: {{ .Release.Name }}
+        app.kubernetes.io/instance: {{ .Release.Name | quote }}
       annotations:
         kubectl.kubernetes.io/default-container: operator
         openshift.io/required-scc: {{ ternary "hostnetwork-v2" "restricted-v2" .Values.operator.hostNetwork }}
@@ -47,7 +47,7 @@ spec:
         {{- end }}
         {{- end }}
     spec:
-      serviceAccountName: {{ include "sriov-operator.fullname" . }}
+      serviceAccountName: {{ include "sriov-operator.fullname" . | quote }}
       priorityClassName: {{ .Values.operator.priorityClassName | quote }}
       {{- if .Values.operator.hostNetwork }}
       hostNetwork: true
@@ -77,7 +77,7 @@ spec:
             {{- range $name, $value := $environment }}
             {{- /* The API server drops an empty value, and `kubectl diff` would show that each time. */}}
             {{- if $value }}
-            - name: {{ $name }}
+            - name: {{ $name | quote }}
               {{- if kindIs "map" $value }}
               valueFrom:
                 {{- toYaml $value | nindent 16 }}

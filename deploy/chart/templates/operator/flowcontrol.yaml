@@ -10,7 +10,7 @@
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
@@ -29,14 +29,14 @@ spec:
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
   priorityLevelConfiguration:
-    name: {{ $name }}
+    name: {{ $name | quote }}
   distinguisherMethod:
     type: ByUser
   rules:
@@ -45,8 +45,8 @@ spec:
         {{- range $accounts }}
         - kind: ServiceAccount
           serviceAccount:
-            namespace: {{ $.Release.Namespace }}
-            name: {{ . }}
+            namespace: {{ $.Release.Namespace | quote }}
+            name: {{ . | quote }}
         {{- end }}
       resourceRules:
         - apiGroups: ["*"]
@@ -75,8 +75,8 @@ spec:
     - subjects:
         - kind: ServiceAccount
           serviceAccount:
-            namespace: {{ .Release.Namespace }}
-            name: {{ $name }}
+            namespace: {{ .Release.Namespace | quote }}
+            name: {{ $name | quote }}
       resourceRules:
         - apiGroups: [coordination.k8s.io]
           resources: [leases]

@@ -4,8 +4,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:

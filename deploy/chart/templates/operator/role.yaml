@@ -4,8 +4,8 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 rules:
@@ -99,7 +99,7 @@ rules:
   # or deletes them.
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [sriov-operator-ca, {{ $secrets.operator }}, {{ $secrets.injector }}, {{ .Values.operator.metricsExporter.certificates.secretName }}]
+    resourceNames: [sriov-operator-ca, {{ $secrets.operator | quote }}, {{ $secrets.injector | quote }}, {{ .Values.operator.metricsExporter.certificates.secretName | quote }}]
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -119,13 +119,13 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: {{ include "sriov-operator.fullname" . }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
 subjects:
   {{- include "sriov-operator.subject" (dict "root" . "name" (include "sriov-operator.fullname" .)) | nindent 2 }}

@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "sriov-operator.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "sriov-operator.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 {{- with include "sriov-operator.pullSecrets" . }}
