@@ -283,5 +283,17 @@ async fn a_warning_names_the_namespace_that_kubectl_would_use() -> Result<()> {
             );
         }
     }
+
+    // A workload gets the namespace of the context.
+    let deployment = json!({
+        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "app"},
+        "spec": {"template": world::pod("app", "typo")},
+    });
+    desk.write(deployment.to_string())?;
+    for command in ["check", "plan", "diff"] {
+        let Outcome { out, err, .. } = desk.run(&[command], &[]).await?;
+        let said = out + &err;
+        ensure!(said.contains("kube-public/typo"), "{command}: {said}");
+    }
     Ok(())
 }

@@ -12,13 +12,13 @@ use crate::{
         client::ConnectedCluster,
         cluster_state::ClusterState,
         input::Document,
-        kubectl_apply::warn_about_namespace,
+        kubectl_apply::use_context,
         live, operator_settings,
         pod_networks::networks_of,
         readable::{ReadError, UnreadableCause},
         reader::FactReader,
         source::{SourceArgs, kinds},
-        workload::Workload,
+        workload::set_namespace,
     },
     k8s::{apply::Kind, collection::Collection},
     rules::validate::ResourceKind,
@@ -27,14 +27,6 @@ use crate::{
 const ASSUMED_INJECTOR: &str = "assuming that the injector is on and has its default settings, \
      because you have no permission to read the whole installation";
 
-/// The kinds that the injector reads in the namespace of a pod.
-const WORKLOAD_KINDS: [&str; 4] = [
-    "Pod",
-    "NetworkAttachmentDefinition",
-    "ResourceClaim",
-    "ResourceClaimTemplate",
-];
-
 /// Reads the objects that the documents depend on. Gives pods the namespace that kubectl would
 /// choose.
 pub(super) async fn read_cluster(
@@ -42,7 +34,7 @@ pub(super) async fn read_cluster(
     documents: &mut [Document],
 ) -> Result<ClusterState> {
     let cluster = source.cluster.connect_to_installation().await?;
-    warn_about_namespace(&cluster, documents);
+    let without_namespace = use_context(&cluster, documents);
     let whole = live::read(
         &cluster,
         &source.given_settings(),
@@ -51,12 +43,10 @@ pub(super) async fn read_cluster(
     )
     .await;
     let mut state = match whole {
-        Ok(state) => {
-            set_default_namespace(documents, cluster.client.default_namespace());
-            state
-        }
+        Ok(state) => state,
         Err(error) if is_forbidden(&error) && !has_custom_resource(documents) => {
-            let mut state = read_as_tenant(source, cluster.clone(), documents).await?;
+            let mut state =
+                read_as_tenant(source, cluster.clone(), documents, &without_namespace).await?;
             state.ignored.push(ASSUMED_INJECTOR.to_owned());
             state
         }
@@ -84,14 +74,15 @@ async fn read_as_tenant(
     source: &SourceArgs,
     mut cluster: ConnectedCluster,
     documents: &mut [Document],
+    without_namespace: &[usize],
 ) -> Result<ClusterState> {
     // A tenant cannot see the operator, so the flag names the namespace of the pods, as with
     // kubectl.
     if let Some(namespace) = source.cluster.namespace_flag() {
-        set_default_namespace(documents, namespace);
+        for index in without_namespace {
+            set_namespace(&mut documents[*index].object, namespace);
+        }
         cluster = source.cluster.connect_to(None).await?;
-    } else {
-        set_default_namespace(documents, cluster.client.default_namespace());
     }
     let settings = operator_settings::read(&cluster, &source.given_settings()).await?;
     let multus_namespace = &settings.admission.injector.multus_namespace;
@@ -110,20 +101,4 @@ async fn read_as_tenant(
     }
     live::read_workload_networks(&cluster, documents, &mut state).await;
     Ok(state)
-}
-
-/// Gives this namespace to the pods, the workloads and their objects, if they have none.
-fn set_default_namespace(documents: &mut [Document], namespace: &str) {
-    for Document { object, .. } in documents {
-        let is_workload = WORKLOAD_KINDS.iter().any(|kind| object["kind"] == *kind)
-            || Workload::of(object).is_some();
-        if is_workload
-            && let Some(Value::Object(metadata)) = object.get_mut("metadata")
-            && metadata
-                .get("namespace")
-                .is_none_or(|it| it.is_null() || it == "")
-        {
-            metadata.insert("namespace".to_owned(), namespace.into());
-        }
-    }
 }

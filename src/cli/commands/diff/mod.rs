@@ -35,7 +35,7 @@ use crate::{
             deletions::DeletionArgs,
             directory::DirectoryArgs,
             input::Document,
-            kubectl_apply::{ApplyArgs, warn_about_namespace},
+            kubectl_apply::{ApplyArgs, use_context},
             operator_settings,
         },
     },
@@ -126,9 +126,9 @@ impl DiffCommand {
         Ok(report.changes.is_empty() && report.losses.is_empty())
     }
 
-    async fn report(&self, documents: Vec<Document>) -> Result<DiffReport> {
+    async fn report(&self, mut documents: Vec<Document>) -> Result<DiffReport> {
         let connected = self.cluster.connect().await?;
-        warn_about_namespace(&connected, &documents);
+        use_context(&connected, &mut documents);
         let (settings, added) =
             operator_settings::resolve_with_added(&connected, &self.settings, &documents).await?;
         let cluster = Box::pin(DiffCluster::read(

@@ -33,7 +33,7 @@ use crate::{
             deletions::{DeletionArgs, prune},
             directory::DirectoryArgs,
             input::Document,
-            kubectl_apply::{ApplyArgs, warn_about_namespace},
+            kubectl_apply::{ApplyArgs, use_context},
             live,
             part::Part,
             platform::read_platform,
@@ -100,7 +100,7 @@ impl PlanCommand {
     /// Runs the command, and prints the error if the command fails.
     pub(crate) fn run(&self) -> ExitCode {
         let (error, code) = match self.read_files() {
-            Ok((documents, dump)) => match self.print_plan(&documents, dump) {
+            Ok((mut documents, dump)) => match self.print_plan(&mut documents, dump) {
                 Ok(()) => return ExitCode::SUCCESS,
                 Err(error) => (error, ExitCode::FAILURE),
             },
@@ -124,7 +124,7 @@ impl PlanCommand {
         Ok((documents, dump))
     }
 
-    fn print_plan(&self, documents: &[Document], dump: Option<ClusterState>) -> Result<()> {
+    fn print_plan(&self, documents: &mut [Document], dump: Option<ClusterState>) -> Result<()> {
         let report = match dump {
             Some(state) => self.plan(state, documents)?,
             None => process::runtime()?.block_on(self.live_report(documents))?,
@@ -132,9 +132,9 @@ impl PlanCommand {
         self.report.print(&report).map(drop)
     }
 
-    async fn live_report(&self, documents: &[Document]) -> Result<PlanReport> {
+    async fn live_report(&self, documents: &mut [Document]) -> Result<PlanReport> {
         let cluster = self.source.cluster.connect_to_installation().await?;
-        warn_about_namespace(&cluster, documents);
+        use_context(&cluster, documents);
         Box::pin(self.report_for(&cluster, documents)).await
     }
 

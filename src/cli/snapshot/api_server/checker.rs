@@ -21,7 +21,10 @@ use super::{
 use crate::{
     api,
     base::field_error::FieldError,
-    cli::{output::print_warning, snapshot::input::Document},
+    cli::{
+        output::print_warning,
+        snapshot::{input::Document, workload},
+    },
     rules::{
         model::{ClusterView, drainer::Drainer},
         network::NetworkSettings,
@@ -241,17 +244,13 @@ impl Checker {
     /// the operator.
     fn with_namespace(&self, object: &Value) -> Value {
         let namespace = if object["kind"] == "Pod" {
-            "default"
+            workload::namespace_of(object)
         } else {
             &self.rules.namespace
         };
         let mut object = object.clone();
-        if let Some(Value::Object(metadata)) = object.get_mut("metadata")
-            && metadata
-                .get("namespace")
-                .is_none_or(|it| it.is_null() || it == "")
-        {
-            metadata.insert("namespace".to_owned(), namespace.into());
+        if workload::lacks_namespace(&object) {
+            workload::set_namespace(&mut object, namespace);
         }
         object
     }

@@ -10,7 +10,7 @@ use crate::{
     base::{field_error::FieldError, text::quote},
     cli::{
         output::print_warning,
-        snapshot::{client::ConnectedCluster, input::Document},
+        snapshot::{client::ConnectedCluster, input::Document, workload::set_default_namespace},
     },
     rules::validate::ResourceKind,
 };
@@ -127,8 +127,15 @@ fn remove_dropped(stored: &mut Value, last: &Value, file: &mut Value) {
     }
 }
 
+/// Gives pods and workloads the namespace of the context, as kubectl does. Returns the indexes of
+/// the documents that had none.
+pub(crate) fn use_context(cluster: &ConnectedCluster, documents: &mut [Document]) -> Vec<usize> {
+    warn_about_namespace(cluster, documents);
+    set_default_namespace(documents, cluster.client.default_namespace())
+}
+
 /// Warns if kubectl would put a custom resource into another namespace than the commands assume.
-pub(crate) fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Document]) {
+fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Document]) {
     let of_context = cluster.client.default_namespace();
     let without_namespace = documents.iter().find(|Document { object, .. }| {
         object["kind"]

@@ -1,10 +1,19 @@
-//! Checks the pod template of a workload with the rules for pods. The API server admits a workload
+//! Checks the pod templates of a workload with the rules for pods. The API server admits a workload
 //! whose pods it denies, so each finding is a warning.
 
-use super::{checked_object::CheckedObject, cluster_state::ClusterState, pod_check::check_pod};
+use std::collections::HashSet;
+
+use serde_json::Value;
+
+use super::{
+    checked_object::CheckedObject, cluster_state::ClusterState, pod_check::check_pod, schema::child,
+};
 use crate::{
     base::field_error::entry_path,
-    cli::snapshot::{input::Document, workload::Workload},
+    cli::snapshot::{
+        input::Document,
+        workload::{PodTemplate, namespace_of},
+    },
     rules::inject::{DEFAULT_NETWORK, NETWORKS, RESOURCES_CONTAINER},
 };
 
@@ -13,52 +22,84 @@ const POD_ANNOTATIONS: [&str; 3] = [NETWORKS, DEFAULT_NETWORK, RESOURCES_CONTAIN
 
 /// Returns `None` for a document that is no workload, or that has nothing to do with networks.
 pub(super) fn check_workload(state: &ClusterState, document: &Document) -> Option<CheckedObject> {
-    let workload = Workload::of(&document.object)?;
-    let text = |path: &str| workload.field(path).as_str().filter(|it| !it.is_empty());
+    let object = &document.object;
+    let templates = PodTemplate::all(object);
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let mut checked = CheckedObject {
         source: document.source.clone(),
-        kind: text("kind").unwrap_or_default().to_owned(),
-        namespace: text("metadata.namespace").unwrap_or("default").to_owned(),
-        name: text("metadata.name").unwrap_or_default().to_owned(),
+        kind: text(&object["kind"]),
+        namespace: namespace_of(object).to_owned(),
+        name: text(&object["metadata"]["name"]),
         allowed: true,
         ..CheckedObject::default()
     };
-    let mut pod = workload.pod();
-    pod["metadata"]["namespace"] = checked.namespace.as_str().into();
-    check_pod(state, &pod, &mut checked);
-    for mut error in std::mem::take(&mut checked.errors) {
-        error.field = format!("{}.{}", workload.path, error.field);
-        error.line = document.line(&error.field);
-        checked
-            .warnings
-            .push(format!("its pods would be denied: {error}"));
+    let mut has_network = false;
+    for template in &templates {
+        let pod = template.pod();
+        has_network |= [NETWORKS, DEFAULT_NETWORK]
+            .iter()
+            .any(|key| pod["metadata"]["annotations"][key].is_string());
+        let mut of_pod = CheckedObject {
+            namespace: namespace_of(&pod).to_owned(),
+            ..CheckedObject::default()
+        };
+        check_pod(state, &pod, &mut of_pod);
+        if templates.len() > 1 {
+            name_template(&template.path, &mut of_pod);
+        }
+        if let Some(patch) = of_pod.patch {
+            checked.patch.get_or_insert_default().extend(patch);
+        }
+        checked.warnings.extend(of_pod.warnings);
+        for mut error in of_pod.errors {
+            error.field = format!("{}.{}", template.path, error.field);
+            error.line = document.line(&error.field);
+            checked
+                .warnings
+                .push(format!("its pods would be denied: {error}"));
+        }
     }
-    checked.warnings.extend(misplaced_annotations(workload));
-    let has_network = [NETWORKS, DEFAULT_NETWORK]
-        .iter()
-        .any(|key| pod["metadata"]["annotations"][key].is_string());
+    checked.warnings.extend(misplaced_annotations(&templates));
     (has_network || checked.patch.is_some() || !checked.warnings.is_empty()).then_some(checked)
 }
 
+/// Puts the path of a template before the warnings and the patched fields of its pod.
+fn name_template(path: &str, of_pod: &mut CheckedObject) {
+    for warning in &mut of_pod.warnings {
+        *warning = format!("{path}: {warning}");
+    }
+    let pointer = path.replace(['.', '['], "/").replace(']', "");
+    for operation in of_pod.patch.iter_mut().flatten() {
+        if let Some(Value::String(field)) = operation.get_mut("path") {
+            *field = format!("/{pointer}{field}");
+        }
+    }
+}
+
 /// Returns a warning for each annotation of pods that is in another place. Charts often put an
-/// annotation on all objects, so a copy of the value in the template is no mistake.
-fn misplaced_annotations(workload: Workload<'_>) -> Vec<String> {
-    let right = format!("{}.metadata.annotations", workload.path);
-    let labels = format!("{}.metadata.labels", workload.path);
-    let places = [
-        "metadata.annotations",
-        "spec.jobTemplate.metadata.annotations",
-        &labels,
-    ];
+/// annotation on all objects, so a copy of the value in a template is no mistake.
+fn misplaced_annotations(templates: &[PodTemplate<'_>]) -> Vec<String> {
+    let effective: HashSet<(&str, &Value)> = templates
+        .iter()
+        .flat_map(|it| POD_ANNOTATIONS.map(|key| (key, &it.value["metadata"]["annotations"][key])))
+        .collect();
+    let mut seen = HashSet::new();
     let mut warnings = Vec::new();
-    for place in places {
-        for key in POD_ANNOTATIONS {
-            let value = &workload.field(place)[key];
-            if !value.is_null() && *value != workload.field(&right)[key] {
-                let field = entry_path(place, key);
-                warnings.push(format!(
-                    "{field}: has no effect on the pods; move it to {right}"
-                ));
+    for template in templates {
+        let parents = template.parents().filter(|(path, _)| seen.insert(*path));
+        let places = parents
+            .map(|(path, parent)| (path, parent, "annotations"))
+            .chain([(template.path.as_str(), template.value, "labels")]);
+        for (path, owner, map) in places {
+            for key in POD_ANNOTATIONS {
+                let value = &owner["metadata"][map][key];
+                if !value.is_null() && !effective.contains(&(key, value)) {
+                    let field = entry_path(&child(&child(path, "metadata"), map), key);
+                    warnings.push(format!(
+                        "{field}: has no effect on the pods; move it to {}.metadata.annotations",
+                        template.path
+                    ));
+                }
             }
         }
     }

@@ -87,9 +87,7 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
     all.for_each(|object| objects.insert(object));
     let mut errors = BTreeSet::new();
     for pod in workload::pods(documents).filter_map(|pod| PodFields::deserialize(&*pod).ok()) {
-        let namespace = Some(pod.metadata.namespace.as_str())
-            .filter(|it| !it.is_empty())
-            .unwrap_or("default");
+        let namespace = &pod.metadata.namespace;
         let sources = pod.claims().own();
         let read = read_claims(client, namespace, &sources, &mut objects).await;
         errors.extend(read.err().map(|error| error.to_string()));

@@ -15,7 +15,10 @@ use super::{
 };
 use crate::{
     cli::snapshot::{
-        cluster_state::ClusterState, input::Document, taken_names, workload::Workload,
+        cluster_state::ClusterState,
+        input::Document,
+        taken_names,
+        workload::{PodTemplate, is_workload},
     },
     k8s::{apply::Kind, collection::Collection, connect::check_version},
     rules::{
@@ -44,9 +47,7 @@ pub(crate) async fn read(
     listed.required()?;
     state.ignored.extend(reader.unreadable());
     // The user needs no permission for these parts, so the report does not name them.
-    let has_workload = documents
-        .iter()
-        .any(|it| Workload::of(&it.object).is_some());
+    let has_workload = documents.iter().any(|it| is_workload(&it.object));
     for part in Part::for_warnings(kinds, has_workload) {
         if !parts.contains(&part) {
             let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
@@ -69,15 +70,8 @@ pub(crate) async fn read_workload_networks(
 ) {
     let multus_namespace = &state.settings.admission.injector.multus_namespace;
     let mut networks = BTreeSet::new();
-    for workload in documents.iter().filter_map(|it| Workload::of(&it.object)) {
-        let mut pod = workload.pod();
-        if pod["metadata"]["namespace"]
-            .as_str()
-            .is_none_or(str::is_empty)
-        {
-            pod["metadata"]["namespace"] = cluster.client.default_namespace().into();
-        }
-        networks.extend(networks_of(&pod, multus_namespace));
+    for template in documents.iter().flat_map(|it| PodTemplate::all(&it.object)) {
+        networks.extend(networks_of(&template.pod(), multus_namespace));
     }
     let reader = FactReader::new(cluster);
     for (namespace, name) in networks {

@@ -132,3 +132,83 @@ fn a_mistyped_network_is_named_where_the_injector_is_not_called() {
     assert!(report.allowed && !warning.contains("denied"), "{report:?}");
     assert!(warning.contains("default/nte does not"), "{warning}");
 }
+
+fn custom(kind: &str, body: &Value) -> Value {
+    let metadata = json!({"name": "app"});
+    merged(
+        json!({"apiVersion": "example.com/v1", "kind": kind, "metadata": metadata}),
+        body,
+    )
+}
+
+#[test]
+fn templates_are_found_at_any_depth() {
+    let [right, wrong] = ["net", "nte"].map(|it| json!({"template": pod_with_networks(it)}));
+    let job = |spec: &Value| json!({"template": {"spec": spec}});
+    for (kind, spec, patched, denied) in [
+        (
+            "MPIJob",
+            json!({"mpiReplicaSpecs": {"Launcher": right, "Worker": wrong}}),
+            "/spec/mpiReplicaSpecs/Launcher/template/",
+            "spec.mpiReplicaSpecs.Worker.template.metadata.",
+        ),
+        (
+            "Job",
+            json!({"tasks": [wrong, right]}),
+            "/spec/tasks/1/template/",
+            "spec.tasks[0].template.metadata.",
+        ),
+        (
+            "JobSet",
+            json!({"replicatedJobs": [job(&right), job(&wrong)]}),
+            "/spec/replicatedJobs/0/template/spec/template/",
+            "spec.replicatedJobs[1].template.spec.template.metadata.",
+        ),
+    ] {
+        let report = report(&[
+            network(),
+            custom(kind, &json!({"spec": spec, "status": wrong})),
+        ]);
+        assert_eq!(json(&report)["skipped"], 0);
+        let checked = &report.objects[1];
+        assert!(
+            checked.allowed && checked.warnings.len() == 1,
+            "{checked:?}"
+        );
+        assert!(checked.warnings[0].contains(denied), "{checked:?}");
+        let path = checked.patch.as_ref().unwrap()[0]["path"].as_str().unwrap();
+        assert!(path.starts_with(patched), "{path}");
+    }
+}
+
+#[test]
+fn an_embedded_workload_keeps_its_namespace() {
+    let inner = merged(
+        deployment("net"),
+        &json!({"metadata": {"namespace": "team"}}),
+    );
+    let report = report(&[custom("Template", &json!({"objects": [inner]}))]);
+    assert!(
+        report.objects[0].warnings[0].contains("team/net does not"),
+        "{report:?}"
+    );
+}
+
+#[test]
+fn a_patch_of_a_built_in_workload_counts_without_containers() {
+    let template = json!({"metadata": {"annotations": {NETWORKS: "nte"}}});
+    let report = report(&[workload("apps/v1", "Deployment", &template)]);
+    assert_eq!(report.objects[0].kind, "Deployment");
+}
+
+#[test]
+fn a_misplaced_annotation_of_several_templates_is_named_once() {
+    let plain = json!({"template": {"spec": {"containers": [{"name": "c"}]}}});
+    let attached = json!({"template": pod_with_networks("fast")});
+    for (worker, warnings) in [(&plain, 1), (&attached, 0)] {
+        let metadata = json!({"annotations": {NETWORKS: "fast"}});
+        let body = json!({"metadata": metadata, "spec": {"tasks": [plain, worker]}});
+        let report = report(&[custom("Job", &body)]);
+        assert_eq!(report.objects[0].warnings.len(), warnings, "{report:?}");
+    }
+}
