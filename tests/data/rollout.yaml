@@ -13,7 +13,8 @@ kind: SriovOperatorConfig
 metadata:
   name: default
   namespace: sriov-network-operator
-spec: {}
+spec:
+  enableOperatorWebhook: true
 ---
 apiVersion: sriovnetwork.openshift.io/v1
 kind: SriovNetworkPoolConfig

@@ -18,8 +18,8 @@ mod preview;
 pub(crate) use self::{
     api_server::{
         checked_object, checker, cluster_state, deletions, kubectl_apply, network_warnings,
-        nic_list, pod_check, protection_warnings, resource_check, schema, skipped_pods,
-        taken_names,
+        nic_list, operator_webhook, pod_check, protection_warnings, resource_check, schema,
+        skipped_pods, taken_names,
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, misplaced_pools,

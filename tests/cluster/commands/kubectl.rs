@@ -297,3 +297,27 @@ async fn a_warning_names_the_namespace_that_kubectl_would_use() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn the_commands_say_that_nothing_stops_an_invalid_object() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let desk = Desk::new(&scene)?;
+    let spec = json!({"resourceName": "fast", "ipam": "{"});
+    desk.write(world::custom(NETWORK, "net", &spec).to_string())?;
+    for has_config in [false, true] {
+        if has_config {
+            scene.configure(&json!({})).await?;
+        }
+        for (command, expected) in [("check", 1), ("plan", 1), ("diff", 2)] {
+            let Outcome { code, out, err, .. } = desk.run(&[command], &[]).await?;
+            let said = out + &err;
+            ensure!(
+                code == Some(expected) && said.contains("nothing stops"),
+                "{command}: {said}"
+            );
+        }
+    }
+    let applied = desk.kubectl(&["apply"], &[]).await?;
+    ensure!(applied.status.success(), "{applied:?}");
+    Ok(())
+}

@@ -8,6 +8,7 @@ use crate::cli::snapshot::{
     checker::Checker,
     directory::{IgnoredFile, InputFiles},
     input::Document,
+    operator_webhook::toggle_warning,
 };
 
 /// The results for all files.
@@ -24,6 +25,9 @@ pub(crate) struct CheckReport {
     pub(crate) objects: Vec<CheckedObject>,
     /// The states of the nodes that the objects affect.
     pub(super) node_states: Vec<NodeStatePreview>,
+    /// The warnings about the files as a whole.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) warnings: Vec<String>,
     /// The number of objects in the files that admission does not review.
     #[serde(flatten, serialize_with = "crate::cli::output::former_names::skipped")]
     skipped: usize,
@@ -39,7 +43,9 @@ impl CheckReport {
     /// Checks the documents.
     pub(crate) fn new(checker: &mut Checker, documents: &[Document]) -> Self {
         let objects = checker.check_all(documents);
+        let warnings = Vec::from_iter(toggle_warning(&checker.after_toggle));
         Self {
+            warnings,
             allowed: objects.iter().all(|object| object.allowed),
             offline: !checker.state.is_complete,
             node_states: node_states(&checker.state, &objects),

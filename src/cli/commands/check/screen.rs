@@ -29,6 +29,7 @@ struct CheckScreen<'a> {
     node_counts: String,
     foreign_files: Shortened<&'a IgnoredFile>,
     unusable_files: Vec<&'a IgnoredFile>,
+    warnings: &'a [String],
     denied: usize,
     is_offline: bool,
 }
@@ -96,6 +97,7 @@ impl Report for CheckReport {
             nodes,
             foreign_files: Shortened::new(foreign_files, MAX_ITEMS, is_wide),
             unusable_files,
+            warnings: &self.warnings,
             denied: self.objects.iter().filter(|it| !it.allowed).count(),
             is_offline: self.offline,
         }

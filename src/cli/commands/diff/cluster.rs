@@ -14,7 +14,8 @@ use crate::{
     cli::snapshot::{
         checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
         deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, live,
-        nic_list::NicListEffects, part::Part, platform::read_platform, reader::FactReader,
+        nic_list::NicListEffects, operator_webhook::toggle_warning, part::Part,
+        platform::read_platform, reader::FactReader,
     },
     rules::{model::platform::Platform, validate::ResourceKind},
     settings::{ClusterType, Settings},
@@ -80,9 +81,13 @@ impl DiffCluster {
             cluster.platform = read_platform(&reader).await?;
         }
         live::read_version(connected, &mut cluster.state).await;
+        cluster.state.knows_config = true;
         deletions.apply(&mut cluster.state)?;
         let mut checker = Checker::new(cluster.state).applying(apply);
         checker.accept_all(documents)?;
+        if let Some(warning) = toggle_warning(&checker.after_toggle) {
+            print_warning(warning);
+        }
         cluster.state = checker.state;
         cluster.nic_list = checker.nic_list;
         Ok(cluster)

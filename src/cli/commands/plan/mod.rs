@@ -5,10 +5,12 @@
 //! PodDisruptionBudgets, pods -> protected_pods ---------'
 //! ```
 
+mod alternatives;
 mod daemon_set_pods;
 mod machine_configs;
 mod moved_vf_pods;
 mod nodes;
+mod other_outcome;
 mod pace;
 mod protected_pods;
 mod protections;
@@ -49,7 +51,7 @@ use crate::{
 const UNUSABLE: u8 = 2;
 const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
     that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
-    within one sync wave. Flux, Helm and PruneLast fail instead";
+    within one sync wave. With the operator webhook, Flux, Helm and PruneLast fail instead";
 const NETWORK_KINDS: [ResourceKind; 3] = [
     ResourceKind::Network,
     ResourceKind::IbNetwork,
@@ -200,7 +202,7 @@ impl PlanCommand {
             .omitting_protections();
         checker.accept_all(documents)?;
         checker.nic_list.print();
-        let mut report = PlanReport::new(&checker.state, &before);
+        let mut report = alternatives::plan(&checker, before);
         let gaps = protections::find(&checker.state, documents, &report.nodes);
         report.warnings.extend(gaps);
         report.pruned = pruned;

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::{
     machine_configs::WantedMachineConfigs,
+    other_outcome::OtherOutcome,
     requests::{cancellation, is_canceled, requested_change},
 };
 use crate::{
@@ -48,6 +49,8 @@ pub(super) struct Baseline {
     plugins: HashMap<String, u64>,
     /// The drains and reboots that the deletions cause before the files can be applied, by node.
     after_deletions: HashMap<String, Vec<NodeChange>>,
+    /// `None` unless the files toggle the operator webhook.
+    pub(super) other_outcome: Option<OtherOutcome>,
 }
 
 impl Baseline {
@@ -69,6 +72,7 @@ impl Baseline {
             machine_configs: WantedMachineConfigs::new(state),
             plugins,
             after_deletions: HashMap::new(),
+            other_outcome: None,
         }
     }
 
@@ -361,10 +365,13 @@ impl<'a> NodeEffects<'a> {
             NodeEffect::Drain | NodeEffect::Restart
         );
         let settings = self.state.cluster.daemon_settings();
-        let changes: Vec<NodeChange> = changes
+        let mut changes: Vec<NodeChange> = changes
             .into_iter()
             .map(|it| it.with_settings(settings))
             .collect();
+        if let Some(other) = &self.before.other_outcome {
+            other.merge(name, &mut changes);
+        }
         let effect = certain_effect(&changes);
         let eviction = match effect {
             NodeEffect::Drain => Some(DrainRequest::Drain),

@@ -20,20 +20,23 @@ use crate::{
 };
 
 /// A resource that shrinks on some nodes. Its total can stay, if other nodes get more VFs.
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 pub(super) struct ShrinkingResource {
     /// The name without the prefix.
     pub(super) resource: String,
-    /// False if the numbers assume that the NICs with a new `isRdma` lack RDMA.
+    /// False if the numbers depend on the condition.
     #[serde(rename = "certain")]
     pub(super) is_certain: bool,
+    /// The words before the nodes of an uncertain row.
+    #[serde(skip)]
+    pub(super) condition: &'static str,
     /// The VFs of the whole cluster.
     pub(super) before: u64,
     pub(super) after: u64,
     pub(super) nodes: Vec<ShrinkingNode>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 pub(super) struct ShrinkingNode {
     pub(super) name: String,
     before: u64,
@@ -91,6 +94,7 @@ impl ShrinkingResource {
         let mut sum = Self {
             resource: resource.to_owned(),
             is_certain,
+            condition: "if isRdma finds no RDMA",
             before: 0,
             after: 0,
             nodes: Vec::new(),

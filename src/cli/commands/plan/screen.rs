@@ -166,6 +166,7 @@ fn resource_text(shrinking: &ShrinkingResource, is_wide: bool) -> String {
         resource,
         before,
         after,
+        condition,
         ..
     } = shrinking;
     let names: Vec<String> = shrinking.nodes.iter().map(|it| it.name.clone()).collect();
@@ -173,7 +174,7 @@ fn resource_text(shrinking: &ShrinkingResource, is_wide: bool) -> String {
     if shrinking.is_certain {
         format!("{resource}: {before} -> {after} VFs, with fewer on {nodes}")
     } else {
-        format!("maybe {resource}: {before} -> {after} VFs, if isRdma finds no RDMA on {nodes}")
+        format!("maybe {resource}: {before} -> {after} VFs, {condition} on {nodes}")
     }
 }
 

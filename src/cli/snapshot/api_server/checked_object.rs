@@ -37,6 +37,9 @@ pub(crate) struct CheckedObject {
     pub(crate) patch: Option<Vec<Value>>,
     #[serde(skip)]
     pub(super) validation: Validation,
+    /// The reason why the cluster can store this object despite its errors.
+    #[serde(skip)]
+    pub(super) gap: Option<&'static str>,
 }
 
 impl CheckedObject {

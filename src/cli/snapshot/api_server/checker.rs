@@ -11,6 +11,7 @@ use super::{
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
+    operator_webhook::OperatorWebhook,
     pod_check::check_pod,
     protection_warnings,
     resource_check::ResourceCheck,
@@ -38,9 +39,12 @@ pub(crate) struct Checker {
     networks: NetworkSettings,
     apply: ApplyArgs,
     omits_protections: bool,
+    webhook: OperatorWebhook,
     pub(crate) state: ClusterState,
     /// The effects of a list of supported NICs among the checked documents.
     pub(crate) nic_list: NicListEffects,
+    /// The policies that the cluster stores instead if a toggle of the webhook acts before them.
+    pub(crate) after_toggle: Vec<Value>,
 }
 
 impl Checker {
@@ -53,7 +57,9 @@ impl Checker {
             networks: NetworkSettings::new(&state.settings, &state.namespace),
             apply: ApplyArgs::default(),
             omits_protections: false,
+            webhook: OperatorWebhook::new(state.stored_config(), None, state.knows_config),
             nic_list: NicListEffects::default(),
+            after_toggle: Vec::new(),
             state,
         }
     }
@@ -102,6 +108,7 @@ impl Checker {
         // An unknown cluster may support any NIC.
         let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
         self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
+        self.webhook = self.find_webhook(&reviewed);
         let check = |document| self.apply(document);
         let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
         self.add_warnings(&mut checked);
@@ -115,6 +122,21 @@ impl Checker {
                 .filter_map(|it| check_workload(&self.state, it)),
         );
         checked
+    }
+
+    fn find_webhook(&self, documents: &[&Document]) -> OperatorWebhook {
+        let stored = self.state.stored_config();
+        let files = documents
+            .iter()
+            .filter(|it| it.object["kind"] == ResourceKind::OperatorConfig.as_str())
+            .map(|it| self.with_namespace(&it.object))
+            .filter(|it| it["metadata"]["name"] == api::DEFAULT_CONFIG_NAME)
+            .filter(|it| it["metadata"]["namespace"] == self.state.namespace);
+        let mut applied = None;
+        for file in files {
+            applied = Some(self.apply.apply(applied.as_ref().or(stored), &file).0);
+        }
+        OperatorWebhook::new(stored, applied.as_ref(), self.state.knows_config)
     }
 
     /// Adds the warnings that still apply after the last file. A later document can resolve a
@@ -181,19 +203,12 @@ impl Checker {
             }
             return Ok(());
         };
-        let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
         // An ignored object or an unlisted NIC can be the cause of the denial.
         self.nic_list.print();
         for ignored in &self.state.ignored {
             print_warning(ignored);
         }
-        bail!(
-            "{}: the cluster would deny {} {}: {}",
-            denied.source,
-            denied.kind,
-            denied.name,
-            errors.join("; ")
-        );
+        bail!(describe_denial(denied, documents.len() > 1));
     }
 
     /// Checks the object that results from a `kubectl apply` of a document.
@@ -287,7 +302,9 @@ impl Checker {
                     state: &self.state,
                     rules: &self.rules,
                     networks: &self.networks,
+                    webhook: self.webhook,
                 };
+                self.after_toggle.extend(check.after_toggle(kind, &object));
                 check.run(kind, &mut object, &mut checked);
             }
             None if checked.kind == "Pod" => check_pod(&self.state, &object, &mut checked),
@@ -306,6 +323,24 @@ impl Checker {
         }
         checked
     }
+}
+
+/// Returns the errors of an object, and what an apply does despite them.
+fn describe_denial(denied: &CheckedObject, has_others: bool) -> String {
+    let CheckedObject {
+        source, kind, name, ..
+    } = denied;
+    let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
+    let errors = errors.join("; ");
+    if let Some(gap) = denied.gap {
+        return format!("{source}: {gap}: {kind} {name}: {errors}");
+    }
+    let others = if has_others {
+        ". kubectl still applies the other objects"
+    } else {
+        ""
+    };
+    format!("{source}: the cluster would deny {kind} {name}: {errors}{others}")
 }
 
 /// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of

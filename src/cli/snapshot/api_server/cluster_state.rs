@@ -38,12 +38,15 @@ const ANY_NODE: &str = "selected by ";
 
 /// The state of a cluster that admission reads, and the stored custom resources.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ClusterState {
     pub(crate) namespace: String,
     /// False without a cluster: other objects may exist.
     pub(crate) is_complete: bool,
     /// False if the state contains only placeholder nodes, see [`ANY_NODE`].
     pub(crate) has_nodes: bool,
+    /// True if a running cluster has answered with its config, or has none.
+    pub(crate) knows_config: bool,
     pub(crate) settings: Settings,
     /// The node selector of the deployed config daemon.
     pub(crate) daemon_selector: Option<BTreeMap<String, String>>,
@@ -93,6 +96,7 @@ impl ClusterState {
             namespace: settings.process.namespace.clone(),
             is_complete: true,
             has_nodes: true,
+            knows_config: false,
             daemon_selector: None,
             plugins: Vec::new(),
             plugin_volume: PluginVolume::default(),

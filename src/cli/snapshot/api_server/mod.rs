@@ -8,6 +8,7 @@ pub(crate) mod kubectl_apply;
 mod metadata;
 pub(crate) mod network_warnings;
 pub(crate) mod nic_list;
+pub(crate) mod operator_webhook;
 pub(crate) mod pod_check;
 pub(crate) mod protection_warnings;
 pub(crate) mod resource_check;

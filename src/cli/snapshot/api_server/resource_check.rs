@@ -6,6 +6,7 @@ use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
     metadata,
+    operator_webhook::OperatorWebhook,
     schema::Schema,
     taken_names,
 };
@@ -26,6 +27,7 @@ pub(super) struct ResourceCheck<'a> {
     pub(super) state: &'a ClusterState,
     pub(super) rules: &'a ValidationSettings,
     pub(super) networks: &'a NetworkSettings,
+    pub(super) webhook: OperatorWebhook,
 }
 
 impl ResourceCheck<'_> {
@@ -45,17 +47,15 @@ impl ResourceCheck<'_> {
                 .errors
                 .push((&metadata::unknown_field(field)).into());
         }
-        let stored = self.state.stored(object).map(|stored| {
-            let mut stored = stored.clone();
-            schema.complete(&mut stored);
-            stored
-        });
+        let stored = self.stored(kind, object);
         for field in stored.iter().flat_map(|it| schema.unknown_fields(it)) {
             checked.warnings.push(format!(
                 "{field}: the CRDs of this version remove this field from the stored object"
             ));
         }
-        add_webhook_defaults(kind, object, stored.as_ref());
+        if self.webhook.is_on {
+            add_webhook_defaults(kind, object, stored.as_ref());
+        }
         let subject = ValidationSubject::new(kind, object, stored.as_ref());
         let view = (&self.state.cluster).into();
         let validation = validate::validate(&subject, view, self.rules);
@@ -69,6 +69,9 @@ impl ResourceCheck<'_> {
         checked.validation = validation;
         if checked.errors.is_empty() {
             checked.nad = self.derive_nad(kind, object, checked);
+        } else if known.is_empty() {
+            checked.gap = self.webhook.gap();
+            checked.warnings.extend(checked.gap.map(str::to_owned));
         }
         let is_used = self.state.has_nodes && checked.namespace == self.rules.namespace;
         if kind == ResourceKind::NodePolicy && is_used {
@@ -77,6 +80,29 @@ impl ResourceCheck<'_> {
                 .and_then(|policy| ParsedPolicy::new(&policy).ok());
             checked.claims = policy.map(|policy| validate::claims(&policy, view, self.rules));
         }
+    }
+
+    /// Returns the stored version of an object, with the defaults of the schema.
+    fn stored(&self, kind: ResourceKind, object: &Value) -> Option<Value> {
+        let mut stored = self.state.stored(object)?.clone();
+        Schema::of(kind).complete(&mut stored);
+        Some(stored)
+    }
+
+    /// Returns the object that the cluster stores if the toggle of the webhook acts first. `None`
+    /// if the toggle makes no difference.
+    pub(super) fn after_toggle(&self, kind: ResourceKind, object: &Value) -> Option<Value> {
+        if !self.webhook.is_toggled {
+            return None;
+        }
+        let mut without = object.clone();
+        Schema::of(kind).complete(&mut without);
+        let mut with = without.clone();
+        add_webhook_defaults(kind, &mut with, self.stored(kind, object).as_ref());
+        // A missing boolean means false.
+        let mut fields = with["spec"].as_object()?.iter();
+        let differs = fields.any(|(key, value)| *value != false && *value != without["spec"][key]);
+        differs.then_some(if self.webhook.is_on { without } else { with })
     }
 
     /// Returns the `NetworkAttachmentDefinition` that the operator creates for a network. There

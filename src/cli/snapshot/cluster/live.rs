@@ -46,6 +46,8 @@ pub(crate) async fn read(
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
     listed.required()?;
     state.ignored.extend(reader.unreadable());
+    state.knows_config =
+        state.stored_config().is_some() || reader.one::<Value>(Part::Config).await.read().is_some();
     // The user needs no permission for these parts, so the report does not name them.
     let has_workload = documents.iter().any(|it| is_workload(&it.object));
     for part in Part::for_warnings(kinds, has_workload) {

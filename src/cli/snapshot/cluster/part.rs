@@ -75,10 +75,11 @@ impl Part {
         }
         if kinds.contains("Pod") {
             parts.extend([Self::Nads, Self::ControlSwitches]);
-            // The config shows if the injector is on.
-            if !parts.iter().any(|it| it.kind() == Self::Config.kind()) {
-                parts.push(Self::Config);
-            }
+        }
+        // The config shows which webhooks are on.
+        let is_reviewed = kinds.contains("Pod") || ResourceKind::ALL.into_iter().any(has);
+        if is_reviewed && !parts.iter().any(|it| it.kind() == Self::Config.kind()) {
+            parts.push(Self::Config);
         }
         parts.extend([Self::ConfigDaemon, Self::PluginConfig, Self::Trials]);
         parts

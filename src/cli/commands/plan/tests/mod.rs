@@ -8,6 +8,7 @@ mod pruning;
 mod recordings;
 mod version;
 mod waiting;
+mod webhook;
 
 use std::collections::{BTreeMap, BTreeSet};
 
