@@ -10,8 +10,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use super::tools::{report_vfs, take_kept_fields};
 use crate::support::cli::{self, Outcome};
-use crate::support::kinds::{CONFIG, Kind, NETWORK, NODE_STATE, POLICY};
+use crate::support::kinds::{CONFIG, Kind, NETWORK, POLICY};
 use crate::support::manifests::root;
 use crate::support::scene::Scene;
 use crate::support::{NAMESPACE, assets, world};
@@ -175,14 +176,7 @@ struct Update {
 async fn plan_and_diff_predict_the_result_of_kubectl_apply() -> Result<()> {
     let scene = Scene::installed().await?;
     let (admin, desk) = (scene.admin(), Desk::new(&scene)?);
-    // Both nodes have VFs, so that a change drains them.
-    for node in ["worker-0", "worker-1"] {
-        let mut nics = admin.must_get(NODE_STATE, node).await?["status"]["interfaces"].take();
-        nics[0]["numVfs"] = 4.into();
-        admin
-            .merge_status(NODE_STATE, node, &json!({"interfaces": nics}))
-            .await?;
-    }
+    report_vfs(&scene).await?;
     let (client, server) = (&[][..], &["--server-side"][..]);
     let mut conflicts = 0;
     for case in read_data::<Vec<Update>>("updates.yaml")? {
@@ -224,8 +218,11 @@ async fn plan_and_diff_predict_the_result_of_kubectl_apply() -> Result<()> {
                 .zip(predicted.context("a conflict")?)
             {
                 let result = cli::run(&desk.kubeconfig, &[command, "-o=json"]).await?;
+                let mut expected: Value =
+                    serde_json::from_str(&predicted.out).context(predicted.err.clone())?;
+                take_kept_fields(&mut expected);
                 ensure!(
-                    !result.out.is_empty() && predicted.out == result.out,
+                    expected == serde_json::from_str::<Value>(&result.out)?,
                     "{about}: {command} predicted {}{} and now shows {}{}",
                     predicted.out,
                     predicted.err,

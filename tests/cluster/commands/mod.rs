@@ -18,3 +18,4 @@ mod screens;
 mod situations;
 mod status;
 mod tenant;
+mod tools;

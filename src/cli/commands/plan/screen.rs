@@ -190,7 +190,7 @@ fn drain_row(drains: &PlannedDrains, is_wide: bool) -> DrainRow<'_> {
     }
 }
 
-fn counts_text(counts: &EffectCounts) -> String {
+pub(super) fn counts_text(counts: &EffectCounts) -> String {
     let mut text = format!(
         "{} reboot, {} drain, {} change without a drain, {} stay",
         counts.restart, counts.drain, counts.configure, counts.nothing

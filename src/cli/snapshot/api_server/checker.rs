@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
+    kept_fields::{self, KeptField},
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
@@ -45,6 +46,8 @@ pub(crate) struct Checker {
     pub(crate) nic_list: NicListEffects,
     /// The policies that the cluster stores instead if a toggle of the webhook acts before them.
     pub(crate) after_toggle: Vec<Value>,
+    /// The stored fields that stay, although the documents lack them.
+    pub(crate) kept_fields: Vec<KeptField>,
 }
 
 impl Checker {
@@ -60,6 +63,7 @@ impl Checker {
             webhook: OperatorWebhook::new(state.stored_config(), None, state.knows_config),
             nic_list: NicListEffects::default(),
             after_toggle: Vec::new(),
+            kept_fields: Vec::new(),
             state,
         }
     }
@@ -223,9 +227,14 @@ impl Checker {
                 }
                 (object, errors)
             }
-            None => (file, Vec::new()),
+            None => (file.clone(), Vec::new()),
         };
+        let is_update = self.state.stored(&file).is_some();
         let mut checked = self.check(&document.source, object, &errors);
+        if is_update && checked.allowed {
+            let kept = kept_fields::find(&self.state, &file, self.webhook);
+            self.kept_fields.extend(kept);
+        }
         for error in &mut checked.errors {
             error.line = document.line(&error.field);
             if let Some(text) = document.unquoted(&error.field) {

@@ -4,6 +4,7 @@ pub(crate) mod checked_object;
 pub(crate) mod checker;
 pub(crate) mod cluster_state;
 pub(crate) mod deletions;
+pub(crate) mod kept_fields;
 pub(crate) mod kubectl_apply;
 mod metadata;
 pub(crate) mod network_warnings;

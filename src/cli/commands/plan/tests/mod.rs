@@ -3,6 +3,7 @@
 mod budgets;
 mod firmware;
 mod harm;
+mod kept_fields;
 mod pools;
 mod pruning;
 mod recordings;

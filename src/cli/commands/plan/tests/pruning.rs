@@ -2,8 +2,10 @@
 
 use super::*;
 
-fn pool() -> Value {
-    custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", "workers", json!({}))
+pub(super) fn pool() -> Value {
+    let selector = json!({"matchLabels": {"node-role.kubernetes.io/worker": ""}});
+    let spec = json!({"maxUnavailable": 1, "nodeSelector": selector});
+    custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", "workers", spec)
 }
 
 fn renamed(change: &Value) -> Value {
