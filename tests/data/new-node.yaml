@@ -42,3 +42,17 @@ status:
     - {name: ens1f1, pciAddress: "0000:18:00.1", vendor: "8086", deviceID: 158b, driver: i40e, totalvfs: 64, mtu: 1500, linkType: ETH}
     - {name: ens2f0, pciAddress: "0000:3b:00.0", vendor: "15b3", deviceID: "1017", driver: mlx5_core, totalvfs: 8, mtu: 1500, linkType: ETH}
     - {name: ibs1f0, pciAddress: "0000:5e:00.0", vendor: "15b3", deviceID: "1017", driver: mlx5_core, totalvfs: 8, mtu: 4092, linkType: IB}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: sriov-network-operator
+  namespace: sriov-network-operator
+spec:
+  selector: {}
+  template:
+    spec:
+      containers:
+        - name: operator
+          env:
+            - {name: SRIOV_NETWORK_CONFIG_DAEMON_IMAGE, value: example.com/config-daemon}

@@ -144,3 +144,17 @@ status:
       numVfs: 0
       mtu: 1500
       linkType: ETH
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: sriov-network-operator
+  namespace: sriov-network-operator
+spec:
+  selector: {}
+  template:
+    spec:
+      containers:
+        - name: operator
+          env:
+            - {name: SRIOV_NETWORK_CONFIG_DAEMON_IMAGE, value: example.com/config-daemon}

@@ -23,8 +23,8 @@ pub(crate) use self::{
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, misplaced_pools,
-        node, operator_image, operator_settings, part, platform, pod_networks, polling, readable,
-        reader, source,
+        node, operator_deployment, operator_image, operator_settings, part, platform, pod_networks,
+        polling, readable, reader, source,
     },
     files::{directory, file, images, input, workload},
     preview::{cluster_preview, held_nodes},

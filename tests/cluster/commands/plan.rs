@@ -10,7 +10,7 @@ use crate::support::kinds::{NETWORK, NODE_STATE, POLICY};
 use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, cli, world};
+use crate::support::{NAMESPACE, cli, helm, world};
 
 #[tokio::test]
 async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
@@ -131,6 +131,11 @@ async fn check_uses_the_settings_in_the_deployment_of_the_operator() -> Result<(
 async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
     let scene = Scene::installed().await?;
     scene.configure(&json!({})).await?;
+    let chart = helm::render(&json!({}))?;
+    scene
+        .admin()
+        .create(chart.get("Deployment", helm::RELEASE)?)
+        .await?;
     let spec = json!({"resourceName": "mlx", "numVfs": 16, "nicSelector": {"pfNames": ["ens2f0"]}, "nodeSelector": {"rack": "a"}});
     scene
         .admin()
@@ -145,6 +150,22 @@ async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
     let of_bundle = plan(&scene, &["--cluster-state", &bundle])?;
     is_restarted(&of_bundle)?;
     ensure!(of_bundle == plan(&scene, &[])?, "{of_bundle:#}");
+
+    // Both know the settings, so they name only a real change of the chart.
+    let file = directory.path().join("chart.json").display().to_string();
+    let changed = helm::render(&json!({"operator": {"resourcePrefix": "example.com"}}))?;
+    for (chart, said) in [(chart, "[]"), (changed, "lose their old resources")] {
+        std::fs::write(&file, chart.get("Deployment", helm::RELEASE)?.to_string())?;
+        for flags in [&[file.as_str()][..], &[&file, "--cluster-state", &bundle]] {
+            let warnings = plan(&scene, flags)?["warnings"].to_string();
+            ensure!(warnings.contains(said), "{flags:?}: {warnings}");
+        }
+    }
+    let diff = cli::run(&kubeconfig, &["diff", &file]).await?;
+    ensure!(
+        diff.out.starts_with("loss: the resource prefix"),
+        "{diff:?}"
+    );
     Ok(())
 }
 

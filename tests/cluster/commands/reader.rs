@@ -108,3 +108,18 @@ async fn a_reader_gets_the_answers_of_an_administrator() -> Result<()> {
     ensure!(!summary.contains("no permission"), "{summary}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_plan_names_the_deployment_that_its_user_cannot_read() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let rules = scene.admin().must_get(CLUSTER_ROLE, ROLE).await?["rules"].to_string();
+    let rules = serde_json::from_str(&rules.replace("deployments", "daemonsets"))?;
+    let account = Account::create(&scene.cluster, READER).await?;
+    account.grant(READER, &rules, None).await?;
+    has_right(scene.admin(), READER, "list", CONFIG).await?;
+    let plan = cli::run(&account.write_kubeconfig().await?, &["plan", "-o=json"]).await?;
+    let plan: Value = serde_json::from_str(&plan.succeeded()?)?;
+    let said = "default settings of the operator: you have no permission to list deployments";
+    ensure!(plan["notes"].to_string().contains(said), "{plan:#}");
+    Ok(())
+}

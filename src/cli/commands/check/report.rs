@@ -43,7 +43,8 @@ impl CheckReport {
     /// Checks the documents.
     pub(crate) fn new(checker: &mut Checker, documents: &[Document]) -> Self {
         let objects = checker.check_all(documents);
-        let warnings = Vec::from_iter(toggle_warning(&checker.after_toggle));
+        let mut warnings = checker.state.deployment_warnings.clone();
+        warnings.extend(toggle_warning(&checker.after_toggle));
         Self {
             warnings,
             allowed: objects.iter().all(|object| object.allowed),

@@ -36,6 +36,7 @@ use crate::{
             directory::DirectoryArgs,
             input::Document,
             kubectl_apply::{ApplyArgs, use_context},
+            operator_deployment::DeploymentChange,
             operator_settings,
         },
     },
@@ -145,6 +146,12 @@ impl DiffCommand {
         report
             .warnings
             .extend_from_slice(&cluster.nic_list.warnings);
+        if !documents.is_empty()
+            && let Ok(stored) = operator_settings::read_deployment(&connected).await
+        {
+            let change = DeploymentChange::new(stored.as_ref(), &documents);
+            report.losses.extend(change.lost_resources);
+        }
         workloads::compare(&cluster, &mut report).await;
         components::compare(&cluster, &added, &mut report).await?;
         nodes::compare(&cluster, &mut report);

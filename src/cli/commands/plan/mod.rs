@@ -205,6 +205,10 @@ impl PlanCommand {
         let mut report = alternatives::plan(&checker, before);
         let gaps = protections::find(&checker.state, documents, &report.nodes);
         report.warnings.extend(gaps);
+        report
+            .warnings
+            .append(&mut checker.state.deployment_warnings);
+        report.notes.append(&mut checker.state.assumptions);
         report.pruned = pruned;
         if needs_pruning {
             report.notes.insert(0, ONE_STEP.to_owned());

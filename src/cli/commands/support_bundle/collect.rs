@@ -30,7 +30,10 @@ use crate::{
             status::StatusReport,
             version::{ClusterVersions, PLUGIN_VERSION},
         },
-        snapshot::{client::ConnectedCluster, part::Part, reader::FactReader},
+        snapshot::{
+            client::ConnectedCluster, operator_settings::read_deployment, part::Part,
+            reader::FactReader,
+        },
     },
     k8s::{collection::Collection, lease::LEASE_NAME},
     rules::validate::ResourceKind,
@@ -124,6 +127,10 @@ impl<'a, W: Write> Collector<'a, W> {
             if let (Part::Everywhere(kind), None) = (part, listed.read()) {
                 parts.push(Part::Own(kind));
             }
+        }
+        if let Ok(Some(deployment)) = read_deployment(self.reader.cluster).await {
+            let deployment = serde_json::to_value(deployment)?;
+            list.push(&self.redactor.clean_object(deployment));
         }
         Ok(self.archive.add_list("cluster-state.json", list)?)
     }

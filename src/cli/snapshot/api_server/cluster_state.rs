@@ -67,6 +67,10 @@ pub(crate) struct ClusterState {
     pub(crate) nodes: HashMap<String, NodeSummary>,
     /// The objects that are malformed and were ignored, one line each.
     pub(crate) ignored: Vec<String>,
+    /// The parts that a dump lacks and a plan depends on, one line each.
+    pub(crate) assumptions: Vec<String>,
+    /// The warnings about the Deployment of the operator in the files.
+    pub(crate) deployment_warnings: Vec<String>,
 }
 
 /// The parts of a node state. A malformed part is `None`.
@@ -116,6 +120,8 @@ impl ClusterState {
             node_states: HashMap::new(),
             nodes: HashMap::new(),
             ignored: Vec::new(),
+            assumptions: Vec::new(),
+            deployment_warnings: Vec::new(),
         }
     }
 

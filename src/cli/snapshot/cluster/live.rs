@@ -7,7 +7,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::Value;
 
 use super::{
-    operator_settings,
+    operator_settings::FoundSettings,
     part::Part,
     pod_networks::networks_of,
     readable::Readable,
@@ -17,7 +17,6 @@ use crate::{
     cli::snapshot::{
         cluster_state::ClusterState,
         input::Document,
-        taken_names,
         workload::{PodTemplate, is_workload},
     },
     k8s::{apply::Kind, collection::Collection, connect::check_version},
@@ -39,8 +38,9 @@ pub(crate) async fn read(
     kinds: &BTreeSet<&str>,
     documents: &[Document],
 ) -> Result<ClusterState> {
-    let settings = operator_settings::read(cluster, given).await?;
-    let mut state = taken_names::expecting(ClusterState::new(settings), documents);
+    let mut state = Box::pin(FoundSettings::read(cluster, given))
+        .await?
+        .into_state(documents);
     let reader = FactReader::new(cluster);
     let parts = Part::for_kinds(kinds);
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;

@@ -9,6 +9,7 @@ pub(crate) mod listed_state;
 pub(crate) mod live;
 pub(crate) mod misplaced_pools;
 pub(crate) mod node;
+pub(crate) mod operator_deployment;
 pub(crate) mod operator_image;
 pub(crate) mod operator_settings;
 pub(crate) mod part;

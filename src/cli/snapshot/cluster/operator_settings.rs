@@ -5,34 +5,34 @@ use std::ffi::OsString;
 
 use anyhow::{Context, Result};
 use base64::{Engine, engine::general_purpose::STANDARD};
-use k8s_openapi::api::{
-    apps::v1::Deployment,
-    core::v1::{Container, EnvVar},
-};
+use k8s_openapi::api::{apps::v1::Deployment, core::v1::EnvVar};
 
 use kube::api::DynamicObject;
 
+pub(crate) use super::operator_deployment::{OPERATOR_VARIABLE, find_variable, is_operator};
 use super::{
+    operator_deployment::{
+        self, DeploymentChange, deployments, describe_unread_variables, find_operator,
+        operator_container,
+    },
     readable::{ReadError, UnreadableCause},
     reader::{ConnectedCluster, FactReader},
 };
 use crate::{
-    api::{OPERATOR_LABEL, OPERATOR_NAME},
     certs::published::WebhookConfiguration,
     cli::{
         output::print_warning,
-        snapshot::{images::default_images, input::Document},
+        snapshot::{
+            cluster_state::ClusterState, images::default_images, input::Document, taken_names,
+        },
     },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
         AddedSettings, DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images,
-        OPERATOR_CA_CRT, Settings, flags_among, flags_of_variables,
+        OPERATOR_CA_CRT, Settings, flags_of_variables,
     },
 };
 
-/// The variable that identifies the container of this operator or the upstream operator. Their
-/// other pods do not have it.
-pub(crate) const OPERATOR_VARIABLE: &str = "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE";
 /// An API group that only OpenShift has.
 pub(crate) const OPENSHIFT: &str = "config.openshift.io";
 
@@ -41,20 +41,98 @@ pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings>
     complete(defaults("kubernetes"), given, namespace).map(|(settings, _)| settings)
 }
 
-/// Reads the settings from the Deployment. Uses the defaults of the platform if this fails.
-pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> Result<Settings> {
-    let error = match resolve(cluster, given, &[]).await {
-        Ok(settings) => return Ok(settings),
-        Err(error) => error,
-    };
-    let defaults = defaults(platform(cluster).await?);
-    let (settings, _) = complete(defaults, given, &cluster.namespace)?;
-    // Most users have no permissions in the namespace of the operator.
-    let cause = error.downcast_ref().map(|error: &ReadError| error.cause);
-    if cause != Some(UnreadableCause::Forbidden) {
-        print_warning(format_args!("using the default settings: {error:#}"));
+/// The settings of an operator, and their origin.
+pub(super) struct FoundSettings {
+    settings: Settings,
+    pub(super) deployment: Option<Deployment>,
+    /// The reason why the settings are the defaults, although a Deployment can exist.
+    error: Option<anyhow::Error>,
+}
+
+impl FoundSettings {
+    /// Reads the settings from the Deployment. Uses the defaults of the platform if this fails.
+    pub(super) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> Result<Self> {
+        let (deployment, resolved) = match read_deployment(cluster).await {
+            Ok(deployment) => {
+                let resolved = resolve_for(cluster, given, deployment.as_ref()).await;
+                (deployment, resolved)
+            }
+            Err(error) => (None, Err(error)),
+        };
+        let (settings, error) = match resolved {
+            Ok((settings, _)) => (settings, None),
+            Err(error) => {
+                let defaults = defaults(platform(cluster).await?);
+                (
+                    complete(defaults, given, &cluster.namespace)?.0,
+                    Some(error),
+                )
+            }
+        };
+        Ok(Self {
+            settings,
+            deployment,
+            error,
+        })
     }
-    Ok(settings)
+
+    /// Takes the settings from the Deployment in a dump. Uses the defaults if this fails.
+    pub(super) fn of_dump(
+        dump: &[Document],
+        namespace: &str,
+        given: &GivenSettings,
+    ) -> Result<Self> {
+        let is_own = |it: &Deployment| it.metadata.namespace.as_deref() == Some(namespace);
+        let deployment = find_operator(deployments(dump).filter(is_own));
+        let mut flags = defaults("kubernetes");
+        flags.extend(deployment.iter().flat_map(operator_deployment::flags));
+        let (mut settings, error) = match complete(flags, given, namespace) {
+            Ok((settings, _)) => (settings, None),
+            Err(error) => (assume(namespace, given)?, Some(error)),
+        };
+        ignore_templates(&mut settings, given);
+        Ok(Self {
+            settings,
+            deployment,
+            error,
+        })
+    }
+
+    /// Returns an empty state for applying these documents. It names the settings that are only
+    /// assumed, and those that the documents change.
+    pub(super) fn into_state(self, documents: &[Document]) -> ClusterState {
+        let stored = self.deployment.as_ref();
+        let mut state = taken_names::expecting(ClusterState::new(self.settings), documents);
+        state.ignored.extend(match self.error {
+            Some(error) => Some(format!(
+                "assuming the default settings of the operator: {error:#}"
+            )),
+            None => stored.and_then(describe_unread_variables),
+        });
+        state.deployment_warnings = DeploymentChange::new(stored, documents)
+            .warnings()
+            .collect();
+        state
+    }
+}
+
+/// Returns the settings of [`FoundSettings::read`], and prints its error.
+pub(crate) async fn read(cluster: &ConnectedCluster, given: &GivenSettings) -> Result<Settings> {
+    let found = Box::pin(FoundSettings::read(cluster, given)).await?;
+    if let Some(error) = found.error {
+        // Most users have no permissions in the namespace of the operator.
+        let cause = error.downcast_ref().map(|error: &ReadError| error.cause);
+        if cause != Some(UnreadableCause::Forbidden) {
+            print_warning(format_args!("using the default settings: {error:#}"));
+        }
+    }
+    Ok(found.settings)
+}
+
+/// Reads the Deployment of the operator.
+pub(crate) async fn read_deployment(cluster: &ConnectedCluster) -> Result<Option<Deployment>> {
+    let all = FactReader::new(cluster).list_own::<Deployment>().await;
+    Ok(find_operator(all.required()?))
 }
 
 /// Returns the settings with which the operator would start. A Deployment in the files replaces the
@@ -74,30 +152,37 @@ pub(crate) async fn resolve_with_added(
     given: &GivenSettings,
     documents: &[Document],
 ) -> Result<(Settings, AddedSettings)> {
-    let in_files = documents.iter().filter_map(|document| {
-        let is_deployment = document.object["kind"] == "Deployment";
-        is_deployment.then(|| serde_json::from_value(document.object.clone()).ok())?
-    });
-    let mut deployment = find_operator(in_files.collect());
+    let mut deployment = find_operator(deployments(documents));
     if deployment.is_none() {
-        deployment = find_operator(FactReader::new(cluster).list_own().await.required()?);
+        deployment = read_deployment(cluster).await?;
     }
+    resolve_for(cluster, given, deployment.as_ref()).await
+}
+
+async fn resolve_for(
+    cluster: &ConnectedCluster,
+    given: &GivenSettings,
+    deployment: Option<&Deployment>,
+) -> Result<(Settings, AddedSettings)> {
     let mut flags = defaults(platform(cluster).await?);
-    if let Some(operator) = deployment.as_ref().and_then(operator_container) {
-        let variables = operator.env.iter().flatten();
-        for variable in variables {
-            let value = match &variable.value {
-                Some(value) => Some(value.clone()),
-                None => published_ca(cluster, variable).await?,
-            };
-            let value = value.filter(|value| !value.is_empty());
-            flags.extend(flags_of_variables(
-                value.map(|value| (&variable.name, value)),
-            ));
+    let variables = deployment.and_then(|it| operator_container(it)?.env.as_deref());
+    for variable in variables.unwrap_or_default() {
+        if variable.value.is_none() {
+            let bundle = published_ca(cluster, variable).await?;
+            let bundle = bundle.filter(|it| !it.is_empty());
+            flags.extend(flags_of_variables(bundle.map(|it| (&variable.name, it))));
         }
-        flags.extend(flags_among(operator.args.as_deref().unwrap_or_default()));
     }
+    flags.extend(deployment.into_iter().flat_map(operator_deployment::flags));
     let (mut settings, added) = complete(flags, given, &cluster.namespace)?;
+    ignore_templates(&mut settings, given);
+    if settings.components.images == Images::default() {
+        settings.components.images = default_images()?;
+    }
+    Ok((settings, added))
+}
+
+fn ignore_templates(settings: &mut Settings, given: &GivenSettings) {
     // The paths in a Deployment refer to files in its pods. The author of the Deployment must not
     // choose which local files a command prints.
     let is_given = |flag: &OsString| flag.as_encoded_bytes().starts_with(b"--templates-dir=");
@@ -107,10 +192,6 @@ pub(crate) async fn resolve_with_added(
             "ignoring the templates of the Deployment; diff accepts a local copy with --templates-dir",
         );
     }
-    if settings.components.images == Images::default() {
-        settings.components.images = default_images()?;
-    }
-    Ok((settings, added))
 }
 
 /// Adds the flags of the user and the namespace of the config, which override all other flags.
@@ -145,41 +226,6 @@ async fn platform(cluster: &ConnectedCluster) -> Result<&'static str> {
     })
 }
 
-/// Returns the Deployment of this operator, or else that of the upstream operator.
-fn find_operator(mut deployments: Vec<Deployment>) -> Option<Deployment> {
-    deployments.retain(|deployment| operator_container(deployment).is_some());
-    let own = deployments.iter().position(is_operator).unwrap_or_default();
-    (own < deployments.len()).then(|| deployments.swap_remove(own))
-}
-
-/// Returns true for a Deployment of this operator, and false for one of the upstream operator.
-pub(crate) fn is_operator(deployment: &Deployment) -> bool {
-    let template = deployment.spec.as_ref().map(|spec| &spec.template);
-    let metadata = template.and_then(|template| template.metadata.as_ref());
-    let labels = metadata.and_then(|metadata| metadata.labels.as_ref());
-    let name = labels.and_then(|labels| labels.get(OPERATOR_LABEL));
-    name.is_some_and(|name| name == OPERATOR_NAME)
-}
-
-/// Returns the value of a variable of this operator.
-pub(crate) fn find_variable<'a>(deployments: &'a [Deployment], name: &str) -> Option<&'a str> {
-    let operator = deployments.iter().find(|it| is_operator(it))?;
-    let mut variables = operator_container(operator)?.env.iter().flatten();
-    variables.rfind(|it| it.name == name)?.value.as_deref()
-}
-
-fn operator_container(deployment: &Deployment) -> Option<&Container> {
-    let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
-    let has_variable = |container: &&Container| {
-        container
-            .env
-            .iter()
-            .flatten()
-            .any(|variable| variable.name == OPERATOR_VARIABLE)
-    };
-    pod.containers.iter().find(has_variable)
-}
-
 /// Returns the CA bundle of a variable that comes from a Secret. The live webhook configuration
 /// contains the same bundle, so that the user needs no permission to read Secrets.
 async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<Option<String>> {
@@ -197,37 +243,4 @@ async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<O
         .context("failed to read the CA bundle")?
         .and_then(|live| LiveWebhookConfiguration::from(live).ca_bundle);
     Ok(bundle.map(|bundle| STANDARD.encode(bundle)))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, json};
-
-    use super::*;
-
-    fn deployment(name: &str, labels: &Value, variable: &str) -> Deployment {
-        let container = json!({"name": "c", "env": [{"name": variable, "value": "x"}]});
-        let template = json!({"metadata": {"labels": labels}, "spec": {"containers": [container]}});
-        serde_json::from_value(json!({
-            "metadata": {"name": name}, "spec": {"selector": {}, "template": template},
-        }))
-        .unwrap()
-    }
-
-    #[test]
-    fn this_operator_is_preferred_to_the_upstream_operator() {
-        let other = || deployment("other", &json!({}), "OTHER");
-        let upstream = || deployment("upstream", &json!({"name": "sriov"}), OPERATOR_VARIABLE);
-        let own = || {
-            deployment(
-                "own",
-                &json!({OPERATOR_LABEL: OPERATOR_NAME}),
-                OPERATOR_VARIABLE,
-            )
-        };
-        let found = |deployments| find_operator(deployments)?.metadata.name;
-        assert_eq!(found(vec![other(), upstream(), own()]).unwrap(), "own");
-        assert_eq!(found(vec![other(), upstream()]).unwrap(), "upstream");
-        assert_eq!(found(vec![other()]), None);
-    }
 }

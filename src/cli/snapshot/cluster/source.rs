@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{
     client::ClusterArgs,
     installation::{self, DEFAULT_NAMESPACE},
-    operator_settings,
+    operator_settings::{self, FoundSettings},
 };
 use crate::{
     api::API_VERSION,
@@ -18,19 +18,23 @@ use crate::{
         cluster_state::ClusterState,
         file::FileLimit,
         input::{self, Document},
-        taken_names,
     },
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},
 };
 
+const NO_DEPLOYMENT: &str = "--cluster-state lacks the Deployment of the operator, so the plan \
+    assumes its default settings, such as no OpenShift and no external drainer";
+const NO_CONFIG: &str = "--cluster-state lacks the SriovOperatorConfig, so the plan assumes one \
+    that only enables the webhooks";
+
 /// The cluster that objects are compared with.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SourceArgs {
     /// Use a dump instead of a cluster: the output of `kubectl get -A -o yaml` for nodes,
-    /// configmaps, sriovoperatorconfigs, sriovnetworknodestates, sriovnetworknodepolicies,
-    /// sriovnetworkpoolconfigs and network-attachment-definitions. A support bundle also works. You
-    /// can repeat the flag.
+    /// configmaps, deployments, sriovoperatorconfigs, sriovnetworknodestates,
+    /// sriovnetworknodepolicies, sriovnetworkpoolconfigs and network-attachment-definitions. A
+    /// support bundle also works. You can repeat the flag.
     #[arg(long, value_name = "FILE")]
     cluster_state: Vec<PathBuf>,
     /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the
@@ -58,12 +62,12 @@ impl SourceArgs {
     /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`,
     /// the documents show its namespace.
     pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
-        let namespace = self
-            .cluster
-            .namespace
-            .as_deref()
-            .unwrap_or_else(|| guess_namespace(documents));
-        operator_settings::assume(namespace, &self.given_settings())
+        operator_settings::assume(self.namespace(documents), &self.given_settings())
+    }
+
+    fn namespace<'a>(&'a self, documents: &'a [Document]) -> &'a str {
+        let given = self.cluster.namespace.as_deref();
+        given.unwrap_or_else(|| guess_namespace(documents))
     }
 
     /// Returns the state of the cluster in the dump, for applying these documents. `None` if no
@@ -77,10 +81,19 @@ impl SourceArgs {
             let found = namespaces(&dump, is_of_installation).map(str::to_owned);
             installation::check_among(&found.collect(), given, self.cluster.namespace_source())?;
         }
-        let state = ClusterState::new(self.offline_settings(&dump)?);
-        let mut state = taken_names::expecting(state, documents);
+        let found = FoundSettings::of_dump(&dump, self.namespace(&dump), &self.given_settings())?;
+        let has_deployment = found.deployment.is_some();
+        let mut state = found.into_state(documents);
         for document in dump {
             state.insert(&document.object);
+        }
+        if !has_deployment {
+            state.assumptions.push(NO_DEPLOYMENT.to_owned());
+        }
+        if state.stored_config().is_none()
+            && !kinds(documents).contains(ResourceKind::OperatorConfig.as_str())
+        {
+            state.assumptions.push(NO_CONFIG.to_owned());
         }
         Ok(Some(state))
     }

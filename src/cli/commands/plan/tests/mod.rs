@@ -7,6 +7,7 @@ mod kept_fields;
 mod pools;
 mod pruning;
 mod recordings;
+mod settings;
 mod version;
 mod waiting;
 mod webhook;

@@ -21,6 +21,7 @@ fn api_with_dra() -> FakeApi {
             let own = |plural: &str| format!("/apis/sriovnetwork.openshift.io/v1/{plural}");
             let collection = match item["kind"].as_str().unwrap() {
                 "Node" => "/api/v1/nodes".to_owned(),
+                "Deployment" => "/apis/apps/v1/deployments".to_owned(),
                 "ConfigMap" => "/api/v1/configmaps".to_owned(),
                 "SriovNetworkNodePolicy" => own(&plural(ResourceKind::NodePolicy)),
                 kind => own(&format!("{}s", kind.to_lowercase())),
