@@ -17,9 +17,9 @@ mod preview;
 
 pub(crate) use self::{
     api_server::{
-        checked_object, checker, cluster_state, deletions, kept_fields, kubectl_apply,
-        network_warnings, nic_list, operator_webhook, pod_check, protection_warnings,
-        resource_check, schema, skipped_pods, taken_names,
+        checked_object, checker, cluster_state, definitions, deletions, kept_fields, kubectl_apply,
+        lost_networks, network_warnings, nic_list, operator_webhook, pod_check,
+        protection_warnings, resource_check, schema, skipped_pods, taken_names,
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, misplaced_pools,
@@ -27,5 +27,5 @@ pub(crate) use self::{
         polling, readable, reader, source,
     },
     files::{directory, file, images, input, workload},
-    preview::{cluster_preview, held_nodes},
+    preview::{cluster_preview, held_nodes, lost_resources},
 };

@@ -169,6 +169,48 @@ async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test]
+async fn plan_and_check_name_lost_resources_and_networks() -> Result<()> {
+    let scene = Scene::registered().await?;
+    let policy = |resource: &str| {
+        let nics = json!({"pfNames": ["ens1f0"]});
+        let spec =
+            json!({"resourceName": resource, "numVfs": 4, "nicSelector": nics, "nodeSelector": {}});
+        world::custom(POLICY, "a", &spec)
+    };
+    let network = |namespace: &str| {
+        let spec = json!({"resourceName": "old", "networkNamespace": namespace});
+        world::custom(NETWORK, "net", &spec)
+    };
+    scene.admin().create(&policy("old")).await?;
+    scene.admin().create(&network("default")).await?;
+    let moved = format!("{}{}", network("kube-public"), world::pod("app", "net"));
+    let file = scene
+        .cluster
+        .directory()
+        .join("losses.json")
+        .display()
+        .to_string();
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    for (text, said) in [
+        (policy("new").to_string(), "no node keeps the resource old"),
+        (moved, "default loses the network net"),
+    ] {
+        std::fs::write(&file, text)?;
+        for command in ["plan", "check"] {
+            eventually(PATIENCE, said, async || {
+                let out = cli::run(&kubeconfig, &[command, &file])
+                    .await?
+                    .succeeded()?;
+                ensure!(out.contains(said), "{command}: {out}");
+                Ok(())
+            })
+            .await?;
+        }
+    }
+    Ok(())
+}
+
 fn is_restarted(plan: &Value) -> Result<()> {
     let node = &plan["nodes"][0];
     let is_restarted = node["name"] == "worker-0" && node["effect"] == "restart";

@@ -12,6 +12,7 @@ use crate::{
         checked_object::CheckedObject,
         cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
         cluster_state::ClusterState,
+        lost_resources,
     },
     rules::{
         model::Node,
@@ -46,10 +47,12 @@ pub(super) struct ShownHold {
     pub(super) text: String,
 }
 
-/// Returns the states of the nodes that the valid objects affect, sorted by name.
+/// Returns the states of the nodes that the valid objects affect, sorted by name. Adds the warnings
+/// about the networks that lose their resource.
 pub(crate) fn node_states(
     state: &ClusterState,
     checked: &[CheckedObject],
+    warnings: &mut Vec<String>,
 ) -> Vec<NodeStatePreview> {
     let allowed = |kind: ResourceKind| {
         let objects = checked.iter().filter(|object| object.allowed);
@@ -68,7 +71,9 @@ pub(crate) fn node_states(
         let selecting = cluster.policies_of(node);
         selecting.iter().any(|it| policies.contains(it.name()))
     };
-    ClusterPreview::new(state, time::now())
+    let preview = ClusterPreview::new(state, time::now());
+    warnings.extend(lost_resources::warnings(state, &preview));
+    preview
         .nodes
         .into_iter()
         .filter_map(|(name, node)| {

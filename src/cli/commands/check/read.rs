@@ -14,6 +14,7 @@ use crate::{
         input::Document,
         kubectl_apply::use_context,
         live, operator_settings,
+        part::changes_nodes,
         pod_networks::networks_of,
         readable::{ReadError, UnreadableCause},
         reader::FactReader,
@@ -52,6 +53,10 @@ pub(super) async fn read_cluster(
         }
         Err(error) => return Err(error),
     };
+    let kinds = kinds(documents);
+    if changes_nodes(&kinds) {
+        live::read_networks(&cluster, &kinds, &mut state).await;
+    }
     state.claims = claims::read_for_documents(&cluster.client, documents).await;
     Ok(state)
 }

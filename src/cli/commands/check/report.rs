@@ -8,6 +8,7 @@ use crate::cli::snapshot::{
     checker::Checker,
     directory::{IgnoredFile, InputFiles},
     input::Document,
+    lost_networks,
     operator_webhook::toggle_warning,
 };
 
@@ -45,11 +46,13 @@ impl CheckReport {
         let objects = checker.check_all(documents);
         let mut warnings = checker.state.deployment_warnings.clone();
         warnings.extend(toggle_warning(&checker.after_toggle));
+        let node_states = node_states(&checker.state, &objects, &mut warnings);
+        warnings.extend(lost_networks::warnings(&checker.state, documents));
         Self {
             warnings,
             allowed: objects.iter().all(|object| object.allowed),
             offline: !checker.state.is_complete,
-            node_states: node_states(&checker.state, &objects),
+            node_states,
             skipped: documents.len().saturating_sub(objects.len()),
             ignored: checker.state.ignored.clone(),
             namespace: checker.state.namespace.clone(),

@@ -36,8 +36,7 @@ use crate::{
             directory::DirectoryArgs,
             input::Document,
             kubectl_apply::{ApplyArgs, use_context},
-            live,
-            part::Part,
+            live, lost_networks,
             platform::read_platform,
             reader::{ConnectedCluster, FactReader},
             source::{SourceArgs, check_dump_has_nodes, kinds},
@@ -52,11 +51,6 @@ const UNUSABLE: u8 = 2;
 const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
     that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
     within one sync wave. With the operator webhook, Flux, Helm and PruneLast fail instead";
-const NETWORK_KINDS: [ResourceKind; 3] = [
-    ResourceKind::Network,
-    ResourceKind::IbNetwork,
-    ResourceKind::OvsNetwork,
-];
 
 /// Show which nodes a change drains or reboots, and why.
 ///
@@ -85,7 +79,8 @@ pub(crate) struct PlanCommand {
     #[command(flatten)]
     deletions: DeletionArgs,
     /// Assume that each policy and pool that the files lack is deleted in the same step, as by
-    /// Argo CD with pruning.
+    /// Argo CD with pruning. If the files have a network, this includes the networks in the
+    /// namespace of the operator.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
     #[command(flatten)]
@@ -150,12 +145,8 @@ impl PlanCommand {
         kinds.insert(ResourceKind::NodePolicy.as_str());
         let state = live::read(cluster, &self.source.given_settings(), &kinds, documents).await;
         let mut state = state.context("failed to read the cluster")?;
-        if !documents.is_empty() {
-            // The networks only add warnings, so the user needs no permission to list them.
-            let networks = NETWORK_KINDS.map(Part::Everywhere);
-            FactReader::new(cluster)
-                .for_each_of(&networks, |network| state.insert(&network))
-                .await;
+        if !documents.is_empty() || !self.deletions.is_empty() {
+            live::read_networks(cluster, &kinds, &mut state).await;
         }
         if state.cluster.daemon_settings().is_openshift {
             // Without the permission, the plan assumes that MachineConfigs reboot nodes.
@@ -209,6 +200,14 @@ impl PlanCommand {
             .warnings
             .append(&mut checker.state.deployment_warnings);
         report.notes.append(&mut checker.state.assumptions);
+        report
+            .warnings
+            .extend(lost_networks::warnings(&checker.state, documents));
+        if self.prune {
+            report
+                .notes
+                .extend(lost_networks::describe_unpruned(&checker.state, documents));
+        }
         report.pruned = pruned;
         if needs_pruning {
             report.notes.insert(0, ONE_STEP.to_owned());

@@ -18,7 +18,7 @@ use crate::{
     base::{text::ShortList, time},
     cli::snapshot::{
         cluster_preview::ClusterPreview, cluster_state::ClusterState, deletions::PrunedObject,
-        held_nodes::HeldGroup,
+        held_nodes::HeldGroup, lost_resources,
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained},
@@ -37,7 +37,7 @@ const TWO_STEPS: &str = "the files are valid only after the deletion, and the no
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PlanReport {
-    /// The policies and pools that `--prune` counts as deleted.
+    /// The objects that `--prune` counts as deleted.
     pub(super) pruned: Vec<PrunedObject>,
     pub(super) summary: EffectCounts,
     /// The effects that can be worse than a reboot.
@@ -123,6 +123,7 @@ impl PlanReport {
         let rebooted = nodes.iter().filter(|it| it.effect == NodeEffect::Restart);
         let risks = FirmwareRisks::of_nodes(&state.cluster, rebooted.map(|it| &*it.name));
         let mut warnings = risks.warnings();
+        warnings.extend(lost_resources::warnings(state, &preview));
         warnings.extend(pace::describe_unheld(state, &nodes));
         let drains = pace::drains(state, &nodes);
         let shrinking_resources = resources::find_shrinking(state, &preview, &nodes);

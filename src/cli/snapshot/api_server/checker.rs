@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
+    definitions::network_of,
     kept_fields::{self, KeptField},
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
@@ -327,6 +328,10 @@ impl Checker {
         if checked.allowed && custom.is_some() {
             self.state.insert(&object);
             if let Some(nad) = &checked.nad {
+                // The network can have moved to another namespace.
+                if let Some(network) = network_of(&object, &self.state.namespace) {
+                    self.state.definitions.abandon(&network);
+                }
                 self.state.insert(nad);
             }
         }

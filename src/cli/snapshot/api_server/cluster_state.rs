@@ -6,6 +6,7 @@ use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::definitions::{Definitions, NETWORK_KINDS, network_of};
 use crate::{
     api::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
@@ -18,6 +19,7 @@ use crate::{
         drain::VfResources,
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
         model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
+        network::NetworkRef,
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{
             CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN,
@@ -58,6 +60,9 @@ pub(crate) struct ClusterState {
     pub(crate) is_hosted: bool,
     pub(crate) cluster: Cluster,
     pub(crate) nads: Nads,
+    pub(crate) definitions: Definitions,
+    /// The reason why the state lacks some NetworkAttachmentDefinitions.
+    pub(crate) unread_definitions: Option<String>,
     pub(crate) claims: ClaimObjects,
     pub(crate) control_switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
@@ -108,6 +113,8 @@ impl ClusterState {
             is_hosted: false,
             cluster,
             nads: Nads::default(),
+            definitions: Definitions::default(),
+            unread_definitions: None,
             claims: ClaimObjects::default(),
             // The content of the ConfigMap that the operator creates.
             control_switches: ControlSwitches {
@@ -185,6 +192,7 @@ impl ClusterState {
                     annotations[key].as_str()
                 });
                 self.nads.insert(namespace, name, nad);
+                self.definitions.insert(namespace, name, annotations);
             }
             "ResourceClaim" | "ResourceClaimTemplate" | "DeviceClass" => self.claims.insert(object),
             "Node" => {
@@ -266,6 +274,23 @@ impl ClusterState {
         }
         let id = (kind.as_str(), self.namespace.clone(), name.to_owned());
         self.stored.remove(&id).is_some()
+    }
+
+    /// Removes a network. The operator then deletes its definition.
+    pub(super) fn remove_network(&mut self, network: &NetworkRef) {
+        self.definitions.abandon(network);
+        let NetworkRef {
+            kind,
+            namespace,
+            name,
+        } = network.clone();
+        self.stored.remove(&(kind.as_str(), namespace, name));
+    }
+
+    /// Returns the stored networks of all kinds.
+    pub(crate) fn networks(&self) -> impl Iterator<Item = (NetworkRef, &Value)> {
+        let objects = NETWORK_KINDS.into_iter().flat_map(|kind| self.all(kind));
+        objects.filter_map(|it| Some((network_of(it, &self.namespace)?, it)))
     }
 
     /// Returns the stored version of a custom resource.

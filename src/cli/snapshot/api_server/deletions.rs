@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{cluster_state::ClusterState, schema::plural};
+use super::{cluster_state::ClusterState, lost_networks, schema::plural};
 use crate::{
     api::GROUP, base::text::quote, cli::snapshot::input::Document, rules::validate::ResourceKind,
 };
@@ -31,15 +31,15 @@ struct Deletion {
     name: String,
 }
 
-/// A stored policy or pool that the files lack.
+/// A stored policy, pool or network that the files lack.
 #[derive(Debug, Serialize)]
 pub(crate) struct PrunedObject {
     pub(crate) kind: &'static str,
     pub(crate) name: String,
 }
 
-/// Removes the policies and pools of the operator's namespace that the documents lack. Returns
-/// them, sorted by kind and name.
+/// Removes the policies, pools and networks of the operator's namespace that the documents lack.
+/// Returns them, sorted by kind and name.
 pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
     let mut pruned = Vec::new();
     for (kind, _) in KINDS {
@@ -51,6 +51,34 @@ pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<Pru
             let kind = kind.as_str();
             pruned.push(PrunedObject { kind, name });
         }
+    }
+    pruned.extend(prune_networks(state, documents));
+    pruned
+}
+
+/// Removes no network if the documents have none, because another repository can have them all.
+fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
+    let kept = lost_networks::in_files(state, documents);
+    if kept.is_empty() {
+        return Vec::new();
+    }
+    let of_definitions = state
+        .definitions
+        .iter()
+        .filter_map(|it| it.2.network.clone());
+    let missing: BTreeSet<_> = state
+        .networks()
+        .map(|(network, _)| network)
+        .chain(of_definitions)
+        .filter(|it| it.namespace == state.namespace && !kept.contains(it))
+        .collect();
+    let mut pruned = Vec::new();
+    for network in missing {
+        state.remove_network(&network);
+        pruned.push(PrunedObject {
+            kind: network.kind.as_str(),
+            name: network.name,
+        });
     }
     pruned
 }

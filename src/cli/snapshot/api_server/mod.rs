@@ -3,9 +3,11 @@
 pub(crate) mod checked_object;
 pub(crate) mod checker;
 pub(crate) mod cluster_state;
+pub(crate) mod definitions;
 pub(crate) mod deletions;
 pub(crate) mod kept_fields;
 pub(crate) mod kubectl_apply;
+pub(crate) mod lost_networks;
 mod metadata;
 pub(crate) mod network_warnings;
 pub(crate) mod nic_list;

@@ -47,6 +47,12 @@ pub(super) fn find(
     settings: &NetworkSettings,
 ) -> Option<String> {
     let nad = state.changed(&reference(&wanted.namespace, &wanted.network.name))?;
+    let definition = state
+        .definitions
+        .get(&wanted.namespace, &wanted.network.name);
+    if definition.is_some_and(|it| it.is_lost) {
+        return None;
+    }
     let conflict = conflict_with(nad, wanted, settings)?;
     let stored = StoredNad::decode(&nad.to_string(), &settings.resource_name_keys).ok()?;
     // The operator deletes the definition of a network that has moved to another namespace.

@@ -16,6 +16,7 @@ use super::{
 use crate::{
     cli::snapshot::{
         cluster_state::ClusterState,
+        definitions::NETWORK_KINDS,
         input::Document,
         workload::{PodTemplate, is_workload},
     },
@@ -54,6 +55,7 @@ pub(crate) async fn read(
         if !parts.contains(&part) {
             let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
             if part == Part::Nads && listed.read().is_none() {
+                state.unread_definitions = listed.reason().map(str::to_owned);
                 read_workload_networks(cluster, documents, &mut state).await;
             }
         }
@@ -61,6 +63,27 @@ pub(crate) async fn read(
     state.plugin_volume = read_plugin_volume(cluster).await;
     read_version(cluster, &mut state).await;
     Ok(state)
+}
+
+/// Reads the networks that [`read`] has not read for these kinds. They only add warnings, so the
+/// user needs no permission to list them.
+pub(crate) async fn read_networks(
+    cluster: &ConnectedCluster,
+    kinds: &BTreeSet<&str>,
+    state: &mut ClusterState,
+) {
+    let reader = FactReader::new(cluster);
+    for kind in NETWORK_KINDS {
+        if kinds.contains(kind.as_str()) {
+            continue;
+        }
+        for part in [Part::Everywhere(kind), Part::Own(kind)] {
+            let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
+            if listed.read().is_some() {
+                break;
+            }
+        }
+    }
 }
 
 /// Reads the networks of the workloads one by one, for a user who may not list all of them. An

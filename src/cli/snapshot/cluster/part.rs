@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
-    cli::snapshot::schema::plural,
+    cli::snapshot::{kept_fields::NODE_KINDS, schema::plural},
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,
@@ -93,8 +93,8 @@ impl Part {
         if has_network {
             parts.push(Self::POOLS);
         }
-        // A definition can have the name of a network.
-        if has_network || has_workload {
+        // A definition can have the name of a network, or lose its resource.
+        if has_network || has_workload || changes_nodes(kinds) {
             parts.push(Self::Nads);
         }
         if has_workload {
@@ -170,4 +170,9 @@ impl Part {
             Self::Config | Self::ConfigDaemon | Self::PluginConfig | Self::Trials
         )
     }
+}
+
+/// Returns true if objects of these kinds can change nodes.
+pub(crate) fn changes_nodes(kinds: &BTreeSet<&str>) -> bool {
+    NODE_KINDS.iter().any(|kind| kinds.contains(kind.as_str()))
 }

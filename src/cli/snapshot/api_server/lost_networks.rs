@@ -1,0 +1,86 @@
+//! Finds the pods and workloads in the files whose networks go away.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    slice,
+};
+
+use super::{
+    cluster_state::ClusterState,
+    definitions::{Definition, describe, network_of},
+};
+use crate::{
+    base::text::ShortList,
+    cli::snapshot::{input::Document, pod_networks::networks_of, workload},
+    rules::network::NetworkRef,
+};
+
+/// Returns a warning for each used definition that the operator deletes.
+pub(crate) fn warnings(state: &ClusterState, documents: &[Document]) -> Vec<String> {
+    let users = find_users(state, documents, |it| it.is_lost).into_iter();
+    let warnings = users.map(|((namespace, network), users)| {
+        format!(
+            "the namespace {namespace} loses the network {}, so new pods of {} do not start",
+            network.name,
+            users.join(", ")
+        )
+    });
+    warnings.collect()
+}
+
+/// Returns a note about the used networks that the files lack, but that `--prune` keeps.
+pub(crate) fn describe_unpruned(state: &ClusterState, documents: &[Document]) -> Option<String> {
+    let in_files = in_files(state, documents);
+    let is_unpruned = |it: &Definition| {
+        !it.is_lost && it.network.as_ref().is_some_and(|it| !in_files.contains(it))
+    };
+    let users = find_users(state, documents, is_unpruned);
+    let networks: ShortList = users.keys().map(|(_, network)| describe(network)).collect();
+    (!networks.is_empty()).then(|| {
+        format!(
+            "workloads in the files use networks that the files lack. The plan assumes that they \
+             are not pruned: {}",
+            networks.join(", ")
+        )
+    })
+}
+
+/// Returns the networks among the documents.
+pub(super) fn in_files(state: &ClusterState, documents: &[Document]) -> BTreeSet<NetworkRef> {
+    let objects = documents.iter().map(|it| &it.object);
+    objects
+        .filter_map(|it| network_of(it, &state.namespace))
+        .collect()
+}
+
+/// Returns the documents that use one of these definitions, by its namespace and its network.
+fn find_users<'a>(
+    state: &'a ClusterState,
+    documents: &[Document],
+    is_wanted: impl Fn(&Definition) -> bool,
+) -> BTreeMap<(String, &'a NetworkRef), ShortList> {
+    let mut users: BTreeMap<_, ShortList> = BTreeMap::new();
+    if !state.definitions.iter().any(|(.., it)| is_wanted(it)) {
+        return users;
+    }
+    let multus_namespace = &state.settings.admission.injector.multus_namespace;
+    for document in documents {
+        let object = &document.object;
+        let used: BTreeSet<_> = workload::pods(slice::from_ref(document))
+            .flat_map(|pod| networks_of(&pod, multus_namespace))
+            .collect();
+        for (namespace, name) in used {
+            let definition = state
+                .definitions
+                .get(&namespace, &name)
+                .filter(|it| is_wanted(it));
+            if let Some(network) = definition.and_then(|it| it.network.as_ref()) {
+                let [kind, name] = [&object["kind"], &object["metadata"]["name"]]
+                    .map(|it| it.as_str().unwrap_or_default());
+                let user = || format!("{kind} {}/{name}", workload::namespace_of(object));
+                users.entry((namespace, network)).or_default().add(user);
+            }
+        }
+    }
+    users
+}
