@@ -27,6 +27,7 @@ use crate::{
     rules::{
         inject::Nad,
         network::{NetworkKind, NetworkRef, NetworkSettings, WantedNad},
+        node::sandbox_errors,
     },
     settings::GivenSettings,
 };
@@ -60,6 +61,8 @@ impl NetworkName {
 pub(super) struct TestedNetwork {
     pub(super) namespace: String,
     pub(super) name: String,
+    /// The name in the CNI configuration.
+    pub(super) config_name: Option<String>,
     /// A pod needs one device of each resource.
     pub(super) resources: Vec<String>,
     /// The type of the IPAM plugin.
@@ -117,10 +120,12 @@ impl TestedNetwork {
     }
 
     pub(super) fn from_config(config: &str) -> Self {
+        let config_name = sandbox_errors::config_name(config);
         let config: Value = serde_json::from_str(config).unwrap_or_default();
         let plugin = config.pointer("/plugins/0").unwrap_or(&config);
         let ipam = plugin["ipam"]["type"].as_str();
         Self {
+            config_name,
             ipam: ipam.filter(|name| !name.is_empty()).map(str::to_owned),
             vlan: plugin["vlan"].as_u64().filter(|vlan| *vlan != 0),
             // In switchdev mode, the carrier follows the representor.

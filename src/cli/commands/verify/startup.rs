@@ -47,7 +47,7 @@ pub(super) fn judge(network: &TestedNetwork, pod: &ObservedPod) -> TestVerdict {
         return TestVerdict::Waiting(format!("waiting for a node for pod {name}"));
     }
     judge_container(pod)
-        .or_else(|| judge_sandbox(pod))
+        .or_else(|| judge_sandbox(network, pod))
         .unwrap_or_else(|| {
             TestVerdict::Waiting(format!("waiting for pod {name} to start on node {node}"))
         })
@@ -105,7 +105,7 @@ fn judge_container(pod: &ObservedPod) -> Option<TestVerdict> {
     Some(TestVerdict::Failing(failure, PULLED_WITHIN))
 }
 
-fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
+fn judge_sandbox(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestVerdict> {
     // The Events of failed attempts stay after a successful one.
     if pod.attachment().is_some() {
         return None;
@@ -115,6 +115,13 @@ fn judge_sandbox(pod: &ObservedPod) -> Option<TestVerdict> {
     let message = failures.max_by_key(|event| last_seen(event))?;
     let message = message.message.as_deref()?;
     let node = pod.node();
+    let is_tested =
+        |name: &str| network.name == name || network.config_name.as_deref() == Some(name);
+    if let Some(advice) = sandbox_errors::cluster_network_advice(message, is_tested) {
+        let what = format!("the cluster network failed on node {node}: {message}");
+        let failure = FailureCause::CniError.with(what, advice);
+        return Some(TestVerdict::Failing(failure, PASSING_ERROR_WITHIN));
+    }
     let what = format!("a CNI plugin failed on node {node}: {message}");
     let (failure, limit) = if message.contains(WITHOUT_ADDRESS) {
         let remedy = "if the network has static IPAM, give each pod an address with --ips";

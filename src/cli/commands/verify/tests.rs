@@ -21,7 +21,9 @@ fn network() -> TestedNetwork {
         namespace: "default".to_owned(),
         name: "fast".to_owned(),
         resources: vec!["openshift.io/fast".to_owned()],
-        ..TestedNetwork::from_config(r#"{"vlan": 10, "ipam": {"type": "host-local"}}"#)
+        ..TestedNetwork::from_config(
+            r#"{"name": "inner", "vlan": 10, "ipam": {"type": "host-local"}}"#,
+        )
     }
 }
 
@@ -275,6 +277,11 @@ fn a_cni_error_is_final_only_after_some_time() {
             CniError,
             "of the CNI plugin own",
         ),
+        (
+            "error adding container to network cbr0: IPAM plugin returned missing IP config",
+            CniError,
+            "pod of the cluster network",
+        ),
         ("deadline exceeded", CniError, "deadline exceeded"),
     ] {
         pods[0].events = vec![event(message, 1)];
@@ -284,7 +291,13 @@ fn a_cni_error_is_final_only_after_some_time() {
     pods[0].events.push(event("deadline exceeded", 10));
     let verdict = judge(&network(), &pods);
     assert!(matches!(verdict, TestVerdict::Failing(_, limit) if limit.as_secs() == 120));
-    for (message, seconds) in [("failed to send CNI request", 120), ("invalid CIDR", 15)] {
+    for (message, seconds) in [
+        ("CmdAdd (shim): failed to send CNI request", 120),
+        ("invalid CIDR", 15),
+        ("error adding container to network cbr0: invalid CIDR", 120),
+        ("error adding container to network fast: invalid CIDR", 15),
+        ("error adding container to network inner: invalid CIDR", 15),
+    ] {
         pods[0].events = vec![event(message, 1)];
         let verdict = judge(&network(), &pods);
         assert!(matches!(verdict, TestVerdict::Failing(_, limit) if limit.as_secs() == seconds));

@@ -29,6 +29,33 @@ pub(crate) fn network(message: &str) -> Option<&str> {
         .or_else(|| name_after(message, "error invoking ConflistDel - "))
 }
 
+/// Returns the name in a CNI configuration, under which Multus reports its errors.
+pub(crate) fn config_name(config: &str) -> Option<String> {
+    let config: serde_json::Value = serde_json::from_str(config).ok()?;
+    config["name"].as_str().map(str::to_owned)
+}
+
+/// Returns the advice for an error of the cluster network, to which no row of the table applies.
+/// `is_selected` knows the names of the pod's networks, and those in their configurations.
+pub(crate) fn cluster_network_advice(
+    message: &str,
+    is_selected: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let name = match network(message) {
+        Some(name) if is_selected(name) => return None,
+        Some(name) => name,
+        // The runtime calls the plugin of the cluster network itself until Multus has started.
+        None if message.contains("pod sandbox") && !message.contains("multus") => {
+            name_after(message, "plugin type=")?
+        }
+        None => return None,
+    };
+    Some(format!(
+        "The cluster network {name} has failed, and not a network that the pod selects. Check the \
+         pod of the cluster network on the node. After a reboot, this error can pass by itself"
+    ))
+}
+
 /// Names the innermost program that a message shows, which has written the error.
 pub(crate) fn author(message: &str) -> String {
     if let Some(ipam) = name_after(message, "IPAM plugin type ") {

@@ -205,8 +205,8 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
     passing(
         Programs,
         &[
-            "failed to send CNI request",
-            "Daemon not reachable over socketfile",
+            "(shim): failed to send CNI request",
+            "(shim): timed out waiting",
         ],
         "The daemon of Multus does not answer on the node",
         "Check that its pod runs. If the pod is OOMKilled, increase its memory limit",
@@ -257,9 +257,19 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         "The kubelet tries again. If the error stays, restart the pod of Whereabouts on the node, \
          and check that it may update Leases",
     ),
+    lasting(
+        Network,
+        &[
+            "is invalid: metadata.name",
+            "k8s get error: invalid resource name",
+        ],
+        "Whereabouts cannot use network_name in the names of its objects",
+        "Use only lowercase letters, digits and - for network_name in spec.ipam of the network",
+    ),
     passing(
         Programs,
         &[
+            "ippools.whereabouts",
             "k8s get error",
             "k8s create error",
             "k8s get OverlappingRangeIPReservation error",
@@ -629,8 +639,9 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         Network,
         &["vlan configuration - id"],
         "The NIC does not accept the VLAN settings of the network",
-        "Remove vlanProto or vlanQoS from the network, because not all drivers support them. In \
-         switchdev mode, set the VLAN in an OVSNetwork",
+        "An InfiniBand port needs a SriovIBNetwork. For Ethernet, remove vlanProto or vlanQoS \
+         from the network, because not all drivers support them. In switchdev mode, set the VLAN \
+         in an OVSNetwork",
     ),
     lasting(
         Network,

@@ -148,3 +148,52 @@ fn an_error_that_a_restart_or_an_ending_pod_causes_can_pass() {
         assert!(find(error).is_some_and(|known| known.can_pass), "{error}");
     }
 }
+
+#[test]
+fn errors_with_similar_texts_get_their_own_remedies() {
+    for (error, said) in [
+        (
+            "CmdAdd (shim): timed out waiting for the condition",
+            "daemon of Multus",
+        ),
+        (
+            "vlan configuration - id 0, qos 0 and proto 802.1q: operation not supported",
+            "InfiniBand port needs a SriovIBNetwork",
+        ),
+        (
+            "could not find the requested resource (get ippools.whereabouts.cni.cncf.io)",
+            "Apply the CRDs",
+        ),
+        (
+            "k8s create error: IPPool.whereabouts.cni.cncf.io \"My_Net-192.0.2.0-24\" is \
+             invalid: metadata.name: Invalid value",
+            "network_name",
+        ),
+    ] {
+        let advice = find(error).unwrap().advice();
+        assert!(advice.contains(said), "{error}: {advice}");
+    }
+    for message in wrapped("failed to send CNI request: dial unix ovn-cni-server.sock") {
+        assert_eq!(find(&message), None, "{message}");
+    }
+}
+
+#[test]
+fn a_network_that_the_pod_does_not_select_is_the_cluster_network() {
+    let advice = |message: &str| cluster_network_advice(message, |name| name == "fast");
+    for (error, is_of_cluster) in [
+        (
+            r#"error adding container to network "ovn-kubernetes": x"#,
+            true,
+        ),
+        (r#"error invoking ConflistDel - "cbr0": x"#, true),
+        (r#"error adding container to network "fast": x"#, false),
+        ("error waiting for pod", false),
+    ] {
+        for message in wrapped(error) {
+            assert_eq!(advice(&message).is_some(), is_of_cluster, "{message}");
+        }
+    }
+    let direct = r#"Failed to create pod sandbox: plugin type="flannel" failed (add): x"#;
+    assert!(advice(direct).unwrap().contains("cluster network flannel"));
+}

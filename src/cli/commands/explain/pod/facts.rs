@@ -67,6 +67,8 @@ pub(crate) struct PodNetwork {
     pub(super) name: String,
     /// `None` if the NetworkAttachmentDefinition does not exist.
     pub(super) nad: Readable<Option<Nad>>,
+    /// The name in the CNI configuration.
+    pub(super) config_name: Option<String>,
 }
 
 /// A node that offers devices.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, bail};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
-use kube::api::PartialObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -35,6 +34,7 @@ use crate::{
             vf_use::{self, DeviceCounts, HOLDING_PODS, requested_devices},
         },
         node::dra::{ClaimObjects, DeviceClass},
+        node::sandbox_errors,
     },
     settings::{GivenSettings, InjectorSettings},
 };
@@ -147,30 +147,37 @@ async fn read_networks(
     selected
         .into_iter()
         .filter_map(|key| {
-            let nad = nads.get(&key)?.clone();
+            let (nad, config_name) = nads.get(&key)?.clone();
             let (namespace, name) = key;
             Some(PodNetwork {
                 namespace,
                 name,
                 nad,
+                config_name,
             })
         })
         .collect()
 }
 
+/// Returns a definition, and the name in its CNI configuration.
 async fn read_nad(
     reader: &FactReader<'_>,
     namespace: &str,
     name: &str,
     injector: &InjectorSettings,
-) -> Readable<Option<Nad>> {
-    let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace)).metadata_only();
-    let nad = reader.get::<PartialObjectMeta>(&nads, name).await;
-    nad.map(|nad| {
-        let annotations = nad?.metadata.annotations.unwrap_or_default();
-        let annotation = |key: &str| annotations.get(key).map(String::as_str);
+) -> (Readable<Option<Nad>>, Option<String>) {
+    let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
+    let nad = reader.get::<Value>(&nads, name).await;
+    let config = nad
+        .read()
+        .and_then(|nad| nad.as_ref()?["spec"]["config"].as_str());
+    let config_name = config.and_then(sandbox_errors::config_name);
+    let nad = nad.map(|nad| {
+        let annotations = &nad.as_ref()?["metadata"]["annotations"];
+        let annotation = |key: &str| annotations[key].as_str();
         Some(Nad::new(&injector.resource_name_keys, annotation))
-    })
+    });
+    (nad, config_name)
 }
 
 /// Reads the nodes that offer a device that the pod requests, if the pod waits for a node.

@@ -5,8 +5,29 @@ use crate::rules::node::sandbox_errors::{self, ErrorPlace};
 
 /// Returns the cause of the error with its remedy, and the next command.
 pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, String) {
+    let show_programs =
+        format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}");
+    let selected = |name: &str| {
+        let mut networks = facts.networks.iter();
+        networks.find(|it| it.name == name || it.config_name.as_deref() == Some(name))
+    };
+    if let Some(advice) =
+        sandbox_errors::cluster_network_advice(message, |it| selected(it).is_some())
+    {
+        let is_unread = |it: &&PodNetwork| !matches!(it.nad.read(), Some(Some(_)));
+        let doubt = facts.networks.iter().find(is_unread).map(|it| {
+            format!(
+                " This assumes that spec.config of {}/{}, which was not read, has another name.",
+                it.namespace, it.name
+            )
+        });
+        return (
+            format!("{advice}.{}", doubt.unwrap_or_default()),
+            show_programs,
+        );
+    }
     let known = sandbox_errors::find(message);
-    let mut advice = known.map_or_else(
+    let advice = known.map_or_else(
         || {
             let author = sandbox_errors::author(message);
             format!(
@@ -15,21 +36,9 @@ pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, St
         },
         |known| format!("{}.", known.advice()),
     );
-    let name = sandbox_errors::network(message);
-    let network = facts.networks.iter().find(|it| Some(&*it.name) == name);
-    let unselected = name.filter(|_| network.is_none());
-    if let Some(name) = unselected {
-        advice = format!(
-            "The pod selects no network {name}, so this is the cluster network, or the name in \
-             spec.config of a NetworkAttachmentDefinition. For the cluster network, change the \
-             configuration of its CNI plugin instead. {advice}"
-        );
-    }
-    let show_programs =
-        format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={node}");
+    let network = sandbox_errors::network(message).and_then(selected);
     let next = match known.map(|known| known.place) {
         Some(ErrorPlace::Pod) => facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
-        Some(ErrorPlace::Network) if unselected.is_some() => show_programs,
         Some(ErrorPlace::Network) => show_network(facts, network),
         Some(ErrorPlace::Vfs) | None if facts.has_node_problem => {
             format!("sriov-operator explain node/{node}")
@@ -56,7 +65,7 @@ fn show_network(facts: &PodFacts, network: Option<&PodNetwork>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::commands::explain::pod::tests::facts;
+    use crate::cli::{commands::explain::pod::tests::facts, snapshot::readable::Readable};
 
     #[test]
     fn the_next_command_follows_the_cause() {
@@ -99,9 +108,24 @@ mod tests {
                        no IP addresses available in range set";
         let (advice, next) = advise(&facts(), "a", message);
         assert!(
-            advice.contains("no network cbr0, so this is the cluster"),
+            advice.starts_with("The cluster network cbr0") && !advice.contains("spec."),
             "{advice}"
         );
         assert!(next.ends_with("spec.nodeName=a"), "{next}");
+
+        let mut facts = facts();
+        facts.networks[0].nad = Readable::from_failure("no answer");
+        let (advice, _) = advise(&facts, "a", message);
+        assert!(
+            advice.contains("assumes that spec.config of default/fast"),
+            "{advice}"
+        );
+
+        facts.networks[0].config_name = sandbox_errors::config_name(r#"{"name": "cbr0"}"#);
+        let (advice, next) = advise(&facts, "a", message);
+        assert!(
+            advice.contains("spec.ipam") && next.contains("definition fast"),
+            "{advice}"
+        );
     }
 }

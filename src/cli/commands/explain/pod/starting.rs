@@ -232,13 +232,13 @@ mod tests {
     #[test]
     fn a_deleted_pod_whose_network_stays_is_a_problem() {
         let mut facts = facts();
-        let error = warning(STOP_FAILED, "CmdDel (shim): failed to send CNI request");
+        let error = warning(STOP_FAILED, "error dialing DHCP daemon");
         facts.events = Readable::Read(vec![error]);
         assert_eq!(explain(&facts), []);
         change_pod(&mut facts, |pod| {
             pod["metadata"]["deletionTimestamp"] = json!("2027-01-15T07:00:00Z");
         });
-        problem(&explain(&facts), &["cannot stop it", "daemon of Multus"]);
+        problem(&explain(&facts), &["cannot stop it", "dhcp daemon"]);
     }
 
     #[test]

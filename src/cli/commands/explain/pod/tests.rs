@@ -54,6 +54,7 @@ pub(super) fn facts() -> PodFacts {
         networks: vec![PodNetwork {
             namespace: "default".to_owned(),
             name: "fast".to_owned(),
+            config_name: None,
             nad: Readable::Read(Some(Nad::new(&["key".to_owned()], |_| {
                 Some("openshift.io/fast")
             }))),
