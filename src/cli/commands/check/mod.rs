@@ -58,8 +58,8 @@ use crate::{
   sriov-operator check policy.yaml
   sriov-operator check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
-    /// YAML or JSON files with objects or Lists, at most 64 MiB each, or directories with such
-    /// files. - means standard input.
+    /// YAML or JSON files with objects or Lists, or directories with such files. - means standard
+    /// input. Ordinary manifests fit up to 20 MiB per file, and no file can exceed 64 MiB.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
     /// A file or a directory to check, as with kubectl. You can repeat the flag.

@@ -70,7 +70,8 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
   sriov-operator plan --prune -f policy.yaml")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file, or a directory of them, with policies, pools or the
-    /// SriovOperatorConfig. - means standard input. You can repeat the flag.
+    /// SriovOperatorConfig. - means standard input. You can repeat the flag. Ordinary manifests fit
+    /// up to 20 MiB per file, and no file can exceed 64 MiB.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.

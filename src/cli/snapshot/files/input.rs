@@ -3,11 +3,12 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::{
-    budget::MemoryBudget,
+    budget::{BudgetError, MemoryBudget},
     file::{self, FileLimit},
     lines::Lines,
     yaml::{self, ParsedDocument},
@@ -76,8 +77,16 @@ pub(super) fn add_documents(
         FileLimit::Dump => parse_documents(text, false, MemoryBudget::for_dump(text.len())),
         _ => parse_documents(text, true, MemoryBudget::for_objects()),
     };
+    let parsed = parsed.map_err(|error| {
+        let fault = if error.is::<BudgetError>() {
+            "is too large"
+        } else {
+            "must contain YAML or JSON"
+        };
+        error.context(format!("{source} {fault}"))
+    });
     let mut result = Ok(());
-    for parsed in parsed.with_context(|| format!("{source} must contain YAML or JSON"))? {
+    for parsed in parsed? {
         let first = documents.len();
         result = result.and(add_objects(parsed.value, parsed.lines, source, documents));
         if let Some(document) = documents.get_mut(first) {
@@ -100,9 +109,9 @@ fn parse_documents(
     mut budget: MemoryBudget,
 ) -> Result<Vec<ParsedDocument>> {
     if text.trim_start().starts_with('{') {
-        budget.spend_on_json(text)?;
-        if let Ok(documents) = parse_json(text, keeps_lines) {
-            return Ok(documents);
+        match parse_json(text, keeps_lines, budget.clone()) {
+            Err(error) if error.is::<serde_json::Error>() => {}
+            result => return result,
         }
         ensure!(
             !has_more_levels(text, MAX_JSON_DEPTH),
@@ -112,29 +121,54 @@ fn parse_documents(
     yaml::parse(text, 0, keeps_lines, &mut budget)
 }
 
-fn parse_json(text: &str, keeps_lines: bool) -> serde_json::Result<Vec<ParsedDocument>> {
-    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+fn parse_json(
+    text: &str,
+    keeps_lines: bool,
+    mut budget: MemoryBudget,
+) -> Result<Vec<ParsedDocument>> {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
     let mut documents = Vec::new();
     let mut start = 0;
     let mut skipped = 0;
-    while let Some(value) = values.next() {
-        let mut value = value?;
+    while values.next().transpose()?.is_some() {
         let part = &text[start..values.byte_offset()];
-        // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
-        let as_yaml = keeps_lines.then(|| {
-            yaml::parse(part, skipped, true, &mut MemoryBudget::for_objects())
-                .ok()?
-                .pop()
-        });
+        let with_lines = if keeps_lines {
+            find_lines(part, skipped, &mut budget)?
+        } else {
+            None
+        };
+        if with_lines.is_none() {
+            budget.spend_on_json(part)?;
+        }
+        let mut value = serde_json::from_str(part)?;
         drop_fractions(&mut value);
-        documents.push(ParsedDocument {
-            value,
-            ..as_yaml.flatten().unwrap_or_default()
-        });
+        if !value.is_null() {
+            documents.push(ParsedDocument {
+                value,
+                ..with_lines.unwrap_or_default()
+            });
+        }
         start += part.len();
         skipped += part.matches('\n').count();
     }
     Ok(documents)
+}
+
+/// Returns the lines and the warnings of a JSON value, and spends the memory for the value. Nearly
+/// all JSON is also YAML, whose parser knows the lines and the repeated keys.
+fn find_lines(
+    json: &str,
+    skipped: usize,
+    budget: &mut MemoryBudget,
+) -> Result<Option<ParsedDocument>> {
+    match yaml::parse(json, skipped, true, budget) {
+        Ok(mut parsed) => Ok(parsed.pop().map(|it| ParsedDocument {
+            value: Value::Null,
+            ..it
+        })),
+        Err(error) if error.is::<BudgetError>() => Err(error),
+        Err(_) => Ok(None),
+    }
 }
 
 fn drop_fractions(value: &mut Value) {
@@ -282,6 +316,41 @@ mod tests {
         ] {
             let error = parse(&text).unwrap_err().to_string();
             assert!(error.contains("more than 96 MiB of memory"), "{error}");
+        }
+    }
+
+    #[test]
+    fn ordinary_objects_can_need_more_memory_than_dense_ones() {
+        // Each object counts for 66 KiB, so all of them exceed the reserve.
+        let object = |text: &str| {
+            let metadata = serde_json::json!({"name": text});
+            serde_json::json!({"kind": "A", "metadata": metadata, "a": vec![[0; 0]; 90]})
+                .to_string()
+        };
+        for (name, is_read) in [("a".repeat(1_200), true), ("a".to_owned(), false)] {
+            let objects = vec![object(&name); 2_000];
+            let with_items =
+                |kind| format!(r#"{{"kind": "{kind}", "items": [{}]}}"#, objects.join(","));
+            for (text, is_read) in [
+                (objects.join("\n---\n"), is_read),
+                (objects.join("\n"), is_read),
+                (with_items("List"), is_read),
+                (with_items("A"), false),
+            ] {
+                let mut documents = Vec::new();
+                let result = add_documents(&text, "f", FileLimit::Objects, &mut documents);
+                let expected = if is_read {
+                    Ok(2_000)
+                } else {
+                    Err("f is too large".to_owned())
+                };
+                assert_eq!(
+                    result
+                        .map(|()| documents.len())
+                        .map_err(|it| it.to_string()),
+                    expected
+                );
+            }
         }
     }
 

@@ -8,8 +8,8 @@ use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle};
 
 use super::{
-    budget::{COLLECTION, MemoryBudget, SCALAR},
-    lines::Lines,
+    budget::{COLLECTION, LINE, MemoryBudget, SCALAR},
+    lines::{Lines, Parts},
 };
 use crate::base::text::quote;
 
@@ -19,6 +19,8 @@ const MAX_REPEATED: usize = 256 << 20;
 const VALUE_SIZE: usize = 128;
 /// The most levels of a document, because each level needs a part of the stack.
 const MAX_DEPTH: usize = 64;
+/// The levels of a document, and of the items of a List.
+const OBJECT_DEPTHS: [usize; 2] = [1, 3];
 /// The most warnings about one document.
 const MAX_WARNINGS: usize = 20;
 
@@ -43,7 +45,12 @@ struct Node {
 }
 
 struct Reader<'a> {
-    events: Box<dyn Iterator<Item = Result<(Event<'a>, usize)>> + 'a>,
+    /// Each event with its line and its position in the text.
+    events: Box<dyn Iterator<Item = Result<(Event<'a>, usize, usize)>> + 'a>,
+    /// The position of the last event.
+    position: usize,
+    /// The position at which the last object has ended.
+    object_end: usize,
     keeps_lines: bool,
     anchors: HashMap<usize, Node>,
     /// The bytes that anchors and aliases have added to the whole file.
@@ -65,7 +72,7 @@ pub(super) fn parse(
     for (skipped, text) in split(text, skipped)? {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let events = Parser::new_from_str(text).map(move |event| match event {
-            Ok((event, span)) => Ok((event, skipped + span.start.line())),
+            Ok((event, span)) => Ok((event, skipped + span.start.line(), span.start.index())),
             Err(error) => Err(anyhow!(
                 "line {}: {}",
                 skipped + error.marker().line(),
@@ -74,6 +81,8 @@ pub(super) fn parse(
         });
         let reader = Reader {
             events: Box::new(events),
+            position: 0,
+            object_end: 0,
             keeps_lines,
             anchors: HashMap::new(),
             repeated: &mut repeated,
@@ -119,7 +128,7 @@ impl Reader<'_> {
     fn document(mut self) -> Result<Option<ParsedDocument>> {
         let mut first = None;
         while let Some(event) = self.events.next() {
-            let (Event::DocumentStart(..), line) = event? else {
+            let (Event::DocumentStart(..), line, _) = event? else {
                 continue;
             };
             if first.is_some() {
@@ -132,6 +141,12 @@ impl Reader<'_> {
             first = Some(self.node(0)?.unwrap_or_default().0);
         }
         let first = first.filter(|node| !node.value.is_null());
+        let is_list = |it: &Value| {
+            it["items"].is_array() && it["kind"].as_str().is_some_and(|it| it.ends_with("List"))
+        };
+        if let Some(object) = first.as_ref().filter(|node| !is_list(&node.value)) {
+            self.budget.check_object(object.weight)?;
+        }
         Ok(first.map(|node| ParsedDocument {
             value: node.value,
             lines: node.lines,
@@ -142,7 +157,9 @@ impl Reader<'_> {
     /// Returns the next value and its line. `None` at the end of a collection.
     fn node(&mut self, depth: usize) -> Result<Option<(Node, usize)>> {
         loop {
-            let (event, line) = self.events.next().context("the text ends too early")??;
+            let (event, line, position) =
+                self.events.next().context("the text ends too early")??;
+            self.position = self.position.max(position);
             let (mut node, anchor) = match event {
                 Event::Scalar(text, style, anchor, tag) => {
                     let is_typed = tag.map_or(style == ScalarStyle::Plain, |tag| {
@@ -156,10 +173,7 @@ impl Reader<'_> {
                     let size = VALUE_SIZE + text.len();
                     self.budget.spend(SCALAR)?;
                     let is_kept = self.keeps_lines && (value.is_number() || value.is_boolean());
-                    let lines = Lines {
-                        unquoted: is_kept.then(|| Box::from(&*text)),
-                        ..Lines::default()
-                    };
+                    let lines = Lines::of_scalar(is_kept.then(|| Box::from(&*text)));
                     (
                         Node {
                             value,
@@ -206,20 +220,24 @@ impl Reader<'_> {
     fn sequence(&mut self, depth: usize) -> Result<Node> {
         let mut node = Node::collection();
         let mut items = Vec::new();
+        let mut parts = Parts::new();
         while let Some((item, _)) = self.node(depth)? {
             let (item, lines) = node.count(item);
             if self.keeps_lines {
-                node.lines.parts.insert(items.len().to_string(), lines);
+                self.spend_on_line(&mut node)?;
+                parts.push((items.len().to_string().into(), lines));
             }
             items.push(item);
         }
         node.value = items.into();
+        node.lines = Lines::of_parts(parts);
         Ok(node)
     }
 
     fn mapping(&mut self, depth: usize) -> Result<Node> {
         let mut node = Node::collection();
         let mut fields = Map::new();
+        let mut parts = Parts::new();
         let mut seen = HashSet::new();
         while let Some((key, line)) = self.node(depth)? {
             let key = match node.count(key).0 {
@@ -240,7 +258,7 @@ impl Reader<'_> {
                         bail!("line {line}: the value of << must be a map or a list of maps");
                     };
                     fields.extend(map);
-                    node.lines.parts.extend(lines.parts);
+                    parts.extend(lines.into_parts());
                 }
                 continue;
             }
@@ -257,12 +275,23 @@ impl Reader<'_> {
             }
             if self.keeps_lines {
                 lines.line = Some(line);
-                node.lines.parts.insert(key.clone(), lines);
+                self.spend_on_line(&mut node)?;
+                parts.push((key.as_str().into(), lines));
             }
             fields.insert(key, value);
         }
+        if OBJECT_DEPTHS.contains(&depth) && fields.contains_key("metadata") {
+            self.budget.end_object(self.position - self.object_end);
+            self.object_end = self.position;
+        }
         node.value = fields.into();
+        node.lines = Lines::of_parts(parts);
         Ok(node)
+    }
+
+    fn spend_on_line(&mut self, parent: &mut Node) -> Result<()> {
+        parent.weight += LINE;
+        Ok(self.budget.spend(LINE)?)
     }
 
     fn scalar(&mut self, text: &str, line: usize) -> Result<Value> {
@@ -308,7 +337,7 @@ impl Reader<'_> {
             "line {line}: aliases add more than {} MiB, which is the limit",
             MAX_REPEATED >> 20
         );
-        self.budget.spend(node.weight)
+        Ok(self.budget.spend(node.weight)?)
     }
 }
 
