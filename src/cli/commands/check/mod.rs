@@ -92,6 +92,8 @@ impl CheckCommand {
         let state = self.cluster_state(&mut input.documents)?;
         let mut checker = Checker::new(state).applying(&self.apply);
         let report = CheckReport::new(&mut checker, &input.documents).with_files(&input);
+        // The text about many workloads needs about as much memory as their documents.
+        drop(input.documents);
         checker.nic_list.print();
         let unusable = input.ignored.iter().find(|file| file.unusable);
         if !report.objects.is_empty() {
