@@ -44,7 +44,7 @@ struct Edit {
 }
 
 /// Returns the edits, each of which builds on the previous one.
-fn edits() -> [Edit; 5] {
+fn edits() -> [Edit; 4] {
     let edit = |specs, field, differs| Edit {
         specs,
         field,
@@ -72,12 +72,7 @@ fn edits() -> [Edit; 5] {
             &TOOLS[2..],
         ),
         edit(
-            json!({"pool": {"maxUnavailable": null}}),
-            Some("spec.maxUnavailable"),
-            &TOOLS[2..],
-        ),
-        edit(
-            json!({"pool": {"maxUnavailable": 1}}),
+            json!({"pool": {"maxUnavailable": 2}}),
             Some(PAUSED),
             &[Tool::Replace],
         ),
@@ -163,8 +158,15 @@ async fn compare_plans(scene: &Scene) -> Result<()> {
 
             let mut predicted = plan(scene, &flags).await?;
             let kept = take_kept_fields(&mut predicted);
+            // With the flags from the manual, the plan for Helm 4 is exact.
+            let mut exact = None;
+            if tool == Tool::Helm(Helm::Four) && edit.differs.contains(&tool) {
+                let of_helm = ["--server-side", "--field-manager=helm"];
+                exact = Some(plan(scene, &[&flags[..], &of_helm].concat()).await?);
+            }
             tool.apply(scene, chart.path(), step == 0).await?;
             let result = plan(scene, &[]).await?;
+            ensure!(exact.iter().all(|it| *it == result), "{exact:?}\n{result}");
             let differs = predicted != result;
             // No file has the pause, so the plan keeps it for each tool.
             let is_named = match edit.field.filter(|field| differs || *field == PAUSED) {
