@@ -84,7 +84,9 @@ impl PauseCoverage {
             )
         } else {
             let count = selected.intersection(&with_state).count();
-            (Some(count), pool.filter(|_| count == 0).map(describe_empty))
+            // Before the first node state, an empty pool shows no mistake.
+            let is_mistake = count == 0 && !with_state.is_empty();
+            (Some(count), pool.filter(|_| is_mistake).map(describe_empty))
         };
         Self {
             nodes,
