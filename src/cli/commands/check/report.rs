@@ -8,7 +8,7 @@ use crate::cli::snapshot::{
     checker::Checker,
     directory::{IgnoredFile, InputFiles},
     input::Document,
-    lost_networks,
+    lost_networks, network_warnings,
     operator_webhook::toggle_warning,
 };
 
@@ -43,11 +43,17 @@ pub(crate) struct CheckReport {
 impl CheckReport {
     /// Checks the documents.
     pub(crate) fn new(checker: &mut Checker, documents: &[Document]) -> Self {
+        let former = network_warnings::find(&checker.state);
         let objects = checker.check_all(documents);
         let mut warnings = checker.state.deployment_warnings.clone();
         warnings.extend(toggle_warning(&checker.after_toggle));
         let node_states = node_states(&checker.state, &objects, &mut warnings);
         warnings.extend(lost_networks::warnings(&checker.state, documents));
+        warnings.extend(network_warnings::describe_new(
+            &checker.state,
+            &former,
+            &objects,
+        ));
         Self {
             warnings,
             allowed: objects.iter().all(|object| object.allowed),

@@ -186,13 +186,8 @@ impl Checker {
         let former_warnings = network_warnings::find(&self.state);
         let checked = self.check_all(documents);
         let Some(denied) = checked.iter().find(|object| !object.allowed) else {
-            // A policy or a pool can break a network that is not in the files.
-            for (network, warning) in
-                network_warnings::find(&self.state).difference(&former_warnings)
-            {
-                if !checked.iter().any(|object| object.is_network(network)) {
-                    print_warning(network_warnings::describe(network, warning));
-                }
+            for warning in network_warnings::describe_new(&self.state, &former_warnings, &checked) {
+                print_warning(warning);
             }
             for object in &checked {
                 // The caller shows the drains and the reboots itself.

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::Value;
 
-use super::cluster_state::ClusterState;
+use super::{checked_object::CheckedObject, cluster_state::ClusterState};
 use crate::rules::{
     network::{NetworkKind, NetworkRef},
     validate::{ResourceKind, network_devices::ResourceDevices},
@@ -35,6 +35,20 @@ pub(crate) fn find(state: &ClusterState) -> BTreeSet<(NetworkRef, String)> {
         }
     }
     warnings
+}
+
+/// Returns the warnings that `former` lacks, about the networks that are not in the files. A policy
+/// or a pool can break such a network.
+pub(crate) fn describe_new(
+    state: &ClusterState,
+    former: &BTreeSet<(NetworkRef, String)>,
+    checked: &[CheckedObject],
+) -> Vec<String> {
+    find(state)
+        .difference(former)
+        .filter(|(network, _)| !checked.iter().any(|object| object.is_network(network)))
+        .map(|(network, warning)| describe(network, warning))
+        .collect()
 }
 
 /// Returns a warning together with the name of its network.

@@ -143,3 +143,26 @@ fn the_risks_of_a_firmware_change_are_the_first_warnings() {
     );
     assert!(warnings[1].starts_with("in DPU mode"), "{warnings:?}");
 }
+
+#[test]
+fn the_mtu_of_a_policy_is_compared_with_a_stored_network() {
+    for (mtu, expected) in [(9000, 1), (1400, 0)] {
+        let mut checker = checker();
+        let spec = json!({"resourceName": "fast", "mtu": 1400});
+        checker
+            .state
+            .insert(&custom_resource_in(NAMESPACE, "OVSNetwork", "ovs", spec));
+        let spec = policy_spec(
+            "ens1f0",
+            &json!({"nodeSelector": {"rack": "a"}, "mtu": mtu}),
+        );
+        let policy = custom_resource("SriovNetworkNodePolicy", "p", spec);
+        let report = CheckReport::new(&mut checker, &[document(&policy)]);
+        assert!(report.allowed, "{report:?}");
+        let found = report
+            .warnings
+            .iter()
+            .filter(|it| it.contains("/ovs: spec.mtu"));
+        assert_eq!(found.count(), expected, "{:?}", report.warnings);
+    }
+}
