@@ -86,7 +86,7 @@ impl PauseArgs {
             coverage: None,
         };
         if paused {
-            let coverage = PauseCoverage::read(&cluster, pool.as_ref()).await;
+            let coverage = Box::pin(PauseCoverage::read(&cluster, pool.as_ref())).await;
             coverage.warnings.iter().for_each(print_warning);
             report.coverage = Some(coverage);
         } else {
