@@ -27,7 +27,10 @@ use super::{
 use crate::base::time;
 
 /// Runs a script on two ready nodes in one pool, of which one may drain.
-fn run(prepare: impl FnOnce(&mut Intent), script: impl AsyncFnOnce(&Rc<World>, &Rc<Server>)) {
+pub(super) fn run(
+    prepare: impl FnOnce(&mut Intent),
+    script: impl AsyncFnOnce(&Rc<World>, &Rc<Server>),
+) {
     in_virtual_time(async {
         let world = new_cluster(Platform::default(), ServerPace::RECORDED, 2, |intent| {
             add_pool(intent, 1);
@@ -42,13 +45,13 @@ fn run(prepare: impl FnOnce(&mut Intent), script: impl AsyncFnOnce(&Rc<World>, &
     });
 }
 
-fn edit(world: &World, change: impl FnOnce(&mut NicSettings)) {
+pub(super) fn edit(world: &World, change: impl FnOnce(&mut NicSettings)) {
     act(world, "change the policy", |_, intent| {
         change(&mut intent.policies.get_mut(&0).unwrap().settings);
     });
 }
 
-fn set_limit(intent: &mut Intent, max_unavailable: usize) {
+pub(super) fn set_limit(intent: &mut Intent, max_unavailable: usize) {
     intent.pools.get_mut(POOL).unwrap().max_unavailable = Some(max_unavailable);
 }
 
@@ -62,7 +65,7 @@ fn close_window(intent: &mut Intent) {
     });
 }
 
-async fn wait_for_request(world: &World, server: &Server) {
+pub(super) async fn wait_for_request(world: &World, server: &Server) {
     let waits = || world.state(server).reason("Phase") == "WaitingForDrain";
     wait_for(world, "the request", waits).await;
 }

@@ -13,6 +13,7 @@
 //! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
+//! | `other_drainer`, `maintenance` | a program that drains and reboots nodes during a rollout, and its scripts |
 //! | `planned_changes` | changes of the settled cluster, each after its `plan` |
 //! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
@@ -45,11 +46,13 @@ mod kubelet;
 mod large_pool;
 mod losses;
 mod machine_pool;
+mod maintenance;
 mod mistakes;
 mod nic;
 mod objects;
 mod offers;
 mod operator;
+mod other_drainer;
 mod planned_changes;
 mod pools;
 mod random;

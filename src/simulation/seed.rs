@@ -1,5 +1,6 @@
 //! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
-//! reverts, and planned changes. The cluster settles after each part except the first.
+//! reverts, a rollout beside another drainer, and planned changes. The cluster settles after each
+//! part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -23,7 +24,7 @@ use super::{
     journal::{Detail, SeedResult},
     mistakes::{self, MISTAKES},
     objects::ObjectFields,
-    planned_changes, repair,
+    other_drainer, planned_changes, repair,
     server::Server,
     situations::SituationSearch,
     world::World,
@@ -75,6 +76,10 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         if world.random.percent(60) {
             mistakes::make_and_revert(&world).await;
             world.operator.cancel_faults();
+            check_settled(&world, &activity).await;
+        }
+        if world.random.percent(40) {
+            other_drainer::disturb_rollout(&world).await;
             check_settled(&world, &activity).await;
         }
         planned_changes::plan_and_perform(&world).await;
