@@ -13,7 +13,7 @@
 //!
 //! The write of a spec marks a request as doubtful, and the reset removes the mark. The reset also
 //! records the generation. So between two successes, the operator cancels a request at most once
-//! for each spec.
+//! for each spec, and once more after each boot.
 
 use std::{sync::Arc, time::Duration};
 
@@ -52,6 +52,7 @@ impl DrainController {
         let node = self.caches.nodes.get("", name);
         let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
             self.histories.lock().remove(name);
+            self.canceled_boots.lock().remove(name);
             return Ok(None);
         };
         let progress = state.drain_progress();
@@ -85,6 +86,20 @@ impl DrainController {
             judged.state.generation == state.generation
                 && judged.verdict.report == DaemonReport::Applied
         })
+    }
+
+    /// Returns true if the node has booted since the operator last canceled its request.
+    pub(super) fn has_booted_since_cancellation(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> bool {
+        match self.canceled_boots.lock().get(name) {
+            Some(boot) => *boot != node.boot,
+            // A new leader has only times of two clocks. A wrong clock costs it one more restart.
+            None => node.ready_changed_at > state.times.operator,
+        }
     }
 
     /// Records which config daemon must stop before the operator resets its request.
@@ -139,6 +154,7 @@ impl DrainController {
                 return Ok(None);
             }
         }
+        self.canceled_boots.lock().insert(name.into(), node.boot);
         self.writer.reset_request(name, node, state).await?;
         let note = "the operator has reset the drain request, and the config daemon repeats it \
             unless the NICs have the settings of the spec or can get them without a drain";

@@ -20,6 +20,11 @@ use crate::{
 const POD_CHECK: Duration = Duration::from_secs(30);
 
 impl DrainController {
+    pub(super) fn has_lost_vfs(&self, name: &str) -> bool {
+        let judged = self.table.get(name);
+        judged.is_some_and(|judged| judged.verdict.has_lost_vfs)
+    }
+
     /// Returns the hold of a drain, and the outcome with which a waiting node notices a change.
     pub(super) async fn find_hold(
         &self,
@@ -39,10 +44,7 @@ impl DrainController {
             && request == DrainRequest::Drain
             && !node.is_down
             && !self.expects_reboot(node, state)
-            && self
-                .table
-                .get(name)
-                .is_some_and(|judged| judged.verdict.has_lost_vfs);
+            && self.has_lost_vfs(name);
         if !is_repair {
             return Ok((hold, waits));
         }

@@ -93,6 +93,8 @@ pub struct DrainController {
     _reader: TableReader,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     histories: Mutex<HashMap<Box<str>, DrainHistory>>,
+    /// The boot in which this leader has last canceled the request of each node.
+    canceled_boots: Mutex<HashMap<Box<str>, Option<u64>>>,
     /// The step in which this leader has last seen each drained node that moves.
     move_steps: Mutex<HashMap<Box<str>, NodeAllocation>>,
     component_pods: Cache<ComponentPod>,
@@ -164,6 +166,7 @@ impl Controller for DrainController {
             _reader: reader,
             evictions: Mutex::default(),
             histories: Mutex::default(),
+            canceled_boots: Mutex::default(),
             move_steps: Mutex::default(),
             component_pods,
             decided_pods: Mutex::default(),

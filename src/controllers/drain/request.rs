@@ -19,7 +19,8 @@ use crate::{
         model::{Cluster, NodeSummary},
         rollout::{
             drain_request::{
-                PendingRequest, RequestDecision, RequestObstacles, RequestWait, decide_request,
+                PendingRequest, RequestDecision, RequestObstacles, RequestWait, UNREACHABLE,
+                decide_request,
             },
             stored::NodeStateSummary,
         },
@@ -46,6 +47,8 @@ impl DrainController {
             settings: self.cluster.read(Cluster::daemon_settings),
             is_uninstalled: self.caches.is_uninstalled(node),
             is_outdated,
+            has_lost_vfs: self.has_lost_vfs(name),
+            has_booted: self.has_booted_since_cancellation(name, node, state),
             evidence: None,
         }
     }
@@ -147,6 +150,10 @@ impl DrainController {
                      begin its reboot; see: sriov-operator explain node/{other}"
                 );
                 hold_for(Reason::DrainBlocked, &note);
+                until_change
+            }
+            RequestWait::Unreachable => {
+                hold_for(Reason::DrainWaiting, UNREACHABLE);
                 until_change
             }
             RequestWait::Pool(denial) => {

@@ -39,6 +39,7 @@ type Devices = Box<[(Box<str>, u32)]>;
 /// The parts of a Node that are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "NodeBody")]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct NodeSummary {
     pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
@@ -46,6 +47,8 @@ pub struct NodeSummary {
     pub(crate) operating_system: OperatingSystem,
     /// True if the condition `Ready` is False or Unknown.
     pub is_down: bool,
+    /// True if the condition `Ready` is Unknown, because the kubelet does not report.
+    pub(crate) is_unreachable: bool,
     /// The time of the last transition of the condition `Ready`.
     pub(crate) ready_changed_at: Option<Timestamp>,
     /// The stable hash of the uid.
@@ -179,6 +182,7 @@ impl From<NodeBody> for NodeSummary {
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
             operating_system: OperatingSystem::parse(&os_image.unwrap_or_default()),
             is_down: ready.is_some_and(|ready| ready.status != "True"),
+            is_unreachable: ready.is_some_and(|ready| ready.status == "Unknown"),
             ready_changed_at: ready
                 .and_then(|ready| ready.last_transition_time.as_ref()?.parse().ok()),
             boot: boot_id.filter(|id| !id.is_empty()).map(fingerprint),

@@ -38,6 +38,9 @@ pub(super) fn is_canceled(
         settings,
         is_uninstalled: false,
         is_outdated: planned.next == NextChange::Spec || settings.replaces_daemon(before),
+        // Only a full pool makes these two matter.
+        has_lost_vfs: false,
+        has_booted: false,
         evidence: cluster.reported(name).map(|it| (it, &planned.plan.spec)),
     };
     let progress = state.drain_progress();

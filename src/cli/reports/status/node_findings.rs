@@ -9,7 +9,11 @@ use crate::{
     rules::{
         model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
         node::config_daemon::known_errors,
-        rollout::{judge::NodeFinding, status::NodePhase},
+        rollout::{
+            drain_request::{HIGHER_LIMIT, UNREACHABLE},
+            judge::NodeFinding,
+            status::NodePhase,
+        },
     },
 };
 
@@ -31,6 +35,7 @@ pub(crate) struct NodeFindings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum NodeProblem {
     Down,
+    WithoutVfs,
     NoLink,
     NoGuids,
     ShortResource,
@@ -42,6 +47,7 @@ impl NodeProblem {
     fn text(self) -> &'static str {
         match self {
             Self::Down => "nodes are NotReady, so they get no change",
+            Self::WithoutVfs => "nodes have lost their VFs, and wait for their turn to drain",
             Self::Retired => {
                 "nodes without a config daemon keep the DRA driver and its classes deployed"
             }
@@ -71,8 +77,15 @@ impl NodeFindings {
                 self.with_other_cause.insert(name.to_owned());
             }
         }
+        if node.awaits_turn_without_vfs() {
+            let nodes = self.groups.entry(NodeProblem::WithoutVfs).or_default();
+            nodes.push((name.to_owned(), String::new()));
+        }
         for finding in &verdict.findings {
             let (problem, details) = match finding {
+                NodeFinding::Down if node.awaits_return() => {
+                    (NodeProblem::Down, format!(" ({UNREACHABLE})"))
+                }
                 NodeFinding::Down => (NodeProblem::Down, String::new()),
                 NodeFinding::NoLink(nics) => {
                     (NodeProblem::NoLink, format!(" ({nics} has no link)"))
@@ -188,6 +201,7 @@ impl NodeFindings {
                     "when no pod of the node has a VF: kubectl annotate node {first} \
                      {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"
                 ),
+                NodeProblem::WithoutVfs => HIGHER_LIMIT.to_owned(),
                 _ => explain_command(first),
             };
             Some((format!("{}: {}", problem.text(), names.join(", ")), remedy))

@@ -23,7 +23,7 @@ use crate::{
         rollout::{
             hold::{NodeWait, WaitReason},
             judge::{JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources},
-            status::{ConditionKind, DaemonReport, NodePhase, PHASE},
+            status::{ConditionKind, DaemonReport, DrainPhase, NodePhase, PHASE},
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
         },
     },
@@ -122,6 +122,20 @@ impl NodeWithVerdict {
     ) -> Option<Self> {
         let state = NodeStateSummary::of(object).ok()?;
         Some(Self::judge(node, state, object, context, now))
+    }
+
+    /// Returns true if the operator begins the drain of the node only after the node is back.
+    pub(crate) fn awaits_return(&self) -> bool {
+        self.node.is_unreachable
+            && self.verdict.drain == DrainPhase::Requested
+            && !self.state.view().external
+    }
+
+    /// Returns true if the node has lost its VFs, and gets them back only after other drains.
+    pub(crate) fn awaits_turn_without_vfs(&self) -> bool {
+        self.verdict.phase == NodePhase::WaitingWithoutVfs
+            && self.blocked_drain.is_none()
+            && !self.state.view().external
     }
 
     /// Does the same for a node state of a report about all nodes.

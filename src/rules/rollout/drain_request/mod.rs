@@ -46,11 +46,21 @@ pub(crate) enum RequestWait {
     NewSpec,
     /// This other node reboots in a loop with the same settings.
     RebootLoop(Box<str>),
+    /// No kubelet would stop the evicted pods, so the drain would block its pool.
+    Unreachable,
     Pool(DrainDenial),
 }
 
+/// The text for [`RequestWait::Unreachable`].
+pub(crate) const UNREACHABLE: &str =
+    "the drain begins when the node is back, and other nodes drain meanwhile";
+/// The way out for a node that waits for its drain without VFs.
+pub(crate) const HIGHER_LIMIT: &str = "raise spec.maxUnavailable of the pool, or create a pool \
+    with a higher one, because the pods of another drain can need these VFs";
+
 /// A node with a request.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct PendingRequest<'a> {
     pub(crate) node: &'a NodeSummary,
     pub(crate) state: &'a NodeStateSummary,
@@ -59,6 +69,10 @@ pub(crate) struct PendingRequest<'a> {
     /// True if the spec or the settings of the config daemon are newer than the request, although
     /// the node state does not say so.
     pub(crate) is_outdated: bool,
+    /// True if VFs that the node had are gone, for example after a reboot by another program.
+    pub(crate) has_lost_vfs: bool,
+    /// True if the node has booted since the last cancellation.
+    pub(crate) has_booted: bool,
     /// The whole report and the spec. Only a doubtful request for a reboot needs them.
     pub(crate) evidence: Option<(&'a ReportedNode, &'a SriovNetworkNodeStateSpec)>,
 }
@@ -95,7 +109,13 @@ pub(crate) fn decide_request(
         RequestWait::Incomplete
     } else if let Some(wait) = obstacles.first(request.kind()) {
         wait
+    } else if request.node.is_unreachable {
+        RequestWait::Unreachable
     } else if let Err(denial) = find_place() {
+        // The other drains can wait for pods that need the VFs of this node.
+        if matches!(denial, DrainDenial::Full { .. }) && request.is_for_lost_vfs() {
+            return RequestDecision::Cancel;
+        }
         RequestWait::Pool(denial)
     } else if request.is_only_for_unbound_vfs() {
         // This comes last, so that the VFs have as much time as possible to get their drivers back.
@@ -143,6 +163,15 @@ impl PendingRequest<'_> {
         self.kind() == DrainRequest::Drain
             && self.state.details.has_only_unbound_vfs
             && !self.state.has_canceled_generation()
+            && self.can_cancel()
+    }
+
+    /// Returns true if the VFs for which the config daemon has asked are gone, and no new config
+    /// daemon has asked again. A new one creates the VFs of an empty PF without a drain.
+    fn is_for_lost_vfs(&self) -> bool {
+        self.kind() == DrainRequest::Drain
+            && self.has_lost_vfs
+            && (self.has_booted || !self.state.has_canceled_generation())
             && self.can_cancel()
     }
 

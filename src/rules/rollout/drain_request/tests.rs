@@ -25,7 +25,10 @@ struct Case {
     pf: Option<Value>,
     settings: DaemonSettings,
     obstacles: RequestObstacles,
-    is_pool_full: bool,
+    denial: Option<DrainDenial>,
+    ready: Option<&'static str>,
+    has_lost_vfs: bool,
+    has_booted: bool,
 }
 
 impl Case {
@@ -43,7 +46,11 @@ impl Case {
     fn decide(self) -> RequestDecision {
         let with = |usual, change: Option<Value>| merged(usual, &change.unwrap_or(json!({})));
         let annotations = with(json!({ STATE: DRAIN_REQUIRED }), self.of_node);
-        let node = serde_json::from_value(json!({"metadata": {"annotations": annotations}}));
+        let status =
+            json!({"conditions": [{"type": "Ready", "status": self.ready.unwrap_or("True")}]});
+        let node = serde_json::from_value(
+            json!({"metadata": {"annotations": annotations}, "status": status}),
+        );
         let vfs = [0, 1].map(|id| json!({"vfID": id, "pciAddress": "v", "driver": "iavf"}));
         let pf = json!({"name": "ens1", "pciAddress": "a", "numVfs": 2, "totalvfs": 8, "Vfs": vfs});
         let annotations = with(json!({ DESIRED_STATE: DRAIN_REQUIRED }), self.of_state);
@@ -61,19 +68,21 @@ impl Case {
             settings: self.settings,
             is_uninstalled: false,
             is_outdated: false,
+            has_lost_vfs: self.has_lost_vfs,
+            has_booted: self.has_booted,
             evidence: Some((&ReportedNode::from(&status), &spec)),
         };
-        let place = if self.is_pool_full {
-            Err(full())
-        } else {
-            Ok(())
-        };
+        let place = self.denial.map_or(Ok(()), Err);
         decide_request(&request, self.obstacles, || place)
     }
 }
 
 fn full() -> DrainDenial {
-    DrainDenial::Never("pool".into())
+    DrainDenial::Full {
+        pool: None,
+        limit: 1,
+        draining: Vec::new(),
+    }
 }
 
 fn pause() -> Hold {
@@ -90,7 +99,7 @@ fn paused(case: Case) -> Case {
 
 fn in_full_pool(case: Case) -> Case {
     Case {
-        is_pool_full: true,
+        denial: Some(full()),
         ..case
     }
 }
@@ -190,6 +199,54 @@ fn a_request_for_an_unbound_vf_is_canceled_once_when_its_drain_could_begin() {
         (unbound(json!({DRAIN_CANCELED: "2"}), 2), Begin),
         (unbound(json!({DESIRED_STATE: REBOOT_REQUIRED}), 2), Begin),
     ] {
+        assert_eq!(case.decide(), expected);
+    }
+}
+
+#[test]
+fn a_request_for_lost_vfs_is_canceled_once_for_each_boot_if_the_pool_is_full() {
+    let lost = |annotations| Case {
+        has_lost_vfs: true,
+        ..in_full_pool(Case::with_state(annotations))
+    };
+    let with_denial = |denial| Case {
+        denial,
+        ..lost(json!({}))
+    };
+    let never = DrainDenial::Never("pool".into());
+    let waits = || Wait(RequestWait::Pool(full()));
+    let mut booted = lost(json!({DRAIN_CANCELED: "2"}));
+    booted.has_booted = true;
+    let mut systemd = lost(json!({}));
+    systemd.settings.uses_systemd = true;
+    for (case, expected) in [
+        (lost(json!({})), Cancel),
+        (lost(json!({DRAIN_CANCELED: "1"})), Cancel),
+        (lost(json!({DRAIN_CANCELED: "2"})), waits()),
+        (booted, Cancel),
+        (systemd, waits()),
+        (lost(json!({DESIRED_STATE: REBOOT_REQUIRED})), waits()),
+        (paused(lost(json!({}))), Wait(RequestWait::Held(pause()))),
+        (
+            with_denial(Some(never.clone())),
+            Wait(RequestWait::Pool(never)),
+        ),
+        (with_denial(None), Begin),
+    ] {
+        assert_eq!(case.decide(), expected);
+    }
+}
+
+#[test]
+fn a_node_that_is_not_ready_drains_only_if_its_kubelet_reports() {
+    for (ready, expected) in [
+        ("Unknown", Wait(RequestWait::Unreachable)),
+        ("False", Begin),
+    ] {
+        let case = Case {
+            ready: Some(ready),
+            ..Case::default()
+        };
         assert_eq!(case.decide(), expected);
     }
 }

@@ -14,7 +14,10 @@ use crate::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER,
             protocol::has_drain_request,
         },
-        rollout::status::DrainPhase,
+        rollout::{
+            drain_request::{HIGHER_LIMIT, UNREACHABLE},
+            status::DrainPhase,
+        },
     },
 };
 
@@ -62,9 +65,14 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
             Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))
         }
     };
-    if let Some((field, cause)) = cause {
+    if judged.awaits_return() {
+        text = format!("{text}: {UNREACHABLE}");
+    } else if let Some((field, cause)) = cause {
         text = format!("{text}: {cause}");
         evidence.push(Evidence::new(&object, field, cause));
+    }
+    if judged.awaits_turn_without_vfs() {
+        text = format!("{text}. The node has lost its VFs, so {HIGHER_LIMIT}");
     }
     let next = if phase == DrainPhase::Draining {
         let name = &facts.name;
