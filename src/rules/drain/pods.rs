@@ -2,6 +2,10 @@
 //!
 //! The operator never evicts a pod of a DaemonSet, because the DaemonSet would create the pod again
 //! at once.
+//!
+//! A finished pod stays too, because it has no VF, and a finalizer can keep it for days. The kubelet
+//! reports the final phase only after it has stopped the sandbox and released the claims
+//! (`mergePodStatus` and `SyncTerminatingPod`).
 
 use std::collections::BTreeSet;
 
@@ -29,7 +33,7 @@ pub struct PodView {
 
 /// Returns whether to evict a pod.
 pub fn should_evict(pod: PodView, request: DrainRequest) -> bool {
-    let leaves = !pod.is_mirror && (pod.is_finished || !pod.has_daemon_set);
+    let leaves = !pod.is_mirror && !pod.is_finished && !pod.has_daemon_set;
     leaves
         && match request {
             DrainRequest::Reboot => true,
@@ -89,14 +93,23 @@ mod tests {
                 false,
             ),
             (
+                "a finished pod",
+                PodView {
+                    is_finished: true,
+                    ..vf_pod
+                },
+                false,
+                false,
+            ),
+            (
                 "a finished pod of a DaemonSet",
                 PodView {
                     has_daemon_set: true,
                     is_finished: true,
                     ..vf_pod
                 },
-                true,
-                true,
+                false,
+                false,
             ),
             (
                 "a finished static pod",

@@ -215,3 +215,34 @@ async fn undecodable_managed_fields_neither_block_a_drain_nor_hide_a_pod() -> Re
     ensure!(left.is_empty(), "these pods were not evicted: {left:?}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_drain_neither_evicts_a_finished_pod_nor_waits_for_its_finalizer() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    for node in ["one", "other"] {
+        join(admin, node, &json!({})).await?;
+    }
+    for name in ["done", "running"] {
+        admin.create(&unkillable_pod(name, "one")).await?;
+    }
+    admin
+        .merge_status(POD, "default/done", &json!({ "phase": "Succeeded" }))
+        .await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    settles(admin, &["one"], DRAINING, 1).await?;
+    // The kubelet has stopped the evicted pod, but its finalizer stays.
+    admin
+        .merge_status(POD, "default/running", &json!({ "phase": "Failed" }))
+        .await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    set_drain_request(admin, "one", REBOOT).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    let done = admin.must_get(POD, "default/done").await?;
+    ensure!(done["metadata"]["deletionTimestamp"].is_null(), "{done}");
+    let events = events(admin, "one").await?;
+    ensure!(events.iter().all(|it| it.0 == "Normal"), "{events:?}");
+    Ok(())
+}
