@@ -74,6 +74,8 @@ reasons! {
     DrainGivenUp: Warning DrainNode,
     /// A node is drained, so that its config daemon can continue.
     DrainCompleted: Normal DrainNode,
+    /// Pods with VFs stay on a drained node, or return to it. Delete them after the drain.
+    PodsNotDrained: Warning DrainNode,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
     /// The operator has reset a drain request whose cause can have gone.

@@ -1,7 +1,7 @@
 //! Continues a drain that has begun: pauses the MachineConfigPool, cordons the node, and evicts its
 //! pods until none is left.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use super::{
     DrainController,
@@ -14,7 +14,7 @@ use crate::{
     caches::Cached,
     controllers::{Error, ReconcileOutcome},
     rules::{
-        drain::{DrainRequest, VfResources},
+        drain::{DrainRequest, VfResources, protocol::has_drain_request},
         model::{NodeSummary, drain_timeout::TimeoutAction},
         rollout::{
             drain_request::{RequestDecision, RequestObstacles, decide_request, is_before_cordon},
@@ -79,10 +79,21 @@ impl DrainController {
             let note = "the operator evicts no pods, because the cluster has no other node";
             return self.complete(name, state, note).await;
         }
-        let limit = self.time_limit(name, state.drain_started());
         if !node.view().unschedulable {
             self.writer.cordon(name, node).await?;
         }
+        self.evict_pods(name, node, state, request).await
+    }
+
+    /// Evicts the pods of a cordoned node, and completes its drain when none is left.
+    async fn evict_pods(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+        state: &Cached<NodeStateSummary>,
+        request: DrainRequest,
+    ) -> Result<ReconcileOutcome, Error> {
+        let limit = self.time_limit(name, state.drain_started());
         let left = limit.as_ref().map(|limit| limit.remaining(time::now()));
         let exceeded = if left == Some(Duration::ZERO) {
             limit
@@ -103,10 +114,22 @@ impl DrainController {
                 exceeded.as_ref().map(|limit| limit.timeout.action),
             )
             .await;
+        // A reboot gives each pod a new VF, and a move waits for these pods.
+        let is_exposed = progress == EvictionProgress::Done
+            && widened == DrainRequest::Drain
+            && has_drain_request(node.daemon_request());
+        let mut users = BTreeSet::new();
+        if is_exposed {
+            users = evictions.remaining_users(&self.pod_calls).await;
+        }
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
             EvictionProgress::Listing => Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_PAUSE)),
-            EvictionProgress::Done => self.complete(name, state, "the node is drained").await,
+            EvictionProgress::Done => {
+                // This comes first, because no reconcile returns here after a lost answer to the write.
+                self.events.record_remaining_users(name, state, &users);
+                self.complete(name, state, "the node is drained").await
+            }
             EvictionProgress::Waiting { reason, again } => {
                 let reason = match exceeded {
                     Some(limit) => {

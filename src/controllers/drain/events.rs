@@ -1,11 +1,14 @@
 //! Records Events about the drains of nodes, and remembers which nodes cannot drain.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::ObjectReference;
 use tracing::info;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::event_reason::Reason,
+    base::text::ShortList,
     caches::Cached,
     controllers::{
         ControllerContext, NodeDelays, Queue,
@@ -14,6 +17,9 @@ use crate::{
     k8s::events::Events,
     rules::rollout::{stored::NodeStateSummary, tracker::RolloutEvent},
 };
+
+/// The number of pods that a warning names.
+const LISTED_PODS: usize = 10;
 
 /// Records Events about node states.
 pub(crate) struct DrainEvents {
@@ -48,7 +54,11 @@ impl DrainEvents {
         self.events.publish(&about, reason, note);
         if reason == Reason::DrainEnded {
             // The next drain gets its own Events, even for the same cause.
-            for cause in [Reason::DrainBlocked, Reason::DrainWaiting] {
+            for cause in [
+                Reason::DrainBlocked,
+                Reason::DrainWaiting,
+                Reason::PodsNotDrained,
+            ] {
                 self.events.publish_current(&about, cause, &[""; 0]);
             }
         }
@@ -67,6 +77,30 @@ impl DrainEvents {
         }
         let about = self.reference(node, state);
         self.events.publish_current(&about, reason, &[note]);
+    }
+
+    /// Warns about the pods that can have VFs while the config daemon changes the NICs.
+    pub(super) fn record_remaining_users(
+        &self,
+        node: &str,
+        state: &Cached<NodeStateSummary>,
+        pods: &BTreeSet<String>,
+    ) {
+        if pods.is_empty() {
+            return;
+        }
+        let mut names = ShortList::new(LISTED_PODS);
+        for pod in pods {
+            names.add(|| pod.clone());
+        }
+        let note = format!(
+            "these pods stay on the drained node or return to it, and can lose their VFs, so \
+             delete them after the drain has ended: {}",
+            names.join(", ")
+        );
+        let about = self.reference(node, state);
+        self.events
+            .publish_current(&about, Reason::PodsNotDrained, &[note]);
     }
 
     /// Records that the node can drain, or does not need to.

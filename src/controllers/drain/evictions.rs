@@ -77,6 +77,8 @@ pub(crate) struct Evictions {
     /// The largest request of this drain.
     request: DrainRequest,
     rounds: EvictionRounds,
+    /// The names of the evicted pods that can return to the node after the drain is complete.
+    returning: BTreeSet<String>,
     /// The last attempt to evict each pod, by uid.
     attempts: HashMap<Box<str>, Instant>,
     /// The reason why the API server denied the eviction of a pod, by uid.
@@ -142,6 +144,7 @@ impl Evictions {
             replicas: BTreeMap::new(),
             request: DrainRequest::Drain,
             rounds: EvictionRounds::default(),
+            returning: BTreeSet::new(),
             attempts: HashMap::new(),
             denials: BTreeMap::new(),
             daemon_sets: HashMap::new(),
@@ -239,11 +242,35 @@ impl Evictions {
         if pods.is_empty() {
             return EvictionProgress::Done;
         }
+        let returning = pods
+            .iter()
+            .filter(|pod| pod.tolerates_cordon && pod.has_stateful_set);
+        self.returning
+            .extend(returning.map(|pod| format!("{}/{}", pod.namespace, pod.name)));
         let deletes = exceeded == Some(TimeoutAction::DeletePods);
         if exceeded != Some(TimeoutAction::GiveUp) {
             self.evict(calls, &pods, deletes).await;
         }
         self.progress(&pods, exceeded.is_some())
+    }
+
+    /// Returns the names of the pods that can have a VF although the node is drained.
+    pub(super) async fn remaining_users(&mut self, calls: &PodCalls) -> BTreeSet<String> {
+        let mut names = self.returning.clone();
+        let read_until = Instant::now() + READ_TIME;
+        for pod in self.pods.list() {
+            let view = pod.view(false);
+            // A claim that the operator cannot read may have a VF.
+            let has_vf = view.has_virtual_functions
+                || !matches!(
+                    self.has_claimed_vf(calls, &pod, read_until).await,
+                    Ok(Some(false))
+                );
+            if has_vf && !view.is_finished {
+                names.insert(format!("{}/{}", pod.namespace, pod.name));
+            }
+        }
+        names
     }
 
     /// Returns the progress before the first list has ended. A slow list counts like a pod that

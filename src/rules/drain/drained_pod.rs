@@ -8,6 +8,7 @@ use crate::{
         model::{
             pod_claims::{MAX_POD_CLAIMS, claim_names},
             pod_fields::PodFields,
+            taint::NodeTaint,
             vf_use::is_finished,
         },
         node::multus::NETWORK_STATUS,
@@ -32,6 +33,10 @@ pub(crate) struct DrainedPod {
     pub(crate) is_device_plugin: bool,
     /// True if the pod has the label of the operator. Each user can set this label.
     pub(crate) has_operator_label: bool,
+    /// True if the scheduler can put the successor of the pod on the cordoned node.
+    pub(crate) tolerates_cordon: bool,
+    /// True if the successor of the pod has the same name, and appears only after the pod is gone.
+    pub(crate) has_stateful_set: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -68,6 +73,8 @@ impl DrainedPod {
         } else {
             PodDeletion::Running
         };
+        let mut owners = metadata.owner_references.iter().flatten();
+        let has_stateful_set = owners.any(|owner| owner.kind == "StatefulSet");
         let daemon_set = metadata
             .owner_references
             .into_iter()
@@ -122,6 +129,8 @@ impl DrainedPod {
                 .labels
                 .and_then(|labels| labels.app)
                 .is_some_and(|app| app == DEVICE_PLUGIN_APP),
+            tolerates_cordon: NodeTaint::of_cordon().allows(&spec.tolerations.unwrap_or_default()),
+            has_stateful_set,
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished,
             has_virtual_functions,

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::{
-    api::core::v1::ResourceRequirements,
+    api::core::v1::{ResourceRequirements, Toleration},
     apimachinery::pkg::{api::resource::Quantity, apis::meta::v1::OwnerReference},
 };
 use serde::{Deserialize, de::IgnoredAny};
@@ -47,6 +47,7 @@ pub(crate) struct PodSpecFields {
     pub(crate) containers: Vec<ContainerFields>,
     pub(crate) init_containers: Option<Vec<ContainerFields>>,
     pub(crate) overhead: Option<BTreeMap<String, Quantity>>,
+    pub(crate) tolerations: Option<Vec<Toleration>>,
     pub(crate) resource_claims: Option<Vec<PodClaim>>,
 }
 

@@ -109,6 +109,7 @@ pub(crate) fn requested_devices(pod: &Pod) -> DeviceCounts {
         containers: spec.containers.iter().map(container).collect(),
         init_containers: Some(init_containers.map(container).collect()),
         overhead: spec.overhead.clone(),
+        tolerations: None,
         resource_claims: None,
     };
     spec.requested()

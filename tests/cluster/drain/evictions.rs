@@ -84,6 +84,7 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
     set_drain_request(admin, "one", DRAIN).await?;
     wait_for_drain_state(admin, "one", COMPLETE, true).await?;
     ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "plain", "similar"]);
+    has_event(admin, "one", "Warning", "PodsNotDrained", ": default/agent").await?;
     set_drain_request(admin, "one", IDLE).await?;
     wait_for_drain_state(admin, "one", IDLE, false).await?;
 
@@ -244,5 +245,43 @@ async fn a_drain_neither_evicts_a_finished_pod_nor_waits_for_its_finalizer() -> 
     ensure!(done["metadata"]["deletionTimestamp"].is_null(), "{done}");
     let events = events(admin, "one").await?;
     ensure!(events.iter().all(|it| it.0 == "Normal"), "{events:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn one_warning_names_the_pods_that_return_to_the_cordoned_node() -> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    join(admin, "one", &json!({})).await?;
+    let mut stateful = pod("db-0", "one");
+    stateful["spec"]["tolerations"] = json!([{ "operator": "Exists" }]);
+    stateful["metadata"]["ownerReferences"] =
+        json!([{ "apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "db" }]);
+    for pod in [stateful, unkillable_pod("web-0", "one")] {
+        admin.create(&pod).await?;
+    }
+    set_drain_request(admin, "one", DRAIN).await?;
+    // A ReplicaSet creates each successor while the evicted pod stops.
+    for (old, new) in [("web-0", "web-1"), ("web-1", "web-2"), ("web-2", "web-3")] {
+        eventually(PATIENCE, "the eviction", async || {
+            let pod = admin.must_get(POD, &format!("default/{old}")).await?;
+            ensure!(
+                pod["metadata"]["deletionTimestamp"].is_string(),
+                "{old} runs"
+            );
+            Ok(())
+        })
+        .await?;
+        admin.create(&unkillable_pod(new, "one")).await?;
+        let_go(admin, old).await?;
+    }
+    has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
+    let says = "delete them after the drain has ended: default/db-0, default/web-3";
+    has_event(admin, "one", "Warning", "PodsNotDrained", says).await?;
+    let events = events(admin, "one").await?;
+    ensure!(
+        events.iter().filter(|it| it.0 == "Warning").count() == 1,
+        "{events:?}"
+    );
     Ok(())
 }

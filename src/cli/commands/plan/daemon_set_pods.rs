@@ -1,5 +1,5 @@
-//! The pods that use VFs and that no drain evicts: those of DaemonSets, and static pods. They lose
-//! their VFs if the config daemon creates the VFs again.
+//! The pods that use VFs and that no drain keeps away: those of DaemonSets, static pods, and pods
+//! that tolerate the cordon. They lose their VFs if the config daemon creates the VFs again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +29,9 @@ pub(crate) struct DaemonSetPod {
     pub(crate) node: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// `None` for a static pod.
     pub(crate) daemon_set: Option<String>,
+    /// True if a drain evicts the pod, but its successor can start on the cordoned node.
+    pub(crate) can_return: bool,
 }
 
 /// Returns the pods on these nodes, sorted by node.
@@ -54,7 +55,8 @@ pub(crate) async fn find(
             };
             let pod = DrainedPod::new(pod, resources);
             let view = pod.view_with_claims(pod.daemon_set.is_some());
-            let stays = !view.is_finished && !should_evict(view, DrainRequest::Drain);
+            let is_evicted = should_evict(view, DrainRequest::Drain);
+            let stays = !view.is_finished && (!is_evicted || pod.tolerates_cordon);
             if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {
                 let claims = claims_of(&pod);
                 let pod = DaemonSetPod {
@@ -62,6 +64,7 @@ pub(crate) async fn find(
                     namespace: pod.namespace.into(),
                     name: pod.name.into(),
                     daemon_set: pod.daemon_set.map(String::from),
+                    can_return: is_evicted,
                 };
                 pods.push((pod, claims));
             }

@@ -191,3 +191,36 @@ fn kubernetes_and_a_hosted_control_plane_have_no_machine_configs() {
         assert_eq!(plan["machineConfigs"], json!([]));
     }
 }
+
+#[tokio::test]
+async fn a_pod_that_tolerates_the_cordon_is_listed() {
+    let api = FakeApi::default();
+    for (name, toleration) in [
+        ("all", json!({"operator": "Exists"})),
+        (
+            "cordon",
+            json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}),
+        ),
+        (
+            "outage",
+            json!({"operator": "Exists", "effect": "NoExecute"}),
+        ),
+    ] {
+        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+        let spec =
+            json!({"nodeName": "worker-1", "tolerations": [toleration], "containers": [container]});
+        api.put(
+            "/api/v1/pods",
+            json!({"metadata": {"name": name, "namespace": "apps"}, "spec": spec}),
+        );
+    }
+    let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
+    let resources = dump_with(|_| {}).unwrap().1.vf_resources();
+    let cluster = ConnectedCluster::fake(&api);
+    let reader = FactReader::new(&cluster);
+    report.daemon_set_pods =
+        daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources).await;
+    let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
+    assert_eq!(names, ["all", "cordon"]);
+    assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
+}
