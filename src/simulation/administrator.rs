@@ -352,14 +352,7 @@ fn set_window(world: &World, intent: &mut Intent) {
 /// Sets a window that has just closed.
 fn close_window(world: &World, intent: &mut Intent) {
     if world.members().any(|it| world.state(it).is_in_drain()) {
-        let closes = (time::now() - SignedDuration::from_mins(1))
-            .round(Unit::Minute)
-            .unwrap();
-        some_holds(world, intent).window = Some(Window {
-            opens: closes - SignedDuration::from_hours(1),
-            closes,
-            holds_all: world.random.percent(30),
-        });
+        some_holds(world, intent).window = Some(Window::just_closed(world.random.percent(30)));
     }
 }
 

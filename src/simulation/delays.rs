@@ -7,5 +7,7 @@ pub(super) const MAX_WATCH_DELAY: u64 = 20;
 /// The time within which the operator must react to a change. It covers a delayed watch and a
 /// retry.
 pub(super) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
+/// The time after which a new pause or window counts, also if a watch or a list is late.
+pub(super) const HOLD_GRACE: Duration = Duration::from_secs(3);
 /// A server that is absent for longer can exceed the progress timeout of 30 minutes.
 pub(super) const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);

@@ -6,12 +6,13 @@ use std::{
     time::Duration,
 };
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Timestamp, Unit};
 
 use super::{
     nic::{INTEL, MAX_MTU, Nic},
     objects::RESOURCE_PREFIX,
 };
+use crate::base::time;
 
 /// The zone of a node without the label. No pool selects such a node.
 pub(super) const NO_ZONE: &str = "";
@@ -91,6 +92,19 @@ pub(super) enum NodeGroup {
 
 pub(super) fn policy_name(number: usize) -> String {
     format!("p{number}")
+}
+
+impl Window {
+    pub(super) fn just_closed(holds_all: bool) -> Self {
+        let closes = (time::now() - SignedDuration::from_mins(1))
+            .round(Unit::Minute)
+            .unwrap();
+        Self {
+            opens: closes - SignedDuration::from_hours(1),
+            closes,
+            holds_all,
+        }
+    }
 }
 
 impl NodeGroup {

@@ -122,7 +122,7 @@ pub(super) fn is_updating(node: &Value) -> bool {
     node.annotation(DESIRED_CONFIG) != node.annotation(CURRENT_CONFIG)
 }
 
-fn finish_update(world: &World) {
+pub(super) fn finish_update(world: &World) {
     let status = json!({ "configuration": pool(world)["spec"]["configuration"] });
     world
         .api

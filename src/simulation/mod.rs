@@ -14,6 +14,7 @@
 //! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
 //! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
 //! | `other_drainer`, `maintenance` | a program that drains and reboots nodes during a rollout, and its scripts |
+//! | `late_watches`, `overtaking` | a hold whose watch is later than that of a change, and its scripts |
 //! | `planned_changes` | changes of the settled cluster, each after its `plan` |
 //! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
@@ -44,6 +45,7 @@ mod intent;
 mod journal;
 mod kubelet;
 mod large_pool;
+mod late_watches;
 mod losses;
 mod machine_pool;
 mod maintenance;
@@ -53,6 +55,7 @@ mod objects;
 mod offers;
 mod operator;
 mod other_drainer;
+mod overtaking;
 mod planned_changes;
 mod pools;
 mod random;

@@ -101,6 +101,13 @@ pub(super) enum WriteFault {
     StopsLeader,
 }
 
+/// The ways in which the lists of a kind can go wrong.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum ListFault {
+    Fails,
+    IsLate,
+}
+
 /// One leader after the other. Clones are the same operator.
 #[derive(Clone)]
 pub(super) struct Operator {
@@ -122,6 +129,8 @@ struct OperatorState {
     planned_fault: Option<(u64, WriteFault)>,
     /// The watches whose path contains the text deliver nothing until this time.
     watch_delay: (&'static str, Instant),
+    /// The fault of the lists that belong to the delayed watches.
+    list_fault: Option<ListFault>,
 }
 
 impl Operator {
@@ -135,6 +144,7 @@ impl Operator {
             writes_to_fail: 0,
             planned_fault: None,
             watch_delay: ("", Instant::now()),
+            list_fault: None,
         };
         Self {
             api: api.clone(),
@@ -255,7 +265,30 @@ impl Operator {
     }
 
     pub(super) fn delay_watches(&self, path: &'static str, time: Duration) {
-        self.state.lock().watch_delay = (path, Instant::now() + time);
+        self.disturb_reads(path, time, None);
+    }
+
+    /// Delays watches, and gives their lists a fault meanwhile.
+    pub(super) fn disturb_reads(
+        &self,
+        path: &'static str,
+        time: Duration,
+        fault: Option<ListFault>,
+    ) {
+        let mut state = self.state.lock();
+        state.watch_delay = (path, Instant::now() + time);
+        state.list_fault = fault;
+    }
+
+    async fn disturb_list(&self, path: &str) -> kube::Result<()> {
+        let (delayed, until) = self.state.lock().watch_delay;
+        let fault = self.state.lock().list_fault;
+        match fault.filter(|_| until > Instant::now() && path.ends_with(delayed)) {
+            Some(ListFault::Fails) => return Err(broken_connection()),
+            Some(ListFault::IsLate) => sleep_until(until).await,
+            None => {}
+        }
+        Ok(())
     }
 
     /// Cancels the faults that still wait for a write.
@@ -281,6 +314,9 @@ impl Operator {
                     http::header::USER_AGENT,
                     "sriov-operator".try_into().unwrap(),
                 );
+                if !is_write && !is_watch {
+                    operator.disturb_list(&path).await?;
+                }
                 operator.travel(term).await;
                 if is_write && !path.ends_with("/status") {
                     operator.begin_planned_fault();

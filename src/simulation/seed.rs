@@ -1,6 +1,6 @@
 //! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
-//! reverts, a rollout beside another drainer, and planned changes. The cluster settles after each
-//! part except the first.
+//! reverts, a rollout beside another drainer, a hold with a late watch, and planned changes. The
+//! cluster settles after each part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -22,6 +22,7 @@ use super::{
     fleet::FLEET_EVENTS,
     intent::Intent,
     journal::{Detail, SeedResult},
+    late_watches,
     mistakes::{self, MISTAKES},
     objects::ObjectFields,
     other_drainer, planned_changes, repair,
@@ -80,6 +81,10 @@ pub(super) fn run(seed: u64, detail: Detail) -> SeedResult {
         }
         if world.random.percent(40) {
             other_drainer::disturb_rollout(&world).await;
+            check_settled(&world, &activity).await;
+        }
+        if world.random.percent(50) {
+            late_watches::hold_and_edit(&world).await;
             check_settled(&world, &activity).await;
         }
         planned_changes::plan_and_perform(&world).await;

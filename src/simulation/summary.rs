@@ -24,7 +24,8 @@ const ENOUGH_SEEDS: u64 = 200;
 const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
-const PHASES: [&str; 24] = [
+const PHASES: [&str; 25] = [
+    "the watch of a new hold is late",
     "another drainer reboots a node",
     "an accident meets a server at rest",
     "nodestates request Drain_Required",

@@ -92,11 +92,18 @@ impl World {
     /// Returns each intent that the operator may follow now. Each cache has its own delay, so the
     /// operator can combine old labels, pools and annotations with new policies.
     pub(super) fn possible_intents(&self) -> Vec<Intent> {
+        self.intents_with_holds_within(GRACE)
+    }
+
+    /// Like [`Self::possible_intents`], if the config and the pools are at most this old.
+    pub(super) fn intents_with_holds_within(&self, period: Duration) -> Vec<Intent> {
         let mut intents = vec![Intent::clone(&self.intent())];
         for old in &self.intents_within(GRACE)[1..] {
             add_variants(&mut intents, |it| it.policies.clone_from(&old.policies));
-            add_variants(&mut intents, |it| it.pools.clone_from(&old.pools));
             add_variants(&mut intents, |it| it.zones.clone_from(&old.zones));
+        }
+        for old in &self.intents_within(period)[1..] {
+            add_variants(&mut intents, |it| it.pools.clone_from(&old.pools));
             add_variants(&mut intents, |it| {
                 it.holds.clone_from(&old.holds);
                 it.disables_drain = old.disables_drain;

@@ -10,7 +10,7 @@ use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
         activity::{Activity, is_within},
-        delays::GRACE,
+        delays::{GRACE, HOLD_GRACE},
         intent::Intent,
         journal::describe,
         kubelet::requested_resource,
@@ -27,16 +27,17 @@ use crate::{
 /// Returns true if the operator must know that a hold forbids a new spec, or with `is_drain` a
 /// drain.
 pub(super) fn is_held(world: &World, node: &str, is_drain: bool) -> bool {
-    let moments = [time::now(), time::before(time::now(), GRACE)];
+    let moments = [time::now(), time::before(time::now(), HOLD_GRACE)];
     world
-        .possible_intents()
+        .intents_with_holds_within(HOLD_GRACE)
         .iter()
         .all(|it| moments.iter().all(|at| it.is_held(node, is_drain, *at)))
 }
 
 /// Returns true if the operator must know that a node is paused.
 pub(super) fn is_paused(world: &World, node: &str) -> bool {
-    world.possible_intents().iter().all(|it| it.is_paused(node))
+    let intents = world.intents_with_holds_within(HOLD_GRACE);
+    intents.iter().all(|it| it.is_paused(node))
 }
 
 /// Returns true if a server lacks VFs, and its drain would evict no pod and reboot nothing.

@@ -1,7 +1,7 @@
 //! Passes each write to its checks, and checks the condition `Degraded`.
 //!
 //! The caches of the operator can be old. So a write is wrong only if no intent of the last
-//! [`GRACE`] allows it.
+//! [`GRACE`] allows it. Only a pause and a window count sooner.
 
 use super::{
     causes::CauseChecks,

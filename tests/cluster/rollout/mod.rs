@@ -4,6 +4,7 @@ mod accidents;
 mod conditions;
 mod harness;
 mod hold;
+mod late_watches;
 mod monitoring;
 mod plugin_maps;
 mod previews;
