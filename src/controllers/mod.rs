@@ -30,6 +30,7 @@ mod dra;
 pub mod drain;
 mod drift;
 mod failures;
+mod hold_lists;
 mod inputs;
 mod leader;
 pub mod networks;

@@ -18,7 +18,7 @@ use crate::{
     caches::{Cache, CacheChange, Caches},
     controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
-        drain::{DrainBudget, MachinePool, protocol},
+        drain::{DrainBudget, DrainDenial, MachinePool, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
             hold::{CurrentHolds, Hold, rollout_settings},
@@ -171,6 +171,18 @@ impl DrainCaches {
             self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }
+    }
+
+    /// Claims a share of the drain budget for a node that nothing holds.
+    pub(super) fn claim(&self, node: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+        self.held.lock().remove(node);
+        self.budget(|budget| budget.claim(node, given_up))?;
+        // The share can be older than a list that has shown a lower limit.
+        if self.budget(|budget| budget.confirm(node)).is_ok() {
+            return Ok(());
+        }
+        self.release_slot(node);
+        self.budget(|budget| budget.claim(node, given_up))
     }
 
     /// Reconciles the nodes that request a drain.

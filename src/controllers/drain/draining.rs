@@ -12,7 +12,7 @@ use crate::{
     api::event_reason::Reason,
     base::time,
     caches::Cached,
-    controllers::{Error, ReconcileOutcome},
+    controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
     rules::{
         drain::{DrainRequest, VfResources, protocol::has_drain_request},
         model::{NodeSummary, drain_timeout::TimeoutAction},
@@ -31,6 +31,7 @@ impl DrainController {
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
         request: DrainRequest,
+        ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
         let mut waits = ReconcileOutcome::Done;
         if is_before_cordon(node, state) {
@@ -52,6 +53,10 @@ impl DrainController {
         // The time limit does not count the time for which the node waits for its
         // MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
+        // The lists before the start still count, unless the node has waited since.
+        if can_evict && is_before_cordon(node, state) && !self.confirm(name, state, ticket)? {
+            return Ok(waits);
+        }
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
             return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use super::{DrainController, key::BATCH_DELAY};
 use crate::{
-    base::time::{self, span},
-    controllers::{Error, ReconcileOutcome},
+    base::{
+        fingerprint::fingerprint,
+        time::{self, span},
+    },
+    controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
     rules::{
         drain::DrainRequest,
         model::NodeSummary,
@@ -23,6 +26,18 @@ impl DrainController {
     pub(super) fn has_lost_vfs(&self, name: &str) -> bool {
         let judged = self.table.get(name);
         judged.is_some_and(|judged| judged.verdict.has_lost_vfs)
+    }
+
+    /// Returns true if new lists have confirmed that nothing holds the drain. Until then, the node
+    /// counts toward `maxUnavailable`.
+    pub(super) fn confirm(
+        &self,
+        name: &str,
+        state: &NodeStateSummary,
+        ticket: ListTicket,
+    ) -> Result<bool, Error> {
+        self.lists
+            .confirm(name, ticket, fingerprint(state.generation))
     }
 
     /// Returns the hold of a drain, and the outcome with which a waiting node notices a change.

@@ -62,6 +62,7 @@ use self::{
 };
 use super::{
     controller::{Controller, ControllerContext, Error},
+    hold_lists::HoldLists,
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
@@ -103,6 +104,7 @@ pub struct DrainController {
     decided_pods: Mutex<HashMap<Box<str>, u64>>,
     progress_timeout: Duration,
     new_leader: NewLeader,
+    lists: HoldLists,
 }
 
 impl Controller for DrainController {
@@ -172,10 +174,17 @@ impl Controller for DrainController {
             decided_pods: Mutex::default(),
             progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),
+            lists: HoldLists::new(&context.caches),
             caches,
             writer,
             table,
         }
+    }
+
+    async fn follow(&self) {
+        self.lists
+            .follow(|node| self.queue.add(DrainKey::Node(node)))
+            .await;
     }
 
     fn keys(&self) -> Vec<DrainKey> {

@@ -17,6 +17,7 @@ use crate::{
 
 impl DrainController {
     pub(super) async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, Error> {
+        let ticket = self.lists.ticket(name);
         let Some(node) = self.caches.nodes.get("", name) else {
             self.stop(name);
             return Ok(ReconcileOutcome::Done);
@@ -50,15 +51,17 @@ impl DrainController {
             return Ok(ReconcileOutcome::Done);
         }
         match step {
-            DrainStep::Begin(_) => return self.answer_request(name, &node, state).await,
+            DrainStep::Begin(_) => return self.answer_request(name, &node, state, ticket).await,
             // After half a reset, only the node state has the request.
             DrainStep::Idle | DrainStep::Unknown(_)
                 if !protocol::is_draining_or_drained(state.drain_progress())
                     && self.pending_request(name, &node, state).is_doubtful() =>
             {
-                return self.answer_request(name, &node, state).await;
+                return self.answer_request(name, &node, state, ticket).await;
             }
-            DrainStep::Drain(request) => return self.drain(name, &node, state, request).await,
+            DrainStep::Drain(request) => {
+                return self.drain(name, &node, state, request, ticket).await;
+            }
             DrainStep::Idle if can_move(&node, state) => {
                 return self.continue_move(name, &node, state).await;
             }
@@ -108,17 +111,19 @@ impl DrainController {
                     .end_cordon(name, &node, CordonAction::Forget)
                     .await?;
             }
-            DrainStep::Unknown(request) => {
-                self.stop(name);
-                let note = format!(
-                    "the annotation {STATE} of the Node is {}, but must be Idle, Drain_Required or Reboot_Required",
-                    quote(request)
-                );
-                self.events
-                    .record_cause(name, state, Reason::DrainBlocked, &note);
-            }
+            DrainStep::Unknown(request) => self.report_unknown_request(name, state, request),
         }
         Ok(ReconcileOutcome::Done)
+    }
+
+    fn report_unknown_request(&self, name: &str, state: &Cached<NodeStateSummary>, request: &str) {
+        self.stop(name);
+        let note = format!(
+            "the annotation {STATE} of the Node is {}, but must be Idle, Drain_Required or Reboot_Required",
+            quote(request)
+        );
+        self.events
+            .record_cause(name, state, Reason::DrainBlocked, &note);
     }
 
     /// Handles a node whose drain has no next step.

@@ -13,7 +13,7 @@ use crate::{
     api::event_reason::Reason,
     base::time,
     caches::Cached,
-    controllers::{Error, ReconcileOutcome},
+    controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
     rules::{
         drain::DrainRequest,
         model::{Cluster, NodeSummary},
@@ -59,6 +59,7 @@ impl DrainController {
         name: &str,
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
+        ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
         self.evictions.lock().remove(name);
         let request = self.pending_request(name, node, state);
@@ -85,12 +86,9 @@ impl DrainController {
             has_unread_spec: self.delays.has_outdated_request(name),
             looping_node: find_looping_node(&self.table, name, &state.written),
         };
-        let claim = || {
-            self.caches.held.lock().remove(name);
-            let given_up = state.drain_given_up();
-            self.caches.budget(|budget| budget.claim(name, given_up))
-        };
+        let claim = || self.caches.claim(name, state.drain_given_up());
         match decide_request(&request, obstacles, claim) {
+            RequestDecision::Begin if !self.confirm(name, state, ticket)? => Ok(until_change),
             RequestDecision::Begin => self.begin_drain(name, state, request.kind()).await,
             RequestDecision::Wait(RequestWait::Confirming) => {
                 self.postpone(name);

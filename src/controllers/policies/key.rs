@@ -70,6 +70,12 @@ impl PolicyQueue {
         ReconcileOutcome::RequeueAfter(pause)
     }
 
+    /// Like [`Self::postpone`], for a node whose lists queue its next reconcile.
+    pub(super) fn await_lists(&self, node: &str) -> ReconcileOutcome {
+        self.record_step(&PolicyKey::Node(node.into()), ReconcileStep::Queued);
+        ReconcileOutcome::Done
+    }
+
     /// Lets the holds decide after [`BATCH_DELAY`].
     pub(super) fn decide_soon(&self) {
         self.decide_after(BATCH_DELAY);

@@ -15,7 +15,7 @@
 //!
 //! `rules::rollout::change` names the next change of a node, or its wait for something that is
 //! missing. If annotations can hold a node, its change waits until [`crate::rules::rollout::hold`]
-//! allows it.
+//! allows it. The watch of such an annotation can be late, so new lists confirm each change.
 //!
 //! If somebody deletes the state of an existing node, the operator creates it again with the former
 //! spec. If a held change makes the former spec unknown, the node has no node state until the hold
@@ -23,6 +23,7 @@
 //! not know the NICs, and treats the node as a new one.
 
 mod changes;
+mod confirmation;
 mod crds;
 mod deleted_states;
 mod key;
@@ -70,6 +71,7 @@ use super::{
     calls::{NODE_STATE, POLICY, POOL, ResourceRef},
     controller::{Controller, ControllerContext, Error},
     drift::Drift,
+    hold_lists::HoldLists,
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
@@ -119,6 +121,7 @@ pub struct PolicyController {
     writer: NodeWriter,
     patcher: Patcher<NodeSummary>,
     new_leader: NewLeader,
+    lists: HoldLists,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
     holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
@@ -198,6 +201,7 @@ impl Controller for PolicyController {
         Self {
             cluster: Arc::clone(&context.cluster),
             new_leader: NewLeader::new(context),
+            lists: HoldLists::new(caches),
             config,
             patcher: Patcher::new(client, &slots, Kind::NODE, "", &nodes),
             nodes,
@@ -226,6 +230,12 @@ impl Controller for PolicyController {
             has_external_drainer: context.settings.components.use_external_drainer,
             has_dra_image,
         }
+    }
+
+    async fn follow(&self) {
+        self.lists
+            .follow(|node| self.queue.add(PolicyKey::Node(node)))
+            .await;
     }
 
     fn keys(&self) -> Vec<PolicyKey> {

@@ -68,6 +68,7 @@ impl PolicyController {
             state,
             known,
             snapshot,
+            ..
         } = target;
         let selected = &*snapshot.selected;
         let plan = self
@@ -119,10 +120,18 @@ impl PolicyController {
             self.follow_mode(target, mode).await?;
         }
         self.record_spec(name, awaits_spec);
+        let kept_origin = || compared.kept_origin(snapshot.installation, &snapshot.pools);
         let Some(release) = self.release(target, &compared, &next) else {
-            let origin = compared.kept_origin(snapshot.installation, &snapshot.pools);
-            return self.keep_settings(target, &origin).await;
+            return self.keep_settings(target, &kept_origin()).await;
         };
+        match self.confirm(target, &compared, &next, &plan).await {
+            Ok(true) => {}
+            Ok(false) => return Ok(self.queue.await_lists(name)),
+            Err(error) => {
+                self.keep_settings(target, &kept_origin()).await?;
+                return Err(error.into());
+            }
+        }
         let is_complete =
             !is_report_unconfirmed && known.is_some_and(|known| !known.nics.is_empty());
         let mut origin = compared.new_origin(snapshot.installation, &snapshot.pools, is_complete);

@@ -103,6 +103,7 @@ impl PolicyController {
             state,
             known,
             snapshot,
+            ..
         } = target;
         let Ok(cause) = writes.cause else {
             return Ok(());
@@ -179,6 +180,7 @@ impl PolicyController {
             state,
             known,
             snapshot,
+            ..
         } = target;
         let selected = &snapshot.selected;
         let has_settings = known.is_some_and(|known| known.written.has_settings())

@@ -37,6 +37,10 @@ impl PolicyController {
         name: &str,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
         self.plugin.caches.wait_until_complete().await?;
+        if self.lists.renew(name) {
+            return Ok(self.queue.await_lists(name));
+        }
+        let ticket = self.lists.ticket(name);
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| {
             // A subscriber records the deleted state. Without it, the node would get an empty spec.
@@ -59,7 +63,9 @@ impl PolicyController {
         // the snapshot without waiting for further edits.
         self.policies.wait_for_subscribers();
         self.pools.wait_for_subscribers();
-        if let Some(left) = self.waits.edits_end_in(name) {
+        let (edits_since, left) = self.waits.take_edit_wait(name);
+        if !left.is_zero() {
+            self.waits.continue_edit_wait(name, edits_since);
             return Ok(self.queue.postpone(name, left));
         }
         let running = match absence {
@@ -78,9 +84,14 @@ impl PolicyController {
             state,
             known,
             snapshot: &snapshot,
+            ticket,
         };
         let wait = running.as_ref().map(|running| &running.wait);
         let outcome = self.configure(target, wait, unconfirmed.is_some()).await?;
+        if self.lists.is_awaited_by(name) {
+            // With a new wait after each list, frequent edits would delay the node without end.
+            self.waits.continue_edit_wait(name, edits_since);
+        }
         Ok(outcome
             .requeue_within(unconfirmed.map(|unconfirmed| unconfirmed.left))
             .requeue_within(running.and_then(|running| running.check_after)))

@@ -142,6 +142,11 @@ impl PolicyController {
             };
         }
         self.apply(&decisions);
+        // A hold that arrived during the decision has revoked only the earlier releases.
+        let current = self.config().map(|it| rollout_settings(Some(&it)));
+        if current.as_ref() != Some(&config) || self.pools.node_pools() != pools {
+            self.queue.record(RolloutEvent::HoldsChanged);
+        }
         let denial = self.change_marks(&decisions, now).await?;
         let next = decisions.next.map(|next| span(now, next).max(BATCH_DELAY));
         // Some marks and proofs wait until all nodes are compared.
@@ -321,27 +326,39 @@ impl PolicyController {
     }
 
     fn compare_state(&self, read: &SriovNetworkNodeState) {
+        let node = &read.name_any();
+        let waiting = self.delays.get(node).waiting;
+        let is_restoration = waiting.is_some_and(|waiting| waiting.content.is_restoration);
+        if let Some((spec_hash, needs_drain)) = self.find_effect(read, is_restoration) {
+            self.queue.record(RolloutEvent::Compared {
+                node,
+                spec_hash,
+                needs_drain,
+            });
+        }
+    }
+
+    /// Returns the fingerprint of the next spec of a node, and true if that spec needs a drain.
+    pub(super) fn find_effect(
+        &self,
+        read: &SriovNetworkNodeState,
+        is_restoration: bool,
+    ) -> Option<(u64, bool)> {
         let name = read.name_any();
-        let Some(state) = self.states.get(&self.namespace, &name) else {
-            return;
-        };
-        let (Some((new, spec_hash)), Some(status)) = (self.new_spec(&name, &state), &read.status)
-        else {
-            return;
-        };
-        let waiting = self.delays.get(&name).waiting;
+        let state = self.states.get(&self.namespace, &name)?;
+        let (new, spec_hash) = self.new_spec(&name, &state)?;
         let effect = SpecEffect {
             state: &state,
-            reported: &ReportedNode::from(status),
+            reported: &ReportedNode::from(read.status.as_ref()?),
             stored: &read.spec,
             new: &new,
-            is_restoration: waiting.is_some_and(|waiting| waiting.content.is_restoration),
+            is_restoration,
         };
-        self.queue.record(RolloutEvent::Compared {
-            node: &name,
-            spec_hash: self.fingerprint_change(spec_hash, Some(&state)),
-            needs_drain: effect.needs_drain(self.cluster.read(Cluster::daemon_settings)),
-        });
+        let needs_drain = effect.needs_drain(self.cluster.read(Cluster::daemon_settings));
+        Some((
+            self.fingerprint_change(spec_hash, Some(&state)),
+            needs_drain,
+        ))
     }
 
     /// Shares the decisions, and reconciles the nodes that may change.

@@ -7,6 +7,7 @@ use super::PolicyController;
 use crate::{
     api::SriovOperatorConfig,
     caches::{Cached, node_selector},
+    controllers::hold_lists::ListTicket,
     rules::{
         model::{NodeSummary, pool::Pool},
         node_state::placement::{DaemonPlacement, SelectedNode, find_placement},
@@ -37,6 +38,7 @@ pub(super) struct NodeTarget<'a> {
     /// The node state, or the deleted one.
     pub(super) known: Option<&'a Cached<NodeStateSummary>>,
     pub(super) snapshot: &'a NodeSnapshot,
+    pub(super) ticket: ListTicket,
 }
 
 /// The reason why a node has no [`NodeSnapshot`].

@@ -37,17 +37,20 @@ impl WaitTimes {
         self.0.lock().last_edit = Some(now());
     }
 
-    /// Returns how long a node still waits for further edits.
-    pub(super) fn edits_end_in(&self, node: &str) -> Option<Duration> {
+    /// Ends the wait of a node for further edits. Returns its beginning, and the time that is left.
+    pub(super) fn take_edit_wait(&self, node: &str) -> (Instant, Duration) {
         let mut times = self.0.lock();
         let now = now();
         let since = times.awaiting_edits.remove(node).unwrap_or(now);
-        let end = edits_end_at(since, times.last_edit?);
-        if end <= now {
-            return None;
-        }
-        times.awaiting_edits.insert(node.into(), since);
-        Some(end - now)
+        let end = times
+            .last_edit
+            .map_or(now, |last| edits_end_at(since, last));
+        (since, end.saturating_duration_since(now))
+    }
+
+    /// Lets the next reconcile of a node continue the wait that began at this time.
+    pub(super) fn continue_edit_wait(&self, node: &str, since: Instant) {
+        self.0.lock().awaiting_edits.insert(node.into(), since);
     }
 
     /// Records the absences of a node, see [`AbsenceTimers::record`].

@@ -107,7 +107,7 @@ impl NodeWriter {
     pub(crate) async fn read_states(
         &self,
         only: Option<&str>,
-        read: impl Fn(&SriovNetworkNodeState),
+        mut read: impl FnMut(&SriovNetworkNodeState),
     ) -> Result<(), Error> {
         let all = Collection::new(self.states.resource_url());
         let states = match only {
