@@ -18,7 +18,7 @@ use super::{
     operator::Platform,
     script::{
         ADMIN, POOL, add_pool, assert_no_harm, find_pod, finish_first_rollout, is_drained, minutes,
-        new_cluster, wait_for, wanted_vfs,
+        new_cluster, wait_for, wait_for_event, wanted_vfs,
     },
     seed::{settle_and_repair, start_with_checks},
     server::{Server, ServerFault, ServerPace},
@@ -216,6 +216,25 @@ fn a_vf_loses_its_driver_during_a_change_without_a_drain() {
             set_glitch(None);
             sleep(minutes(5)).await;
             assert!(status()["interfaces"][0]["Vfs"][0]["driver"].is_null());
+        },
+    );
+}
+
+#[test]
+fn the_event_of_a_drain_names_its_cause() {
+    run(
+        |it| it.policies.get_mut(&0).unwrap().settings.mtu = Some(9000),
+        async |world, server| {
+            let started = ("Normal", "DrainStarted");
+            // A CNI plugin does not restore the MTU of a VF after its pod.
+            server.change_host(|truth| {
+                truth.record_trouble();
+                truth.nics[0].vfs[1].mtu = 1400;
+            });
+            wait_for_event(world, server, started, "ens1 mtu of VFs 1-1: 1400 -> 9000").await;
+            sleep(minutes(5)).await;
+            act(world, "delete the policy", |_, it| it.policies.clear());
+            wait_for_event(world, server, started, "the spec lacks the 4 VFs of ens1").await;
         },
     );
 }

@@ -35,7 +35,7 @@ pub(super) struct Nic {
 #[derive(Clone)]
 pub(super) struct Vf {
     pub(super) is_vfio: bool,
-    mtu: u64,
+    pub(super) mtu: u64,
 }
 
 /// A passing difference between a NIC and what the config daemon finds.

@@ -20,7 +20,7 @@ use crate::{
         rollout::{
             drain_request::{
                 PendingRequest, RequestDecision, RequestObstacles, RequestWait, UNREACHABLE,
-                decide_request,
+                cause::describe_start, decide_request,
             },
             stored::NodeStateSummary,
         },
@@ -89,7 +89,7 @@ impl DrainController {
         let claim = || self.caches.claim(name, state.drain_given_up());
         match decide_request(&request, obstacles, claim) {
             RequestDecision::Begin if !self.confirm(name, state, ticket)? => Ok(until_change),
-            RequestDecision::Begin => self.begin_drain(name, state, request.kind()).await,
+            RequestDecision::Begin => self.begin_drain(name, state, &request).await,
             RequestDecision::Wait(RequestWait::Confirming) => {
                 self.postpone(name);
                 self.end_doubt(name, state).await
@@ -180,20 +180,13 @@ impl DrainController {
         &self,
         name: &str,
         state: &Cached<NodeStateSummary>,
-        request: DrainRequest,
+        request: &PendingRequest<'_>,
     ) -> Result<ReconcileOutcome, Error> {
         match self.writer.start_drain(name, state).await {
             Ok(()) => {
-                let note = match request {
-                    DrainRequest::Drain => {
-                        "the operator evicts the pods that use virtual functions"
-                    }
-                    DrainRequest::Reboot => {
-                        "the operator evicts all pods, because the node will be rebooted"
-                    }
-                };
+                let note = describe_start(request);
                 self.events
-                    .record_step(name, state, Reason::DrainStarted, note);
+                    .record_step(name, state, Reason::DrainStarted, &note);
                 Ok(ReconcileOutcome::Done)
             }
             // An earlier attempt may have written the node state. The node counts as draining until

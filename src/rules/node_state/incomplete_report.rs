@@ -97,6 +97,12 @@ impl ConfiguredNics {
         self.has_name(resource, nic.label()) || own.any(|it| it.pci_address == nic.pci_address)
     }
 
+    /// Returns true if the spec has the PCI address of this NIC.
+    pub(crate) fn contains(&self, nic: &Nic) -> bool {
+        let address = fingerprint(&*nic.pci_address);
+        self.0.iter().any(|it| it.pci_address == address)
+    }
+
     /// Returns the NICs that give a resource VFs.
     fn of_resource(&self, resource: &str) -> impl Iterator<Item = &ExpectedNic> {
         let resource = fingerprint(resource);

@@ -5,6 +5,8 @@
 //! configured. It makes a new config daemon compare the node, which asks again if it needs the
 //! drain.
 
+pub(crate) mod cause;
+
 use super::{hold::Hold, stored::NodeStateSummary};
 use crate::{
     api::SriovNetworkNodeStateSpec,
