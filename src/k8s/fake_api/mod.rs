@@ -190,6 +190,9 @@ impl FakeApi {
         if let Some((_, status)) = failing {
             return Some(Failure(*status, "Injected").answer());
         }
+        if parts.uri.path() == "/apis" {
+            return Some(state.list_groups());
+        }
         let mut request = ApiRequest::parse(parts);
         let body: Value = str::from_utf8(body).unwrap().parse().unwrap_or_default();
         let is_apply = request.content_type.starts_with("application/apply");

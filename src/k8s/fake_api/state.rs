@@ -104,6 +104,17 @@ impl ServerState {
         respond_text(StatusCode::OK, list)
     }
 
+    /// Lists the API groups that have an object.
+    pub(super) fn list_groups(&self) -> Answer {
+        let paths = self.objects.keys();
+        let mut groups: Vec<Value> = paths
+            .filter_map(|path| path.resource.strip_prefix("/apis/")?.split('/').next())
+            .map(|name| json!({ "name": name, "versions": [] }))
+            .collect();
+        groups.dedup();
+        respond_text(StatusCode::OK, json!({ "groups": groups }).to_string())
+    }
+
     pub(super) fn watch(&mut self, request: &ApiRequest) -> Answer {
         let from: u64 = request.option("resourceVersion").parse().unwrap_or(0);
         let (events, receiver) = mpsc::unbounded();
