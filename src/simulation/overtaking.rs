@@ -203,9 +203,7 @@ fn a_failed_list_backs_off_and_a_settled_cluster_needs_none() {
         sleep(minutes(20)).await;
         assert_eq!(lists(&world, POOL_WATCH), before);
 
-        world
-            .api
-            .fail(LIST, Some(StatusCode::INTERNAL_SERVER_ERROR));
+        world.api.fail(LIST, Some(StatusCode::SERVICE_UNAVAILABLE));
         edit(&world, |it| it.num_vfs = 8);
         sleep(minutes(2)).await;
         assert!(changed_nodes(&world) == 0 && !is_rolled_out(&world));
