@@ -3,7 +3,8 @@
 # stop the others.
 #
 #   run.sh [all]   runs all tests.
-#   run.sh core    runs the unit tests, the offline tests and the cluster tests of core.txt.
+#   run.sh core    runs the unit tests without the pinned seeds of the simulation, the offline tests
+#                  and the cluster tests of core.txt.
 #   run.sh rest    runs the tests that core leaves out.
 #
 # A test that needs root is ignored, and its name ends with _as_root. Only all and rest run it, and
@@ -52,6 +53,16 @@ suite_tier() {
     [[ $other == "$tier" ]] || skipped+=(--skip "$other::")
   done
   suite "$threads" "${skipped[@]}" "$subject"
+}
+
+# The pinned seeds are ignored tests, because they take minutes.
+unit_tier() {
+  local arguments=("$subject" --include-ignored --skip simulation::new_seeds)
+  case $part in
+    core) arguments=() ;;
+    rest) arguments=(--ignored simulation::pinned_seeds) ;;
+  esac
+  counted "$cargo" test --lib -- "${arguments[@]}"
 }
 
 cluster_tier() {
@@ -108,12 +119,16 @@ root_tests() {
 }
 
 set_up() {
-  local programs=()
+  local programs=() targets=()
+  # The unit tests compile the library once, and all other targets a second time.
+  [[ ${tiers[*]} != *unit* ]] || targets+=(--lib)
+  [[ ${tiers[*]} != *offline* ]] || targets+=(--test fuzz)
+  [[ ${tiers[*]} == unit ]] || targets+=(--test suite)
   case ${tiers[*]} in
     *cluster* | *timed*) programs=(etcd kube-apiserver kube-controller-manager kubectl helm) ;;
     *offline*) programs=(kubectl helm) ;;
   esac
-  CONTROL_PLANE_ASSETS=$(tests/set-up.sh "${programs[@]}" -- "$cargo" test --no-run --lib --test fuzz --test suite) &&
+  CONTROL_PLANE_ASSETS=$(tests/set-up.sh "${programs[@]}" -- "$cargo" test --no-run "${targets[@]}") &&
     export CONTROL_PLANE_ASSETS
 }
 
@@ -123,7 +138,7 @@ fi
 case $part in
   all) read -ra tiers <<<"${TIER:-unit offline cluster timed}" ;;
   core) tiers=(unit offline cluster) ;;
-  rest) tiers=(cluster timed) ;;
+  rest) tiers=(unit cluster timed) ;;
   *)
     echo "the argument is $part, but must be all, core or rest" >&2
     exit 2
@@ -144,16 +159,22 @@ if [[ $part != all ]]; then
 fi
 for tier in "${tiers[@]}"; do
   case $tier in
-    unit) step unit counted "$cargo" test --no-fail-fast --lib --test fuzz -- "$subject" ;;
-    offline) step offline suite_tier offline "$(nproc)" ;;
+    unit) step unit unit_tier ;;
+    offline)
+      step fuzz counted "$cargo" test --test fuzz -- "$subject"
+      step offline suite_tier offline "$(nproc)"
+      ;;
     cluster) step cluster cluster_tier ;;
     timed) step timed suite_tier timed 1 ;;
   esac
 done
-root_tests
+[[ ${tiers[*]} == unit ]] || root_tests
+if ! grep -qE '^test result: .* [1-9][0-9]* (passed|failed);' "$results"; then
+  failed+=("no test has run with SUBJECT=$subject in the tiers ${tiers[*]}")
+fi
 printf 'time of %s\n' "${times[@]}"
 if [[ $part == core ]]; then
-  echo "left to make test-all: ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
+  echo "left to make test-all: the pinned seeds, ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
 fi
 for name in "${failed[@]}"; do echo "failed: $name"; done
 awk '/^test result: / { passed += $4; failed += $6 } END { printf "%d passed, %d failed\n", passed, failed }' "$results"

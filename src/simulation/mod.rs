@@ -85,6 +85,7 @@ fn fixed_seeds_pass_all_checks() {
 }
 
 #[test]
+#[ignore = "takes minutes: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);
@@ -94,16 +95,43 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 
 /// If a seed passes, make sure that its fault is gone, and remove it here.
 #[test]
-fn seeds_with_known_faults_fail_only_their_check() {
-    for (seed, check, fault) in [
-        (820_013, 2, "a hold keeps a node from its applied spec"),
-        (830_318, 2, "too many nodes get an unproven change"),
-        (910_084, 5, "two unbound VFs count toward DrainLoop"),
-        (910_240, 6, "a new Node with exchanged NICs shows no loss"),
-    ] {
+#[ignore = "takes a minute: make test-all"]
+fn pinned_seeds_with_known_faults_fail_only_their_rules() {
+    let known: [(u64, &[(u8, &str)]); 4] = [
+        (
+            820_013,
+            &[(2, "a hold keeps a node from the spec that it last applied")],
+        ),
+        (
+            830_318,
+            &[
+                (
+                    2,
+                    "more nodes get an unproven change than the pool has canaries",
+                ),
+                (
+                    2,
+                    "more nodes test changes at one time than the pool has canaries",
+                ),
+            ],
+        ),
+        // Two unbound VFs count toward `DrainLoop`.
+        (
+            910_084,
+            &[(5, "status shows a failure of a healthy server")],
+        ),
+        // A new Node with exchanged NICs shows no loss.
+        (
+            910_240,
+            &[(
+                6,
+                "a held node offers less than before, and is not Degraded",
+            )],
+        ),
+    ];
+    for (seed, rules) in known {
         let failures = seed::run(seed, Detail::Steps).failures;
-        let checks: BTreeSet<u8> = failures.keys().map(|(check, _)| *check).collect();
-        assert_eq!(checks, BTreeSet::from([check]), "{fault}: {failures:#?}");
+        assert!(failures.keys().eq(rules), "seed {seed}: {failures:#?}");
     }
 }
 

@@ -1,5 +1,5 @@
 //! The situations in which a fault of the operator has harmed pods or nodes, or that few seeds
-//! have. `make test` runs one seed for each, and fails if that seed no longer has its situation.
+//! have. `make test-all` runs one seed for each, and fails if that seed has lost its situation.
 //!
 //! A change of the operator or of an actor can give a seed another course. `make simulate` then
 //! lists other seeds with the situation. If it finds none, move the situation to `incidents`.

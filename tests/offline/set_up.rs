@@ -191,6 +191,33 @@ fn a_run_of_the_tests_ends_with_the_total() -> Result<()> {
 }
 
 #[test]
+fn a_tier_builds_only_its_own_targets_and_fails_without_a_test() -> Result<()> {
+    let tools = tools()?;
+    let harness = "[[ $* == *--no-run* ]] || echo 'test result: ok. 0 passed; 0 failed; 1 ignored'";
+    tools.add("cargo", harness)?;
+    for (tier, own, other) in [
+        ("unit", "--lib", "--test "),
+        ("offline", "--test fuzz --test suite", "--lib"),
+        ("cluster", "--test suite", "--lib"),
+    ] {
+        let run = tools.run(
+            &format!("TIER={tier} SUBJECT=typo THREADS=1 tests/run.sh"),
+            &[],
+        )?;
+        ensure!(
+            run.code == Some(1) && run.out.contains("no test has run with SUBJECT=typo"),
+            "{run:?}"
+        );
+        let calls = tools.take_calls()?;
+        ensure!(
+            calls.contains(&format!("--no-run {own}\n")) && !calls.contains(other),
+            "{calls}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
