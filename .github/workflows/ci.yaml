@@ -43,7 +43,15 @@ jobs:
       - run: rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt && rustup default "$RUST"
         env:
           RUST: 1.95.0
+      # The key has the version of the compiler, because this file names it.
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        if: github.ref_type != 'tag'
+        with:
+          path: target/debug
+          key: dependencies-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/run', '.github/workflows/ci.yaml') }}
       - run: .ci/run
+      - name: Keep only the dependencies for the cache
+        run: cargo clean --package sriov-operator
 
   image:
     runs-on: ubuntu-24.04
