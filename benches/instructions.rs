@@ -42,13 +42,8 @@ pub(crate) fn run(name: &str, calls: usize) -> Result<()> {
     Ok(())
 }
 
-/// Counts the instructions of all functions, if valgrind is installed.
+/// Counts the instructions of all functions.
 pub(crate) fn measure(report: &mut Report) -> Result<()> {
-    let version = Command::new("valgrind").arg("--version").output();
-    if !version.is_ok_and(|output| output.status.success()) {
-        println!("  not counted: valgrind is not installed");
-        return Ok(());
-    }
     let recorded = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("benches/instructions.json");
     let before: Counts = match std::fs::read(&recorded) {
         Ok(text) => serde_json::from_slice(&text)?,
@@ -77,7 +72,8 @@ fn instructions(name: &str, calls: usize) -> Result<f64> {
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
         .arg(std::env::current_exe()?)
         .args(["pure", name, &calls.to_string()])
-        .output()?;
+        .output()
+        .context("failed to start valgrind, which counts the instructions: install it")?;
     let output_text = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "valgrind failed: {output_text}");
     let collected = output_text

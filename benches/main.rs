@@ -24,9 +24,9 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
-//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000` and `-- endpoints` run only these parts,
-//! and `-- offline` the parts without an API server. Only `-- released PROGRAM` compares with a
-//! release.
+//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- endpoints` and `-- instructions` run
+//! only these parts, and `-- offline` the parts without an API server. Only `-- released PROGRAM`
+//! compares with a release.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -83,6 +83,7 @@ fn main() -> ExitCode {
         )),
         ["released", program, ..] => bench(&Part::Released(program.into())),
         ["endpoints", ..] => bench(&Part::Endpoints),
+        ["instructions", ..] => bench(&Part::Instructions),
         ["offline", ..] => bench(&Part::Offline),
         _ => bench(&Part::All),
     };
@@ -109,6 +110,8 @@ enum Part {
     Endpoints,
     /// The functions and commands that need no API server.
     Offline,
+    /// The counts of instructions, which other work of the machine does not change.
+    Instructions,
 }
 
 /// Runs a part. Returns whether every result is within its limit.
@@ -116,11 +119,13 @@ fn bench(part: &Part) -> Result<bool> {
     let mut report = Report::default();
     let quick = std::env::var_os("BENCH_QUICK").is_some_and(|quick| !quick.is_empty());
     let extent = if quick { extent::QUICK } else { extent::FULL };
+    if matches!(part, Part::All | Part::Offline | Part::Instructions) {
+        report.section("Instructions of pure functions");
+        instructions::measure(&mut report)?;
+    }
     if matches!(part, Part::All | Part::Offline) {
         report.section("Pure functions");
         pure::measure(&mut report)?;
-        report.section("Instructions of pure functions");
-        instructions::measure(&mut report)?;
         report.section("Commands");
         commands::measure(&mut report)?;
         commands::measure_pools(&mut report)?;
@@ -136,7 +141,7 @@ fn bench(part: &Part) -> Result<bool> {
                 fleet::measure(&mut report, extent.fleet, extent.idle).await?;
                 gpu_fleet::measure(&mut report, extent.fleet).await
             }
-            Part::Offline => Ok(()),
+            Part::Offline | Part::Instructions => Ok(()),
             Part::Fleet(nodes) => {
                 fleet::measure(&mut report, nodes.unwrap_or(extent.fleet), extent.idle).await
             }

@@ -54,6 +54,20 @@ jobs:
       - run: tests/cert-manager/build.sh
         if: ${{ !cancelled() }}
 
+  instructions:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: sudo apt-get update && sudo apt-get install --yes valgrind
+      # Another compiler gives other counts.
+      - run: rustup toolchain install 1.95.0 --profile minimal && rustup default 1.95.0
+      - run: cargo bench --locked --profile dist --bench bench -- instructions
+
   simulation:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
