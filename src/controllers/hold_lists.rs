@@ -23,7 +23,7 @@ use futures::future::try_join_all;
 use parking_lot::Mutex;
 use tokio::{
     sync::Notify,
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout_at},
 };
 
 use super::controller::Error;
@@ -167,21 +167,6 @@ impl HoldLists {
         }
     }
 
-    /// Requests another round if the answer has expired while the node was in the queue, and returns
-    /// true then. Otherwise, thousands of nodes would compute their change in vain each second.
-    pub(super) fn renew(&self, node: &str) -> bool {
-        let mut rounds = self.rounds.lock();
-        let has_expired = matches!(&rounds.last, Some((_, Ok(end))) if end.elapsed() > FRESH_FOR);
-        match rounds.requests.get_mut(node) {
-            Some(request) if has_expired && request.step == RequestStep::Answered => {
-                request.step = RequestStep::Waiting;
-                self.requested.notify_one();
-                true
-            }
-            _ => false,
-        }
-    }
-
     /// Returns true if a write of the node waits for its confirmation.
     pub(super) fn is_awaited_by(&self, node: &str) -> bool {
         let rounds = self.rounds.lock();
@@ -195,11 +180,7 @@ impl HoldLists {
     pub(super) async fn follow(&self, reconcile: impl Fn(Box<str>)) {
         let mut pause = FIRST_PAUSE;
         loop {
-            let round = self.rounds.lock().begin();
-            let Some(round) = round else {
-                self.requested.notified().await;
-                continue;
-            };
+            let round = self.begin_round().await;
             let result = self.list().await.map(|()| Instant::now());
             let has_failed = result.is_err();
             let nodes = self.rounds.lock().end(round, result);
@@ -212,6 +193,31 @@ impl HoldLists {
                 pause = FIRST_PAUSE;
             }
         }
+    }
+
+    /// Waits until a node needs a round, and returns its number. The rounds continue while answered
+    /// nodes are in the queue, or each answer could expire behind a long queue.
+    async fn begin_round(&self) -> u64 {
+        let has = |step| {
+            self.rounds
+                .lock()
+                .requests
+                .values()
+                .any(|it| it.step == step)
+        };
+        let renew_at = Instant::now() + FRESH_FOR / 2;
+        while !has(RequestStep::Waiting) {
+            if !has(RequestStep::Answered) {
+                self.requested.notified().await;
+            } else if Instant::now() < renew_at {
+                timeout_at(renew_at, self.requested.notified()).await.ok();
+            } else {
+                break;
+            }
+        }
+        let mut rounds = self.rounds.lock();
+        rounds.begun += 1;
+        rounds.begun
     }
 
     async fn list(&self) -> Result<(), Error> {
@@ -248,15 +254,6 @@ async fn refresh(cache: &WatchHealth) -> Result<Instant, Error> {
 }
 
 impl ListRounds {
-    /// Returns the number of a new round, if a node waits for one.
-    fn begin(&mut self) -> Option<u64> {
-        self.requests
-            .values()
-            .find(|it| it.step == RequestStep::Waiting)?;
-        self.begun += 1;
-        Some(self.begun)
-    }
-
     /// Records the result of a round, and returns the nodes that have waited for it.
     fn end(&mut self, round: u64, result: Result<Instant, Error>) -> Vec<Box<str>> {
         self.last = Some((round, result));
@@ -315,6 +312,16 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_node_behind_a_long_queue_finds_a_fresh_round() {
+        with_lists(async |lists, _| {
+            assert!(!confirm(lists, "last", 1));
+            sleep(FRESH_FOR * 5).await;
+            assert!(confirm(lists, "last", 1));
+        })
+        .await;
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn all_nodes_share_a_round_until_it_expires() {
         with_lists(async |lists, api| {
             let count = |kind| {
@@ -324,11 +331,11 @@ mod tests {
             let nodes = || (0..500).map(|number| number.to_string());
             assert!(nodes().all(|node| !confirm(lists, &node, 1)));
             sleep(LATENCY * 3).await;
-            assert!(nodes().skip(2).all(|node| confirm(lists, &node, 1)));
+            assert!(nodes().all(|node| confirm(lists, &node, 1)));
             sleep(FRESH_FOR).await;
-            assert!(!confirm(lists, "0", 1) && lists.renew("1"));
+            assert!(!confirm(lists, "0", 1));
             sleep(LATENCY * 2).await;
-            assert!(confirm(lists, "0", 1) && confirm(lists, "1", 1));
+            assert!(confirm(lists, "0", 1));
             // Each cache has had its first list, and no hold has ended before the second round.
             assert_eq!(
                 ["operatorconfigs?", "poolconfigs?", "policies?"].map(count),

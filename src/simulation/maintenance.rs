@@ -53,7 +53,7 @@ fn a_rebooted_node_gets_the_vfs_for_which_the_drain_of_another_node_waits() {
         drain_and_reboot(world, waiting).await;
         wait_for(world, "the VFs", || offered(waiting) == 8).await;
         act(world, "the evicted replica runs again", |_, it| {
-            it.protected.clear()
+            it.protected.clear();
         });
         wait_for(world, "the rollout", || is_rolled_out(world)).await;
     });
@@ -104,8 +104,12 @@ fn a_rollout_without_another_drainer_restarts_no_config_daemon() {
     run(
         |_| {},
         async |world, _| {
-            let daemons =
-                || Vec::from_iter(world.members().map(|it| find_pod(world, it, CONFIG_DAEMON)));
+            let daemons = || {
+                world
+                    .members()
+                    .map(|it| find_pod(world, it, CONFIG_DAEMON))
+                    .collect::<Vec<_>>()
+            };
             let before = daemons();
             edit(world, |it| it.num_vfs = 8);
             wait_for(world, "the rollout", || is_rolled_out(world)).await;

@@ -36,11 +36,8 @@ impl PolicyController {
         &self,
         name: &str,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
-        self.plugin.caches.wait_until_complete().await?;
-        if self.lists.renew(name) {
-            return Ok(self.queue.await_lists(name));
-        }
         let ticket = self.lists.ticket(name);
+        self.plugin.caches.wait_until_complete().await?;
         let state = self.states.get(&self.namespace, name);
         let known = state.clone().or_else(|| {
             // A subscriber records the deleted state. Without it, the node would get an empty spec.
