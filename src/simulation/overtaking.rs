@@ -13,7 +13,7 @@ use super::{
     intent::{Intent, Pool, Window},
     late_watches::LIST_FAULTS,
     machine_pool,
-    objects::{ALLOCATION_MOVE, CORDONED_BY, ObjectFields, POLICIES},
+    objects::{ALLOCATION_MOVE, CORDONED_BY, ObjectFields, POLICIES, now_text},
     operator::{ListFault, Platform},
     script::{
         ADMIN, POLICY, POOL, add_pool, assert_stays, is_idle, is_rolled_out, minutes,
@@ -157,6 +157,47 @@ fn no_cordon_overtakes_a_pause_after_the_wait_for_a_machine_config_pool() {
             !world.node(server).has_annotation(CORDONED_BY)
         })
         .await;
+    });
+}
+
+#[test]
+fn no_cordon_follows_a_pause_that_arrives_while_the_machine_config_pool_is_read() {
+    in_virtual_time(async {
+        let platform = Platform {
+            is_openshift: true,
+            ..Platform::default()
+        };
+        let world = ready_cluster_on(platform, 1, |_| {}).await;
+        let server = &world.servers[0];
+        edit(&world, |it| it.num_vfs = 8);
+        wait_for(&world, "the drain", || world.state(server).is_in_drain()).await;
+        world
+            .operator
+            .disturb_reads("pools/worker", LATE / 4, Some(ListFault::IsLate));
+        sleep(LATE / 10).await;
+        perform(&world, pause);
+        assert_stays(&world, "the node", || !world.node(server).is_cordoned()).await;
+    });
+}
+
+#[test]
+fn failed_lists_do_not_count_toward_the_time_limit_of_a_drain() {
+    in_virtual_time(async {
+        let world = cluster_with_request().await;
+        let server = &world.servers[0];
+        perform(&world, |it| set_limit(it, 1));
+        wait_for(&world, "the drain", || world.state(server).is_in_drain()).await;
+        // The lists expire while the cordon fails.
+        world.operator.fail_writes(4);
+        world
+            .operator
+            .disturb_reads(CONFIG_WATCH, minutes(10), Some(ListFault::Fails));
+        sleep(minutes(9)).await;
+        assert!(!world.node(server).is_cordoned());
+        let earliest = now_text();
+        wait_for(&world, "the cordon", || world.node(server).is_cordoned()).await;
+        let state = world.state(server);
+        assert!(state.annotation("sriovnetwork.openshift.io/drain-started") > earliest.as_str());
     });
 }
 

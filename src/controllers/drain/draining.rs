@@ -53,9 +53,25 @@ impl DrainController {
         // The time limit does not count the time for which the node waits for its
         // MachineConfigPool.
         let can_evict = pause == PoolPause::Paused;
-        // The lists before the start still count, unless the node has waited since.
-        if can_evict && is_before_cordon(node, state) && !self.confirm(name, state, ticket)? {
-            return Ok(waits);
+        if can_evict && is_before_cordon(node, state) {
+            // The pause of a MachineConfigPool can take seconds, in which a hold can arrive.
+            if self
+                .find_hold(name, node, state, request)
+                .await?
+                .0
+                .is_some()
+            {
+                return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
+            }
+            // The lists before the start still count, unless the node has waited since.
+            let confirmed = self.confirm(name, state, ticket);
+            if confirmed.is_err() && state.drain_started().is_some() {
+                // Otherwise, the time limit could delete pods before the first eviction.
+                self.writer.set_start_time(name, state, false).await?;
+            }
+            if !confirmed? {
+                return Ok(waits);
+            }
         }
         if state.view().started_by_operator && can_evict != state.drain_started().is_some() {
             self.writer.set_start_time(name, state, can_evict).await?;
