@@ -77,7 +77,7 @@ pub(crate) struct Evictions {
     /// The largest request of this drain.
     request: DrainRequest,
     rounds: EvictionRounds,
-    /// The names of the evicted pods that can return to the node after the drain is complete.
+    /// The successors of evicted pods that can start on the node after the drain is complete.
     returning: BTreeSet<String>,
     /// The last attempt to evict each pod, by uid.
     attempts: HashMap<Box<str>, Instant>,
@@ -244,9 +244,10 @@ impl Evictions {
         }
         let returning = pods
             .iter()
-            .filter(|pod| pod.tolerates_cordon && pod.has_stateful_set);
-        self.returning
-            .extend(returning.map(|pod| format!("{}/{}", pod.namespace, pod.name)));
+            .filter(|pod| pod.tolerates_cordon && pod.has_late_successor);
+        self.returning.extend(
+            returning.map(|pod| format!("the successor of {}/{}", pod.namespace, pod.name)),
+        );
         let deletes = exceeded == Some(TimeoutAction::DeletePods);
         if exceeded != Some(TimeoutAction::GiveUp) {
             self.evict(calls, &pods, deletes).await;

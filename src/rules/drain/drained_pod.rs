@@ -35,8 +35,8 @@ pub(crate) struct DrainedPod {
     pub(crate) has_operator_label: bool,
     /// True if the scheduler can put the successor of the pod on the cordoned node.
     pub(crate) tolerates_cordon: bool,
-    /// True if the successor of the pod has the same name, and appears only after the pod is gone.
-    pub(crate) has_stateful_set: bool,
+    /// True if the successor can appear after the pod is gone, as for a `StatefulSet` or a Job.
+    pub(crate) has_late_successor: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -74,7 +74,8 @@ impl DrainedPod {
             PodDeletion::Running
         };
         let mut owners = metadata.owner_references.iter().flatten();
-        let has_stateful_set = owners.any(|owner| owner.kind == "StatefulSet");
+        let has_late_successor =
+            owners.any(|owner| !["ReplicaSet", "DaemonSet"].contains(&&*owner.kind));
         let daemon_set = metadata
             .owner_references
             .into_iter()
@@ -130,7 +131,7 @@ impl DrainedPod {
                 .and_then(|labels| labels.app)
                 .is_some_and(|app| app == DEVICE_PLUGIN_APP),
             tolerates_cordon: NodeTaint::of_cordon().allows(&spec.tolerations.unwrap_or_default()),
-            has_stateful_set,
+            has_late_successor,
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished,
             has_virtual_functions,

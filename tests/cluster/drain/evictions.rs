@@ -253,13 +253,18 @@ async fn one_warning_names_the_pods_that_return_to_the_cordoned_node() -> Result
     let scene = scene().await?;
     let admin = scene.admin();
     join(admin, "one", &json!({})).await?;
-    let mut stateful = pod("db-0", "one");
-    stateful["spec"]["tolerations"] = json!([{ "operator": "Exists" }]);
-    stateful["metadata"]["ownerReferences"] =
-        json!([{ "apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "db" }]);
-    for pod in [stateful, unkillable_pod("web-0", "one")] {
+    for (name, kind) in [
+        ("db-0", "StatefulSet"),
+        ("job", "Job"),
+        ("moved", "ReplicaSet"),
+    ] {
+        let mut pod = pod(name, "one");
+        pod["spec"]["tolerations"] = json!([{ "operator": "Exists" }]);
+        pod["metadata"]["ownerReferences"] =
+            json!([{ "apiVersion": "v1", "kind": kind, "name": name, "uid": name }]);
         admin.create(&pod).await?;
     }
+    admin.create(&unkillable_pod("web-0", "one")).await?;
     set_drain_request(admin, "one", DRAIN).await?;
     // A ReplicaSet creates each successor while the evicted pod stops.
     for (old, new) in [("web-0", "web-1"), ("web-1", "web-2"), ("web-2", "web-3")] {
@@ -276,7 +281,8 @@ async fn one_warning_names_the_pods_that_return_to_the_cordoned_node() -> Result
         let_go(admin, old).await?;
     }
     has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
-    let says = "delete them after the drain has ended: default/db-0, default/web-3";
+    let says = "delete them after the drain has ended: default/web-3, \
+        the successor of default/db-0, the successor of default/job";
     has_event(admin, "one", "Warning", "PodsNotDrained", says).await?;
     let events = events(admin, "one").await?;
     ensure!(
