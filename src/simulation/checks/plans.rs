@@ -117,6 +117,7 @@ fn check_effects(world: &World, plan: &Value, server: &Server, harm: &Harm) {
     let has_happened = match node["effect"].text() {
         "drain" => has_drained,
         "restart" => has_rebooted,
+        _ if has_rebooted => true,
         _ => return,
     };
     if !has_happened && !is_held(world, name) {

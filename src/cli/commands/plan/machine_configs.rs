@@ -77,7 +77,14 @@ impl WantedMachineConfigs {
 }
 
 impl MachineConfigChange {
-    pub(super) fn warning(&self) -> String {
+    pub(super) fn warning(&self, state: &ClusterState) -> String {
+        if state.nodes.values().all(|it| self.reboot_of(it).is_none()) {
+            return format!(
+                "no node belongs to a MachineConfigPool {}, so the plan assumes that the \
+                 MachineConfig {} reboots none",
+                self.machine_config_pool, self.name
+            );
+        }
         format!(
             "OpenShift reboots the nodes of the MachineConfigPool {}, because the operator will {} \
              the MachineConfig {}. A pause, a window or canaries do not hold these reboots. Only \

@@ -50,15 +50,17 @@ pub(super) fn drains(state: &ClusterState, nodes: &[PlannedNode]) -> Vec<Planned
     let mut unlimited = None;
     for node in nodes {
         let is_certain = matches!(node.effect, NodeEffect::Drain | NodeEffect::Restart);
+        if !is_certain && node.possible_effect != Some(NodeEffect::Restart) {
+            continue;
+        }
         match find_lack_of_control(state, &node.name) {
-            None if is_certain => {
+            None => {
                 limited.insert(node.name.as_str());
             }
-            Some(reason) if is_certain || node.possible_effect == Some(NodeEffect::Restart) => {
+            Some(reason) => {
                 without_limit.push(node.name.clone());
                 unlimited = Some(reason);
             }
-            _ => {}
         }
     }
     let queues = drain_queues(&state.pools(), state.cluster.nodes(), &limited);

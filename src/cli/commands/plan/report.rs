@@ -132,7 +132,7 @@ impl PlanReport {
             .machine_configs
             .changes_to(&WantedMachineConfigs::new(state));
         for change in &machine_configs {
-            warnings.push(change.warning());
+            warnings.push(change.warning(state));
             add_machine_reboots(state, change, &mut nodes);
         }
         let summary = EffectCounts::of(&nodes);

@@ -48,7 +48,7 @@ pub(super) struct ShrinkingNode {
 struct VfCounts {
     before: u64,
     after: u64,
-    /// The part of `after` that the device plugin offers only if a NIC turns out to have RDMA.
+    /// The part of `after` that the device plugin may omit, for example on a NIC without RDMA.
     unproven: u64,
 }
 
@@ -71,6 +71,7 @@ pub(super) fn find_shrinking(
                     &planned.plan,
                     &mut counts,
                 );
+                add_omitted_vfs(state, &node.name, &mut counts);
             }
             _ => counts.values_mut().for_each(|it| it.after = it.before),
         }
@@ -94,7 +95,7 @@ impl ShrinkingResource {
         let mut sum = Self {
             resource: resource.to_owned(),
             is_certain,
-            condition: "if isRdma finds no RDMA",
+            condition: "if the device plugin omits VFs, as with isRdma without RDMA,",
             before: 0,
             after: 0,
             nodes: Vec::new(),
@@ -181,6 +182,17 @@ fn add_planned_vfs<'a>(
             if selectors.is_rdma == Some(true) && !had_rdma {
                 counts.unproven += size(group);
             }
+        }
+    }
+}
+
+/// Adds the VFs that the device plugin omits today, because a smaller resource can keep just these.
+fn add_omitted_vfs(state: &ClusterState, node: &str, counts: &mut CountsByResource<'_>) {
+    for (resource, existing) in state.node_state(node).into_iter().flat_map(|it| &it.vfs) {
+        let existing = u64::from(*existing);
+        if let Some(counts) = counts.get_mut(&**resource).filter(|it| it.after < existing) {
+            let omitted = existing.saturating_sub(counts.before);
+            counts.unproven = counts.after.min(counts.unproven + omitted);
         }
     }
 }

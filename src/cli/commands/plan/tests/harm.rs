@@ -64,7 +64,7 @@ fn each_way_to_lose_vfs_is_shown() {
         ),
         (
             policy(&json!({"isRdma": true})),
-            "shrink: maybe fast_nics: 8 -> 0 VFs, if isRdma",
+            "shrink: maybe fast_nics: 8 -> 0 VFs, if the device plugin omits",
         ),
         (narrower.clone(), "8 -> 4 VFs, with fewer on worker-1"),
         (narrower, "do not hold the change of worker-1,"),
@@ -141,6 +141,11 @@ fn a_machine_config_reboots_its_machine_config_pool() {
         assert!(text.contains(part), "{text}");
     }
     assert!(created.drains.is_empty());
+    let typo = words(&report(make_openshift, &[], &[offload_pool("wroker")]));
+    assert!(
+        typo.contains("no node belongs to a MachineConfigPool wroker"),
+        "{typo}"
+    );
 
     let with_pool = |items: &mut Vec<Value>| {
         make_openshift(items);
@@ -223,4 +228,23 @@ async fn a_pod_that_tolerates_the_cordon_is_listed() {
     let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
     assert_eq!(names, ["all", "cordon"]);
     assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
+}
+
+#[test]
+fn a_possible_reboot_has_its_pace() {
+    let vfio = policy(&json!({"deviceType": "vfio-pci"}));
+    let report = report(|_| {}, &[], &[vfio]);
+    assert_eq!(effects(&json!(report))[2], "worker-2 configure");
+    assert_eq!(report.drains[0].nodes, ["worker-0", "worker-1", "worker-2"]);
+}
+
+#[test]
+fn a_smaller_resource_may_keep_only_the_vfs_that_the_device_plugin_omits() {
+    let offer = json!({"status": {"allocatable": {"openshift.io/fast_nics": "2"}}});
+    let half = policy(&json!({"nicSelector": {"pfNames": ["ens1f0#0-1"]}}));
+    let text = words(&report(|it| each(it, "Node", &offer), &[], &[half]));
+    assert!(
+        text.contains("shrink: maybe fast_nics: 4 -> 2 VFs"),
+        "{text}"
+    );
 }
