@@ -71,7 +71,7 @@ pub(super) const SITUATIONS: [Situation; 21] = [
             && !specs::is_wanted(it.world, it.server, &it.state["spec"])
     }),
     (
-        40443,
+        45,
         "a Node registers again while a pod has a VF of a renamed resource",
         |it| it.writes("nodes") && it.write.before.is_null() && it.has_pod_of_former_resource(),
     ),
