@@ -204,6 +204,8 @@ impl PlanCommand {
         report
             .warnings
             .extend(lost_networks::warnings(&checker.state, documents));
+        let kept = lost_networks::describe_kept_namespaces(&checker.state, documents);
+        report.warnings.extend(kept);
         if self.prune {
             report
                 .notes

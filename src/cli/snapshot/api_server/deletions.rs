@@ -56,10 +56,11 @@ pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<Pru
     pruned
 }
 
-/// Removes no network if the documents have none, because another repository can have them all.
+/// Removes no network if the documents have none of the operator's namespace, because another
+/// repository can have them all.
 fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
     let kept = lost_networks::in_files(state, documents);
-    if kept.is_empty() {
+    if kept.iter().all(|it| it.namespace != state.namespace) {
         return Vec::new();
     }
     let of_definitions = state

@@ -5,6 +5,8 @@ use std::{
     slice,
 };
 
+use serde_json::Value;
+
 use super::{
     cluster_state::ClusterState,
     definitions::{Definition, describe, network_of},
@@ -45,6 +47,34 @@ pub(crate) fn describe_unpruned(state: &ClusterState, documents: &[Document]) ->
     })
 }
 
+/// Returns a warning about the networks that keep a `networkNamespace` which their files lack.
+pub(crate) fn describe_kept_namespaces(
+    state: &ClusterState,
+    documents: &[Document],
+) -> Option<String> {
+    let without_field: BTreeSet<NetworkRef> = documents
+        .iter()
+        .filter(|it| it.object["spec"]["networkNamespace"].is_null())
+        .filter_map(|it| network_of(&it.object, &state.namespace))
+        .collect();
+    let mut kept = BTreeSet::new();
+    for (network, stored) in state.networks().filter(|it| without_field.contains(&it.0)) {
+        let target = stored["spec"]["networkNamespace"]
+            .as_str()
+            .unwrap_or_default();
+        if !target.is_empty() && target != network.namespace {
+            kept.insert(describe(&network));
+        }
+    }
+    (!kept.is_empty()).then(|| {
+        format!(
+            "the plan keeps spec.networkNamespace of {}, although the files lack it. If your tool \
+             removes it, as Helm, Flux and kubectl replace can, that namespace loses the network",
+            kept.iter().collect::<ShortList>().join(", ")
+        )
+    })
+}
+
 /// Returns the networks among the documents.
 pub(super) fn in_files(state: &ClusterState, documents: &[Document]) -> BTreeSet<NetworkRef> {
     let objects = documents.iter().map(|it| &it.object);
@@ -68,6 +98,7 @@ fn find_users<'a>(
         let object = &document.object;
         let used: BTreeSet<_> = workload::pods(slice::from_ref(document))
             .flat_map(|pod| networks_of(&pod, multus_namespace))
+            .chain(networks_of_machine(object))
             .collect();
         for (namespace, name) in used {
             let definition = state
@@ -83,4 +114,21 @@ fn find_users<'a>(
         }
     }
     users
+}
+
+/// Returns the namespace and the name of each network of a virtual machine of `KubeVirt`, which
+/// writes the annotation of its pod itself.
+fn networks_of_machine(object: &Value) -> impl Iterator<Item = (String, String)> {
+    let specs = [&object["spec"], &object["spec"]["template"]["spec"]];
+    let networks = specs
+        .into_iter()
+        .filter_map(|it| it["networks"].as_array())
+        .flatten();
+    networks.filter_map(|network| {
+        let name = network["multus"]["networkName"].as_str()?;
+        let (namespace, name) = name
+            .split_once('/')
+            .unwrap_or((workload::namespace_of(object), name));
+        Some((namespace.to_owned(), name.to_owned()))
+    })
 }

@@ -110,3 +110,35 @@ fn files_without_networks_prune_none_and_name_the_used_ones() {
         assert_eq!(plan["notes"].to_string().contains("not pruned"), is_named);
     }
 }
+
+#[test]
+fn the_network_of_a_tenant_prunes_no_central_one() {
+    let mut own = network("own", &json!({"networkNamespace": null}));
+    own["metadata"]["namespace"] = "team".into();
+    let plan = plan_beside(&definition(), &["--prune"], &[policy(&json!({})), own]);
+    assert_eq!(plan["pruned"][1], Value::Null);
+}
+
+#[test]
+fn a_virtual_machine_that_loses_its_network_is_named() {
+    for name in ["net", "default/net"] {
+        let template = json!({"spec": {"networks": [{"multus": {"networkName": name}}]}});
+        let machine = json!({"kind": "VirtualMachine", "metadata": {"name": "vm"}, "spec": {"template": template}});
+        let files = [
+            network("net", &json!({"networkNamespace": "team"})),
+            machine,
+        ];
+        let said = plan_beside(&definition(), &[], &files)["warnings"].to_string();
+        assert!(said.contains("pods of VirtualMachine default/vm"), "{said}");
+    }
+}
+
+#[test]
+fn a_kept_namespace_of_a_network_is_named() {
+    let file = network("net", &json!({"networkNamespace": null}));
+    let said = plan_beside(&network("net", &json!({})), &[], &[file])["warnings"].to_string();
+    assert!(
+        said.contains("keeps spec.networkNamespace of SriovNetwork"),
+        "{said}"
+    );
+}
