@@ -44,7 +44,7 @@ struct Edit {
 }
 
 /// Returns the edits, each of which builds on the previous one.
-fn edits() -> [Edit; 4] {
+fn edits() -> [Edit; 5] {
     let edit = |specs, field, differs| Edit {
         specs,
         field,
@@ -72,7 +72,12 @@ fn edits() -> [Edit; 4] {
             &TOOLS[2..],
         ),
         edit(
-            json!({"pool": {"maxUnavailable": 2}}),
+            json!({"pool": {"maxUnavailable": null}}),
+            Some("spec.maxUnavailable"),
+            &TOOLS[2..],
+        ),
+        edit(
+            json!({"pool": {"maxUnavailable": 1}}),
             Some(PAUSED),
             &[Tool::Replace],
         ),

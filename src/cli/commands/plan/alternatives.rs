@@ -9,7 +9,7 @@ use super::{
     nodes::Baseline,
     other_outcome::{self, OtherOutcome},
     report::PlanReport,
-    screen::counts_text,
+    screen::{counts_text, resource_text},
 };
 use crate::{
     base::text::ShortList,
@@ -92,11 +92,22 @@ fn describe_kept_fields(
     if named.is_empty() {
         named.extend(groups.concat());
     }
+    let resources = |plan: &PlanReport| -> Vec<String> {
+        let shrinking = plan.shrinking_resources.iter();
+        shrinking.map(|it| resource_text(it, false)).collect()
+    };
+    let shown = resources(report);
+    let mut changes = vec![describe_difference(report, &without_all)];
+    changes.extend(
+        resources(&without_all)
+            .into_iter()
+            .filter(|it| !shown.contains(it)),
+    );
     Some(format!(
         "the plan keeps what the files lack: {}. If your tool removes that, as Helm, Flux and \
          kubectl replace can, the plan changes: {}",
         named.join(", "),
-        describe_difference(report, &without_all)
+        changes.join("; ")
     ))
 }
 

@@ -161,7 +161,7 @@ fn change_row(change: &NodeChange) -> ChangeRow<'_> {
     }
 }
 
-fn resource_text(shrinking: &ShrinkingResource, is_wide: bool) -> String {
+pub(super) fn resource_text(shrinking: &ShrinkingResource, is_wide: bool) -> String {
     let ShrinkingResource {
         resource,
         before,

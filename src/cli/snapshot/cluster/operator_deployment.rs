@@ -123,9 +123,21 @@ pub(crate) struct DeploymentChange {
 
 impl DeploymentChange {
     pub(crate) fn new(stored: Option<&Deployment>, documents: &[Document]) -> Self {
-        let Some(file) = find_operator(deployments(documents)) else {
-            return Self::default();
+        let file = find_operator(deployments(documents));
+        // A patch can lack the variable by which the operator is found.
+        let is_patch = |it: &Document| {
+            let metadata = &it.object["metadata"];
+            it.object["kind"] == "Deployment"
+                && stored.is_some_and(|stored| {
+                    let namespace = metadata["namespace"].as_str();
+                    metadata["name"].as_str() == stored.metadata.name.as_deref()
+                        && (namespace.is_none()
+                            || namespace == stored.metadata.namespace.as_deref())
+                })
         };
+        if file.is_none() && !documents.iter().any(is_patch) {
+            return Self::default();
+        }
         let ignore = |what: &str| {
             format!(
                 "this result ignores the Deployment of the operator in the files{what}. No hold \
@@ -133,7 +145,7 @@ impl DeploymentChange {
                  kubectl sriov diff"
             )
         };
-        let Some(stored) = stored else {
+        let Some((stored, file)) = stored.zip(file) else {
             return Self {
                 lost_resources: None,
                 ignored: Some(ignore("")),

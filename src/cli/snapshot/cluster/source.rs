@@ -27,6 +27,8 @@ const NO_DEPLOYMENT: &str = "--cluster-state lacks the Deployment of the operato
     assumes its default settings, such as no OpenShift and no external drainer";
 const NO_CONFIG: &str = "--cluster-state lacks the SriovOperatorConfig, so the plan assumes one \
     that only enables the webhooks";
+const CONFIG_OF_FILES: &str = "--cluster-state lacks the SriovOperatorConfig, so the plan assumes \
+    that the config in the files turns no webhook on or off";
 
 /// The cluster that objects are compared with.
 #[derive(Debug, clap::Args)]
@@ -90,10 +92,14 @@ impl SourceArgs {
         if !has_deployment {
             state.assumptions.push(NO_DEPLOYMENT.to_owned());
         }
-        if state.stored_config().is_none()
-            && !kinds(documents).contains(ResourceKind::OperatorConfig.as_str())
-        {
-            state.assumptions.push(NO_CONFIG.to_owned());
+        if state.stored_config().is_none() {
+            let is_in_files = kinds(documents).contains(ResourceKind::OperatorConfig.as_str());
+            let note = if is_in_files {
+                CONFIG_OF_FILES
+            } else {
+                NO_CONFIG
+            };
+            state.assumptions.push(note.to_owned());
         }
         Ok(Some(state))
     }

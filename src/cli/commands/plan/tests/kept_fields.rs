@@ -73,3 +73,22 @@ fn a_hold_behind_another_one_is_named_too() {
         "{said}"
     );
 }
+
+#[test]
+fn a_resource_that_shrinks_without_a_kept_field_is_named() {
+    let (command, state) = dump_with(|items| {
+        each(
+            items,
+            CONFIG,
+            &json!({"spec": {"enableOperatorWebhook": false}}),
+        );
+        each(items, POLICY, &json!({"spec": {"priority": 50}}));
+        items.push(merged(webhook::rival(), &json!({"spec": {"priority": 99}})));
+    })
+    .unwrap();
+    let said = plan_of(state, &command, &[webhook::rival()]).unwrap()["warnings"].to_string();
+    assert!(
+        said.contains("spec.priority") && said.contains("fast_nics: 8 -> 4 VFs"),
+        "{said}"
+    );
+}

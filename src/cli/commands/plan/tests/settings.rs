@@ -27,6 +27,10 @@ fn a_changed_deployment_in_the_files_is_named() {
             "changes --use-external-drainer.",
         ),
         (json!({"image": "example.com/new"}), "changes its image."),
+        (
+            json!({"env": [{"name": "RESOURCE_PREFIX", "value": "a.io"}]}),
+            "ignores the Deployment",
+        ),
     ] {
         let warnings = plan(&[deployment(&change)]).unwrap()["warnings"].to_string();
         assert!(warnings.contains(said), "{warnings}");
@@ -75,4 +79,23 @@ fn assumed_settings_are_named() {
         let said = notes(&|it| each(it, "Deployment", &deployment(&change)));
         assert!(said.contains(expected), "{said}");
     }
+}
+
+#[test]
+fn a_config_that_only_the_files_have_is_an_assumption() {
+    let dump = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&dump, node("a", &json!({})).to_string()).unwrap();
+    let command = command(&["--cluster-state", dump.path().to_str().unwrap()]).unwrap();
+    let config = custom_resource("SriovOperatorConfig", "default", json!({}));
+    let state = command
+        .source
+        .read_dump(&[Document::new("test", config)])
+        .unwrap()
+        .unwrap();
+    assert!(
+        state
+            .assumptions
+            .concat()
+            .contains("turns no webhook on or off")
+    );
 }
