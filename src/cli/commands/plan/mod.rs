@@ -136,7 +136,7 @@ impl PlanCommand {
         Box::pin(self.report_for(&cluster, documents)).await
     }
 
-    pub(in crate::cli) async fn report_for(
+    pub(crate) async fn report_for(
         &self,
         cluster: &ConnectedCluster,
         documents: &[Document],
@@ -229,7 +229,7 @@ impl PlanCommand {
 
 #[cfg(test)]
 impl PlanCommand {
-    pub(in crate::cli) fn with_flags(flags: &[&str]) -> Result<Self> {
+    pub(crate) fn with_flags(flags: &[&str]) -> Result<Self> {
         use clap::Parser;
 
         #[derive(Parser)]

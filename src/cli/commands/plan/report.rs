@@ -177,7 +177,7 @@ impl PlanReport {
     }
 }
 
-/// Adds the reboots for a MachineConfig to the sorted nodes, also for those without a config daemon.
+/// Adds the reboots for a MachineConfig to the sorted nodes, with or without a config daemon.
 fn add_machine_reboots(
     state: &ClusterState,
     change: &MachineConfigChange,
