@@ -104,6 +104,12 @@ pub trait Controller: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Returns true if the last reconcile of `key` has stopped before its writes, and the next one
+    /// continues it. Such a reconcile is no success, so earlier failures of the key still count.
+    fn is_suspended(&self, _key: &Self::Key) -> bool {
+        false
+    }
+
     /// Brings the objects of `key` to the desired state. Two reconciles of one key never run at the
     /// same time.
     ///

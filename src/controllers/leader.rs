@@ -227,7 +227,10 @@ async fn reconcile<C: Controller>(
     failures: &ReconcileFailures,
 ) {
     let started = Instant::now();
-    let (outcome, result) = match controller.reconcile(&key).await {
+    let outcome = controller.reconcile(&key).await;
+    let is_suspended = controller.is_suspended(&key);
+    let (outcome, result) = match outcome {
+        Ok(outcome) if is_suspended => (outcome, "requeue_after"),
         Ok(outcome) => {
             failures.forget_key(C::DUTY, &key);
             let result = match outcome {
@@ -251,12 +254,19 @@ async fn reconcile<C: Controller>(
     let took = started.elapsed();
     metrics.record_reconcile(C::NAME, result, took);
     debug!(controller = C::NAME, ?key, result, ?took, "reconciled");
-    queue.done(key, outcome);
+    if is_suspended {
+        queue.release(key, outcome);
+    } else {
+        queue.done(key, outcome);
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::{
+        sync::atomic::{AtomicBool, Ordering},
+        time::Duration,
+    };
 
     use http::StatusCode;
     use serde_json::{Value, json};
@@ -303,6 +313,50 @@ mod tests {
             self.reconciled.lock().push(format!("{name} {size:?}"));
             Ok(ReconcileOutcome::Done)
         }
+    }
+
+    /// Waits in each odd reconcile, and fails in each even one.
+    #[derive(Default)]
+    struct DeniedWriter(AtomicBool);
+
+    impl Controller for DeniedWriter {
+        type Key = u8;
+        type Context = ();
+        const NAME: &'static str = "writer";
+        const DUTY: &'static str = "write";
+        const WORKERS: usize = 1;
+
+        fn start((): &(), _: &mut ControllerInputs<u8>) -> Self {
+            Self::default()
+        }
+
+        fn is_suspended(&self, _: &u8) -> bool {
+            self.0.load(Ordering::SeqCst)
+        }
+
+        async fn reconcile(&self, _: &u8) -> Result<ReconcileOutcome, Error> {
+            if !self.0.fetch_not(Ordering::SeqCst) {
+                return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
+            }
+            let status = kube::core::Status::failure("no", "Forbidden").with_code(403);
+            Err(Error::denied("patch", "Node a", Box::new(status)))
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_wait_before_each_denied_write_keeps_the_error_and_the_growing_pause() {
+        let writer = DeniedWriter::default();
+        let queue = Queue::new(DeniedWriter::LONGEST_RETRY);
+        let (metrics, failures) = (Metrics::default(), ReconcileFailures::default());
+        queue.add(0);
+        // Only pauses that grow let seven failures last long enough for a warning.
+        for _ in 0..15 {
+            reconcile(&writer, queue.next().await, &queue, &metrics, &failures).await;
+        }
+        assert_eq!(
+            failures.warnings(),
+            ["the operator cannot write: failed to patch Node a: no"]
+        );
     }
 
     #[tokio::test(start_paused = true)]

@@ -129,11 +129,16 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
 
     /// Records the outcome of a reconcile.
     pub(crate) fn done(&self, key: K, outcome: ReconcileOutcome) {
+        if outcome != ReconcileOutcome::Retry {
+            self.0.state.lock().failures.remove(&key);
+        }
+        self.release(key, outcome);
+    }
+
+    /// Like [`Self::done`], but the earlier failures of the key still count.
+    pub(super) fn release(&self, key: K, outcome: ReconcileOutcome) {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
-        if outcome != ReconcileOutcome::Retry {
-            state.failures.remove(&key);
-        }
         let pause = match outcome {
             ReconcileOutcome::Done => None,
             ReconcileOutcome::RequeueAfter(pause) => Some(pause),

@@ -147,7 +147,7 @@ impl DrainController {
         match progress {
             EvictionProgress::Listing => Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_PAUSE)),
             EvictionProgress::Done => {
-                // This comes first, because no reconcile returns here after a lost answer to the write.
+                // After a lost answer to the write, no reconcile returns here to warn.
                 self.events.record_remaining_users(name, state, &users);
                 self.complete(name, state, "the node is drained").await
             }

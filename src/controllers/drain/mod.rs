@@ -187,6 +187,10 @@ impl Controller for DrainController {
             .await;
     }
 
+    fn is_suspended(&self, key: &DrainKey) -> bool {
+        matches!(key, DrainKey::Node(name) if self.lists.is_awaited_by(name))
+    }
+
     fn keys(&self) -> Vec<DrainKey> {
         let nodes = self.caches.nodes.names().into_iter().map(DrainKey::Node);
         let pools = self.caches.pools.names().into_iter().map(DrainKey::Pool);

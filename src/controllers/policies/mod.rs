@@ -238,6 +238,10 @@ impl Controller for PolicyController {
             .await;
     }
 
+    fn is_suspended(&self, key: &PolicyKey) -> bool {
+        matches!(key, PolicyKey::Node(name) if self.lists.is_awaited_by(name))
+    }
+
     fn keys(&self) -> Vec<PolicyKey> {
         let nodes = self.node_names().into_iter().map(PolicyKey::Node);
         let policies = self.policies.names().into_iter().map(PolicyKey::Policy);

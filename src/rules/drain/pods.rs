@@ -3,8 +3,8 @@
 //! The operator never evicts a pod of a DaemonSet, because the DaemonSet would create the pod again
 //! at once.
 //!
-//! A finished pod stays too, because it has no VF, and a finalizer can keep it for days. The kubelet
-//! reports the final phase only after it has stopped the sandbox and released the claims
+//! A finished pod stays too, because it has no VF, and a finalizer can keep it for days. The
+//! kubelet reports the final phase only after it has stopped the sandbox and released the claims
 //! (`mergePodStatus` and `SyncTerminatingPod`).
 
 use std::collections::BTreeSet;
