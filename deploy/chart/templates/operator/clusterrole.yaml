@@ -63,6 +63,10 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
+  # `sriov-operator status` warns about the pools in other namespaces.
+  - apiGroups: [sriovnetwork.openshift.io]
+    resources: [sriovnetworkpoolconfigs]
+    verbs: [list]
   # `sriov-operator status` reports the admission policies of the chart that are missing.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
