@@ -80,8 +80,8 @@ pub(crate) struct PlanCommand {
     #[command(flatten)]
     deletions: DeletionArgs,
     /// Assume that each policy and pool that the files lack is deleted in the same step, as by
-    /// Argo CD with pruning. If the files have a network, this includes the networks in the
-    /// namespace of the operator.
+    /// Argo CD with pruning. This includes the networks in the namespace of the operator, if the
+    /// files have one of them.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
     #[command(flatten)]
