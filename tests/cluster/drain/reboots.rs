@@ -88,8 +88,9 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
     scene.was_allowed_everything()
 }
 
-/// Lets the nodes `a` and `b` each keep a replica and request a reboot, so that `b` waits for `a`.
-async fn request_reboots_with_replicas(admin: &User) -> Result<()> {
+/// Lets the nodes `a` and `b` each keep a replica and request a reboot. Returns the drained node
+/// and the node that waits for it, because either drain can begin first.
+async fn request_reboots_with_replicas(admin: &User) -> Result<(&'static str, &'static str)> {
     let pool = json!({ "maxUnavailable": 2, "nodeSelector": { "matchLabels": { "kubernetes.io/os": "linux" } } });
     admin.create(&custom(POOL, "both", &pool)).await?;
     for node in ["a", "b"] {
@@ -101,23 +102,30 @@ async fn request_reboots_with_replicas(admin: &User) -> Result<()> {
     for node in ["a", "b"] {
         set_drain_request(admin, node, REBOOT).await?;
     }
-    wait_for_drain_state(admin, "a", COMPLETE, true).await?;
-    wait_for_drain_state(admin, "b", DRAINING, true).await?;
-    throughout(A_WHILE, "b to wait", async || {
-        is(admin, "b", DRAINING, true).await
+    settles(admin, &["a", "b"], COMPLETE, 1).await?;
+    let (first, second) = if current(admin, "a").await? == COMPLETE {
+        ("a", "b")
+    } else {
+        ("b", "a")
+    };
+    is(admin, first, COMPLETE, true).await?;
+    wait_for_drain_state(admin, second, DRAINING, true).await?;
+    throughout(A_WHILE, "the second node to wait", async || {
+        is(admin, second, DRAINING, true).await
     })
-    .await
+    .await?;
+    Ok((first, second))
 }
 
 #[tokio::test]
 async fn no_node_waits_for_the_reboot_of_one_that_its_config_daemon_has_left() -> Result<()> {
     let scene = configured(&["a", "b"], &[]).await?;
     let admin = scene.admin();
-    request_reboots_with_replicas(admin).await?;
+    let (first, second) = request_reboots_with_replicas(admin).await?;
 
-    set_driver(admin, "a", "removed").await?;
-    wait_for_drain_state(admin, "b", COMPLETE, true).await?;
-    is(admin, "a", COMPLETE, true).await?;
+    set_driver(admin, first, "removed").await?;
+    wait_for_drain_state(admin, second, COMPLETE, true).await?;
+    is(admin, first, COMPLETE, true).await?;
     scene.was_allowed_everything()
 }
 
@@ -128,13 +136,13 @@ async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
     for node in ["a", "b"] {
         join(admin, node, &json!({})).await?;
     }
-    request_reboots_with_replicas(admin).await?;
+    let (first, second) = request_reboots_with_replicas(admin).await?;
 
     let ready = json!({ "conditions": [{ "type": "Ready", "status": "True" }] });
     admin
-        .merge_status(POD, &format!("{NAMESPACE}/a"), &ready)
+        .merge_status(POD, &format!("{NAMESPACE}/{first}"), &ready)
         .await?;
-    set_drain_request(admin, "a", IDLE).await?;
-    wait_for_drain_state(admin, "b", COMPLETE, true).await?;
+    set_drain_request(admin, first, IDLE).await?;
+    wait_for_drain_state(admin, second, COMPLETE, true).await?;
     scene.was_allowed_everything()
 }
