@@ -51,9 +51,9 @@ use crate::{
 /// works while the upstream operator runs. So you can test a migration, an upgrade or a change of
 /// the settings.
 ///
-/// Losses come first: stored fields that the CRDs of this version remove, used NICs that the list
-/// in the files lacks, and workloads whose next pods get no VF. Run the command before you apply
-/// CRDs.
+/// Breaking changes come first, in lines that begin with `loss:`. They are stored fields that the
+/// CRDs of this version remove, used NICs that the list in the files lacks, and workloads whose
+/// next pods get no VF. Run the command before you apply CRDs.
 ///
 /// The settings are those of the Deployment of the operator. All flags and variables of
 /// `sriov-operator run` override them. Without a Deployment, they have the defaults of this
@@ -122,7 +122,7 @@ impl DiffCommand {
         output::print(&mut output::stdout(), &text)?;
         if !report.losses.is_empty() && !report.changes.is_empty() {
             // A long diff moves the losses off the screen.
-            output::print_warning("read the losses at the beginning of the output");
+            output::print_warning("read the breaking changes at the beginning of the output");
         }
         Ok(report.changes.is_empty() && report.losses.is_empty())
     }

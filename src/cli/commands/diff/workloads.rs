@@ -65,9 +65,9 @@ async fn add_skipped_pods(cluster: &DiffCluster, report: &mut DiffReport) {
         }
     }
     for reason in reader.unreadable() {
-        report
-            .warnings
-            .push(format!("the list of losses is incomplete: {reason}"));
+        report.warnings.push(format!(
+            "the list of breaking changes is incomplete: {reason}"
+        ));
     }
 }
 

@@ -270,12 +270,12 @@ impl NodeVerdict {
         let facts: ShortList = late.iter().map(|loss| loss.describe(state)).collect();
         // A held node does not get a deleted node state back.
         let way_out = if state.conditions.verdict.is_held() {
-            "bring the VFs back, or end the hold"
+            "bring the VFs back, or let the rollout continue"
         } else if state.written.nics.has_external() {
-            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss, which \
+            "bring the VFs back, or delete the SriovNetworkNodeState to accept fewer VFs, which \
              drains a node with externally managed NICs"
         } else {
-            "bring the VFs back, or delete the SriovNetworkNodeState to accept the loss"
+            "bring the VFs back, or delete the SriovNetworkNodeState to accept fewer VFs"
         };
         self.phase = NodePhase::OfferLost;
         self.since = late.iter().map(|loss| loss.since).min();
