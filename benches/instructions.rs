@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The counted functions. Under callgrind, a cluster of ten thousand nodes would take minutes.
-const COUNTED: [&str; 8] = [
+const COUNTED: [&str; 9] = [
     "inject-without-networks",
     "inject-two-networks",
     "answer-without-networks",
@@ -23,6 +23,7 @@ const COUNTED: [&str; 8] = [
     "default-policy",
     "validate-among-1000",
     "validate-900-of-1000",
+    "validate-900-of-1000-mixed",
     "render-everything",
 ];
 /// The number of calls. Under callgrind, a call takes about fifty times as long.
@@ -60,6 +61,12 @@ pub(crate) fn measure(report: &mut Report) -> Result<()> {
         report.figure(format!("{name}, one call"), each, "instr", limit);
         now.insert(name.to_owned(), each);
     }
+    report.figure(
+        "validation with Intel and ConnectX ports, compared to Intel alone",
+        now["validate-900-of-1000-mixed"] / now["validate-900-of-1000"],
+        "times",
+        Limit::AtMost(1.3),
+    );
     if std::env::var_os("BENCH_INSTRUCTIONS").is_some_and(|what| what == "write") {
         std::fs::write(&recorded, serde_json::to_string_pretty(&now)? + "\n")?;
     }

@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The names of the functions.
-const PATHS: [&str; 13] = [
+const PATHS: [&str; 14] = [
     "inject-without-networks",
     "inject-two-networks",
     "answer-without-networks",
@@ -41,6 +41,7 @@ const PATHS: [&str; 13] = [
     "validate-among-5000",
     "validate-among-10000",
     "validate-900-of-1000",
+    "validate-900-of-1000-mixed",
     "validate-one-of-5000-policies",
     "validate-all-of-5000-policies",
     "render-everything",
@@ -102,7 +103,15 @@ pub(crate) fn path(name: &str) -> Result<Box<dyn Fn()>> {
         }
         "validate-900-of-1000" => {
             let policy = world::policy_for("wide", &json!({ "wide": "yes" }), "ens1f0");
-            validate(world::mixed_cluster(), policy, "900 nodes will be drained")
+            let cluster = world::cluster_of_teams(world::state);
+            validate(cluster, policy, "900 nodes will be drained")
+        }
+        // The policy changes the firmware of a ConnectX card.
+        "validate-900-of-1000-mixed" => {
+            let mut policy = world::policy_for("wide", &json!({ "wide": "yes" }), "ens1f2");
+            policy["spec"]["nicSelector"]["vendor"] = "15b3".into();
+            let cluster = world::cluster_of_teams(world::mixed_state);
+            validate(cluster, policy, "900 nodes will reboot")
         }
         "validate-one-of-5000-policies" => {
             let policy = world::policy_for("one", &world::host(7), "ens1f0");

@@ -107,6 +107,20 @@ pub(crate) fn state(number: usize) -> Value {
     })
 }
 
+/// Returns the node state of a node with two Intel ports and two ConnectX ports.
+pub(crate) fn mixed_state(number: usize) -> Value {
+    let mut state = state(number);
+    for port in 0..2 {
+        let nic = &mut state["status"]["interfaces"][port + 2];
+        nic["pciAddress"] = format!("0000:3b:00.{port}").into();
+        nic["vendor"] = "15b3".into();
+        nic["deviceID"] = "1017".into();
+        nic["driver"] = "mlx5_core".into();
+        nic["totalvfs"] = 8.into();
+    }
+    state
+}
+
 /// Returns a stored policy.
 pub(crate) fn policy(number: usize) -> Value {
     let first = number / 4 * VFS_EACH;
@@ -154,7 +168,7 @@ pub(crate) fn nic_ids() -> Value {
         "apiVersion": "v1",
         "kind": "ConfigMap",
         "metadata": { "name": "supported-nic-ids", "namespace": NAMESPACE },
-        "data": { "Intel_i40e_XXV710": "8086 158b 154c" },
+        "data": { "Intel_i40e_XXV710": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },
     })
 }
 
@@ -182,12 +196,12 @@ pub(crate) fn nad_name(number: usize) -> String {
 /// Returns the cluster for the pure functions.
 pub(crate) fn cluster(nodes: usize) -> Cluster {
     let nodes = (0..nodes).map(|number| node(number, nodes));
-    cluster_of(nodes, (0..POLICIES).map(policy))
+    cluster_of(nodes, state, (0..POLICIES).map(policy))
 }
 
 /// Returns 1000 nodes, of which 900 have the label `wide`. Each stored policy has its own nodes,
 /// and neighbors have different policies.
-pub(crate) fn mixed_cluster() -> Cluster {
+pub(crate) fn cluster_of_teams(state: fn(usize) -> Value) -> Cluster {
     let team = |number: usize| format!("team-{}", number % POLICIES);
     let nodes = (0..1_000).map(|number| {
         let mut node = node(number, 1);
@@ -196,17 +210,18 @@ pub(crate) fn mixed_cluster() -> Cluster {
         node
     });
     let policy = |number| policy_for(&team(number), &json!({ "team": team(number) }), "ens1f1");
-    cluster_of(nodes, (0..POLICIES).map(policy))
+    cluster_of(nodes, state, (0..POLICIES).map(policy))
 }
 
 /// Returns a cluster with a policy for each node.
 pub(crate) fn cluster_of_hosts(nodes: usize) -> Cluster {
     let policies = (0..nodes).map(policy_of_host);
-    cluster_of((0..nodes).map(|number| node(number, 1)), policies)
+    cluster_of((0..nodes).map(|number| node(number, 1)), state, policies)
 }
 
 fn cluster_of(
     nodes: impl Iterator<Item = Value>,
+    state: fn(usize) -> Value,
     policies: impl Iterator<Item = Value>,
 ) -> Cluster {
     let mut cluster = Cluster::default();
