@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   podSelector:
     matchLabels:
@@ -43,7 +43,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   maxUnavailable: 1
   # A replica that is not ready does not block a drain.
@@ -62,7 +62,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
@@ -73,7 +73,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
@@ -86,7 +86,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 data:
   Intel_i40e_158a: "8086 158a 154c"
   Intel_i40e_158b: "8086 158b 154c"
@@ -146,7 +146,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -164,7 +164,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
@@ -192,7 +192,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The provider of its node, and the annotation that requests a drain.
   - apiGroups: [""]
@@ -208,7 +208,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # Nodes: policies and pools select them by label. The operator labels a node for the device plugin, and cordons it for a drain.
   - apiGroups: [""]
@@ -358,7 +358,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources:
@@ -425,7 +425,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -443,7 +443,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -464,7 +464,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The init container annotates its own pod, and waits until the config daemon removes the annotation.
   - apiGroups: [""]
@@ -481,7 +481,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
@@ -499,7 +499,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovoperatorconfigs, sriovnetworknodepolicies, sriovnetworknodestates, sriovnetworkpoolconfigs]
@@ -526,7 +526,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The log level.
   - apiGroups: [sriovnetwork.openshift.io]
@@ -554,7 +554,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The daemon restarts the device plugin of its node, and removes the annotation that keeps it waiting.
   - apiGroups: [""]
@@ -588,7 +588,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The config: its finalizer (patch), its status, and owner references that block its deletion, which some clusters allow only
   # to those who may set its finalizers.
@@ -890,7 +890,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -909,7 +909,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -928,7 +928,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   replicas: 2
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.
@@ -989,7 +989,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: operator
-          image: "sriov-operator:0.5.0"
+          image: "sriov-operator:0.6.0"
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -1032,7 +1032,7 @@ spec:
             - name: "RDMA_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0"
             - name: "RELEASEVERSION"
-              value: "0.5.0"
+              value: "0.6.0"
             - name: "RESOURCE_PREFIX"
               value: "openshift.io"
             - name: "SRIOV_CNI_BIN_PATH"
@@ -1096,7 +1096,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
@@ -1134,7 +1134,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   matchingPrecedence: 990
   priorityLevelConfiguration:
@@ -1163,7 +1163,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   type: Limited
   limited:
@@ -1187,7 +1187,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1267,7 +1267,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1305,7 +1305,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1404,7 +1404,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1453,7 +1453,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1483,7 +1483,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1519,7 +1519,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1574,7 +1574,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1610,7 +1610,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1653,7 +1653,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1670,7 +1670,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1683,7 +1683,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1700,7 +1700,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1713,7 +1713,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1726,7 +1726,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1743,7 +1743,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1760,7 +1760,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1777,7 +1777,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   policyName: service-ports.sriovnetwork.openshift.io
   validationActions: [Deny]
