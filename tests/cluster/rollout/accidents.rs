@@ -145,8 +145,7 @@ async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
     let mut rollout = Rollout::with_nodes(3, &[]).await?;
     rollout.daemons.fail_with(64);
     let canaries = json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" });
-    rollout.annotate(&canaries).await?;
-    rollout.until_ready().await?;
+    rollout.use_canaries(&canaries).await?;
     rollout.change(64).await?;
     let others = &NODES[1..3];
     rollout
@@ -180,12 +179,10 @@ async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
 #[tokio::test]
 async fn a_healthy_trial_and_its_drain_outlast_the_leader() -> Result<()> {
     let mut rollout = Rollout::with_nodes(3, &[]).await?;
-    // Just before the change, this edit would cause a decision that sees only some of the nodes.
     let limit = json!({ "spec": { "maxUnavailable": 2 } });
     rollout.admin.merge(POOL, "workers", &limit).await?;
     let canaries = json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1h" });
-    rollout.annotate(&canaries).await?;
-    rollout.until_ready().await?;
+    rollout.use_canaries(&canaries).await?;
     let slow = DaemonBehavior::HangWith(8);
     rollout.daemons.set_behavior(NODES[1], slow);
     rollout.change(8).await?;

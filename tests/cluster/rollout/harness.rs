@@ -81,6 +81,15 @@ impl Rollout {
         self.admin.merge(POOL, "workers", &patch).await.map(drop)
     }
 
+    /// Gives the pool canaries, and waits for the decisions that this edit causes. Such a decision
+    /// could see the next change on only some nodes, and choose its canaries among them.
+    pub(super) async fn use_canaries(&mut self, annotations: &Value) -> Result<()> {
+        self.annotate(annotations).await?;
+        self.until_ready().await?;
+        let specs = self.specs().await?;
+        self.keeps(&specs).await
+    }
+
     /// Returns the number of virtual functions in the spec of each node state.
     pub(super) async fn specs(&self) -> Result<Vec<i64>> {
         let states = self.admin.list(NODE_STATE).await?;

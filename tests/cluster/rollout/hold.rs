@@ -124,9 +124,8 @@ async fn a_held_node_keeps_its_settings_although_its_node_state_is_deleted() -> 
 async fn status_shows_the_nodes_that_wait_for_a_canary() -> Result<()> {
     let mut rollout = Rollout::start().await?;
     rollout
-        .annotate(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1h" }))
+        .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1h" }))
         .await?;
-    rollout.until_ready().await?;
     rollout.change(8).await?;
     rollout.until(&[8, 4, 4, 4, 4]).await?;
     rollout
@@ -141,9 +140,8 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
     let mut rollout = Rollout::start().await?;
     rollout.daemons.fail_with(64);
     rollout
-        .annotate(&json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1s" }))
+        .use_canaries(&json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1s" }))
         .await?;
-    rollout.until_ready().await?;
     rollout.change(64).await?;
     rollout.has_event("RolloutHeld", "has failed").await?;
     rollout
@@ -257,9 +255,8 @@ async fn a_revert_after_the_canary_drains_only_the_nodes_that_have_changed() -> 
             .set_behavior(node, DaemonBehavior::HangWith(8));
     }
     rollout
-        .annotate(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
+        .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
         .await?;
-    rollout.until_ready().await?;
     rollout.change(8).await?;
     // The second node hangs, and has the only place of the pool. The others have requested a drain.
     rollout.until_drained(&NODES[1..]).await?;
@@ -295,9 +292,8 @@ async fn twenty_nodes_reboot_after_failed_canaries_a_pause_and_a_kill() -> Resul
     let limit = json!({ "spec": { "maxUnavailable": 3 } });
     rollout.admin.merge(POOL, "workers", &limit).await?;
     rollout
-        .annotate(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
+        .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
         .await?;
-    rollout.until_ready().await?;
     rollout.change(64).await?;
     rollout
         .is_shown(&others, "CanaryFailed", "no progress")
@@ -351,8 +347,7 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     const MAX_ANNOTATIONS: usize = 256 * 1024;
     const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
     let mut rollout = Rollout::start().await?;
-    rollout.annotate(&json!({ CANARY_NODES: "2" })).await?;
-    rollout.until_ready().await?;
+    rollout.use_canaries(&json!({ CANARY_NODES: "2" })).await?;
     let admin = rollout.admin.clone();
     let state = admin.must_get(NODE_STATE, "w-0").await?;
     let annotations = state["metadata"]["annotations"]
