@@ -45,6 +45,15 @@ fn refused_pods_of_the_operator_are_one_problem() {
 }
 
 #[test]
+fn the_json_has_the_released_field_refusal() {
+    let mut world = world();
+    let conditions = [condition("ReplicaFailure", "True", QUOTA)];
+    set_operator_status(&mut world, json!({"conditions": conditions}));
+    let report = json!(StatusReport::new(&world));
+    assert_eq!(report["components"][0]["workload"]["refusal"], QUOTA);
+}
+
+#[test]
 fn without_a_known_cause_the_other_problems_follow_the_operator() {
     let found = problems(never_started);
     let expected = [
