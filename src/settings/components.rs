@@ -68,8 +68,8 @@ pub struct ComponentSettings {
     #[arg(value_name = "PATH", default_value = "/var/lib/cni/bin", value_parser = absolute_path)]
     pub cni_bin_path: String,
     /// Create NetworkAttachmentDefinitions for networks outside the namespace of the operator.
-    /// Without the admission policies of the chart, every user who may create a network then gets
-    /// root on the nodes.
+    /// Without the ValidatingAdmissionPolicies of the chart, every user who may create a network
+    /// then gets root on the nodes.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "true", value_parser = boolean)]
     #[serde(skip)]
     pub networks_in_all_namespaces: bool,

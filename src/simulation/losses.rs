@@ -49,7 +49,7 @@ fn a_renamed_nic_stays_visible_through_accidents_and_edits_that_the_node_does_no
         for part in [
             "0 of its former 4 VFs of fast",
             "NIC ens1 ",
-            "accept the loss",
+            "accept fewer VFs",
         ] {
             assert!(
                 has_message(&world.state(server), "Degraded", part),
@@ -229,7 +229,7 @@ fn the_death_of_all_cards_is_a_loss_that_a_user_can_accept() {
             for part in [
                 "0 of its former 4 VFs of fast",
                 "NIC ens1 ",
-                "accept the loss",
+                "accept fewer VFs",
             ] {
                 assert!(
                     has_message(&world.state(server), "Degraded", part),

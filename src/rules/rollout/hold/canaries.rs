@@ -19,7 +19,7 @@ use crate::{
 };
 
 const DOWN: &str = "the node is down (NotReady), so it cannot be a canary, and waits until it is back or the \
-                    canaries have proven the change";
+                    canaries have passed";
 
 impl<'m, 'a> TrialPool<'m, 'a> {
     /// Releases or holds the nodes in `free`, which have a new spec that nothing else holds.
@@ -155,7 +155,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 "node {node} of {owner} changed first and has failed: {reason}. To continue, \
                  correct the policy, or remove the annotation {CANARY_NODES}. If the node itself \
                  is defective, remove the annotation {CANARY_SINCE} of its node state, and \
-                 another node takes its place"
+                 another node becomes the canary"
             );
             (HoldReason::CanaryFailed, text)
         } else if canaries.is_empty() && !is_full {

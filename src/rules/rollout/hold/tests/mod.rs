@@ -300,7 +300,7 @@ fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
                 null
             ]),
         ),
-        // A canary is deleted, and another node takes its place.
+        // A canary is deleted, and another node becomes the canary.
         (
             vec![
                 canary("b", "2026-12-19T11:00:00Z", ready()),
@@ -395,7 +395,7 @@ fn a_failed_canary_is_named_with_the_way_on() {
     assert_eq!(pool.as_deref(), Some("bm"));
     assert_eq!(
         &*hold.text,
-        "node a of pool bm changed first and has failed: the config daemon reports an error. To continue, correct the policy, or remove the annotation sriovnetwork.openshift.io/rollout-canary-nodes. If the node itself is defective, remove the annotation sriovnetwork.openshift.io/rollout-canary-since of its node state, and another node takes its place"
+        "node a of pool bm changed first and has failed: the config daemon reports an error. To continue, correct the policy, or remove the annotation sriovnetwork.openshift.io/rollout-canary-nodes. If the node itself is defective, remove the annotation sriovnetwork.openshift.io/rollout-canary-since of its node state, and another node becomes the canary"
     );
 }
 
