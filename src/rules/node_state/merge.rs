@@ -7,7 +7,7 @@ use crate::{
     rules::model::{
         ParsedPolicy,
         nic_selector::Nic,
-        vf_range::{VfClaim, VfRange},
+        vf_range::{NicEntry, PfName, VfClaim, VfRange},
     },
 };
 
@@ -31,6 +31,8 @@ pub(crate) struct MergedNic<'a> {
 pub(crate) struct MergedVfGroup<'a> {
     pub(crate) policy: &'a ParsedPolicy,
     pub(crate) range: VfRange,
+    /// The range after the `#` of its entry, if there is one. Some of these VFs may not exist.
+    pub(crate) explicit_range: Option<VfRange>,
 }
 
 /// A part of a policy that has no effect on a node.
@@ -70,14 +72,19 @@ fn groups<'a>(
     nic: &Nic,
     problems: &mut Vec<PolicyProblem>,
 ) -> Vec<MergedVfGroup<'a>> {
-    let mut ranges: Vec<VfRange> = Vec::new();
+    let group = |range, explicit_range| MergedVfGroup {
+        policy,
+        range,
+        explicit_range,
+    };
+    let mut groups: Vec<MergedVfGroup<'a>> = Vec::new();
     match policy.nics().claimed_vfs(nic) {
-        None => ranges.extend(VfRange::whole(policy.vf_count())),
+        None => groups.extend(VfRange::whole(policy.vf_count()).map(|all| group(all, None))),
         Some(claims) => {
             let mut claims: Vec<&VfClaim> = claims.iter().collect();
             claims.sort_unstable_by_key(|claim| claim.entry);
             for claim in claims {
-                if ranges.iter().any(|range| range.has_overlap(claim.range)) {
+                if groups.iter().any(|it| it.range.has_overlap(claim.range)) {
                     problems.push(PolicyProblem {
                         policy: policy.name().into(),
                         error: FieldError::forbidden(claim.entry.path(), format!(
@@ -88,16 +95,22 @@ fn groups<'a>(
                         )),
                     });
                 } else {
-                    ranges.push(claim.range);
+                    groups.push(group(claim.range, explicit_range(policy, claim.entry)));
                 }
             }
-            ranges.sort_unstable();
+            groups.sort_unstable_by_key(|group| group.range);
         }
     }
-    ranges
-        .into_iter()
-        .map(|range| MergedVfGroup { policy, range })
-        .collect()
+    groups
+}
+
+/// Returns the range of an entry such as `ens1#0-3`, or `None` if the entry names a whole NIC.
+fn explicit_range(policy: &ParsedPolicy, entry: NicEntry) -> Option<VfRange> {
+    let NicEntry::PfName(index) = entry else {
+        return None;
+    };
+    let text = policy.spec().nic_selector.pf_names.as_ref()?.get(index)?;
+    PfName::parse(text).ok()?.range
 }
 
 impl<'a> MergedNic<'a> {

@@ -132,8 +132,23 @@ struct NodeDevices<'a> {
 }
 
 impl NodeDevices<'_> {
+    fn settings(&self, nic: &Nic) -> Option<&MergedNic<'_>> {
+        self.merged.iter().find(|it| std::ptr::eq(it.nic, nic))
+    }
+
+    /// Returns the ranges that a resource must not leave on an externally managed NIC, whose other
+    /// VFs can belong to the host. Returns `None` for other NICs, and if a policy of the resource
+    /// names the NIC without a range.
+    fn external_bounds(&self, nic: &Nic, resource: &str) -> Option<Vec<VfRange>> {
+        let external = self.settings(nic).filter(|it| it.externally_managed)?;
+        let groups = external.groups.iter();
+        let own = groups.filter(|group| group.policy.spec().resource_name == resource);
+        let ranges: Option<Vec<VfRange>> = own.map(|group| group.explicit_range).collect();
+        ranges.map(normalized)
+    }
+
     fn configured<'n>(&'n self, nic: &'n Nic) -> ConfiguredNic<'n> {
-        let merged = self.merged.iter().find(|it| std::ptr::eq(it.nic, nic));
+        let merged = self.settings(nic);
         ConfiguredNic {
             nic,
             num_vfs: merged.map_or(nic.num_vfs, |merged| merged.num_vfs),
@@ -178,7 +193,9 @@ impl<'a> ResourceVfs<'a> {
     fn resource(&self, devices: &NodeDevices<'_>) -> Resource {
         let selectors = [self.policy_selectors(devices), self.name_selectors(devices)]
             .into_iter()
-            .find(|selectors| self.is_exact(selectors, devices))
+            .find(|selectors| {
+                self.is_exact(selectors, devices) && self.is_bounded(selectors, devices)
+            })
             .unwrap_or_else(|| self.address_selectors(devices));
         // If policies contradict each other, the strongest one decides.
         let strongest = self.policies.last().map(|policy| policy.spec());
@@ -249,7 +266,8 @@ impl<'a> ResourceVfs<'a> {
             .map(|(nic, ranges)| {
                 let ranges = normalized(ranges.clone());
                 let word = word(nic);
-                if ranges.as_slice() == devices.configured(nic).all_vfs().as_slice() {
+                let is_whole = ranges == devices.configured(nic).all_vfs();
+                if is_whole && devices.external_bounds(nic, self.name).is_none() {
                     word.to_owned()
                 } else {
                     format!("{word}#{}", range_list(&ranges))
@@ -284,6 +302,22 @@ impl<'a> ResourceVfs<'a> {
             let nic = devices.configured(nic);
             let wanted = intersection(&nic.all_vfs(), &normalized(ranges));
             nic.selected_vfs(&parsed, devices.ids) == wanted
+        })
+    }
+
+    /// Returns whether selectors stay within the explicit ranges on externally managed NICs,
+    /// however many VFs the host creates.
+    fn is_bounded(&self, selectors: &Selectors, devices: &NodeDevices<'_>) -> bool {
+        self.nics.iter().all(|(nic, _)| {
+            let Some(bounds) = devices.external_bounds(nic, self.name) else {
+                return true;
+            };
+            let largest = ConfiguredNic {
+                num_vfs: i64::MAX,
+                ..devices.configured(nic)
+            };
+            let selected = largest.selected_vfs(&ParsedSelectors::new(selectors), devices.ids);
+            intersection(&selected, &bounds) == selected
         })
     }
 }

@@ -267,3 +267,53 @@ fn a_name_does_not_select_a_longer_name() {
     assert_eq!(of("eth1#0-1").pf_names, ["eth1#0-1"]);
     assert_eq!(of("eth1#0-1").root_devices, [""; 0]);
 }
+
+/// The host has created 6 VFs on ens2f0. An earlier policy of a case is stronger.
+#[test]
+fn an_explicit_range_stays_in_the_selector_of_an_externally_managed_nic() {
+    let names = |entries: &[&str], num_vfs: i64, is_external: bool| {
+        let policies = entries.iter().enumerate().map(|(index, entry)| {
+            let change = json!({"externallyManaged": is_external});
+            policy(
+                &format!("{index}/p{index}"),
+                json!(entry),
+                num_vfs,
+                "r",
+                change,
+            )
+        });
+        selectors(&offered(&policies.collect::<Vec<_>>())[0])["pfNames"].take()
+    };
+    let halves = ["ens2f0#0-1", "ens2f0#2-3"];
+    for (entries, num_vfs, expected) in [
+        (&halves[..], 4, "ens2f0#0-3"),
+        // The host can create more VFs later.
+        (&["ens2f0#0-2", "ens2f0#3-5"], 6, "ens2f0#0-5"),
+        (&["ens2f0#0-3", "ens2f0#4-7"], 8, "ens2f0#0-5"),
+        (&["ens2f0#0-3"], 4, "ens2f0#0-3"),
+        (&["ens2f0#4-7"], 8, "ens2f0#4-7"),
+        // A narrower selector would take VFs away in an upgrade.
+        (&["ens2f0"], 4, "ens2f0"),
+        (&["ens2f0", "ens2f0#0-1"], 4, "ens2f0"),
+    ] {
+        assert_eq!(
+            names(entries, num_vfs, true),
+            json!([expected]),
+            "{entries:?}"
+        );
+    }
+    assert_eq!(names(&halves, 4, false), json!(["ens2f0"]));
+}
+
+#[test]
+fn an_overridden_entry_does_not_widen_an_explicit_range() {
+    for weaker in ["ens2f0", "ens2f0#0-5"] {
+        let external = json!({"externallyManaged": true});
+        let resources = offered(&[
+            policy("20/weak", json!([weaker, "ens1f0"]), 6, "r", json!({})),
+            policy("10/strong", json!("ens2f0#0-3"), 4, "r", external),
+        ]);
+        let expected = json!({"pfNames": ["ens1f0", "ens2f0#0-3"]});
+        assert_eq!(selectors(&resources[0]), expected, "{weaker}");
+    }
+}

@@ -187,6 +187,31 @@ proptest! {
     }
 
     #[test]
+    fn explicit_ranges_select_no_other_vf_of_the_host(
+        lengths in prop::collection::vec((1u32..3, 0u8..2), 1..5),
+        spare in 0i64..2,
+    ) {
+        let mut owners: Vec<String> = Vec::new();
+        let mut policies = Vec::new();
+        let num_vfs = lengths.iter().map(|(length, _)| i64::from(*length)).sum::<i64>() + spare;
+        for (length, resource) in lengths {
+            let (start, resource) = (owners.len(), format!("r{resource}"));
+            owners.extend((0..length).map(|_| resource.clone()));
+            let entry = json!(format!("ens2f0#{start}-{}", owners.len() - 1));
+            let external = json!({"externallyManaged": true});
+            policies.push(policy(&format!("10/p{start}"), entry, num_vfs, &resource, external));
+        }
+        for resource in planned_on(&WORLD, "bm-0", &policies, false).resources.unwrap() {
+            let ranges = resource.selectors.pf_names[0].strip_prefix("ens2f0#");
+            prop_assert!(ranges.is_some(), "{:?}", resource);
+            for (start, end) in ranges.unwrap().split(',').map(range) {
+                let selected = &owners[start as usize..=end as usize];
+                prop_assert!(selected.iter().all(|owner| *owner == resource.resource_name));
+            }
+        }
+    }
+
+    #[test]
     fn a_stored_spec_has_the_same_meaning(policies in some_policies()) {
         let spec = planned_on(&WORLD, "bm-0", &policies, true).spec;
         let stored = serde_json::to_value(&spec).unwrap();
