@@ -24,6 +24,14 @@ impl Problems<'_> {
             }
             _ => return,
         };
+        let is_turned_off =
+            webhook.wanted == Some(false) && matches!(self.report.config, Readable::Read(Some(_)));
+        if is_turned_off && let Some(outage) = webhook.outage() {
+            return self.add(
+                format!("{configuration} is turned off, but still registered, and {outage}"),
+                format!("kubectl delete {configuration}"),
+            );
+        }
         if registered.ca_bundle.is_empty() {
             let remedy = match self.report.certificate_mode {
                 "cert-manager" => "check that the CA injector of cert-manager runs",

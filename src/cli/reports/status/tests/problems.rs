@@ -461,6 +461,20 @@ fn a_config_daemon_without_nodes_is_one_problem_unless_the_policies_wait() {
 }
 
 #[test]
+fn a_webhook_that_is_turned_off_in_an_outage_must_be_deleted() {
+    for is_on in [true, false] {
+        let found = problems(|world| {
+            let mut config = config(&[]);
+            config["spec"]["enableOperatorWebhook"] = is_on.into();
+            world.config = Readable::Read(Some(object(config)));
+            world.pods = Readable::Read(Vec::new());
+        });
+        let remedy = "kubectl delete ValidatingWebhookConfiguration sriov-operator-webhook-config";
+        assert_eq!(found.concat().contains(remedy), !is_on, "{found:?}");
+    }
+}
+
+#[test]
 fn an_operator_without_its_image_is_one_problem() {
     one_problem(
         &["ImagePullBackOff", "imagePullSecrets", "no ready pod"],
