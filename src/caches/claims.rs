@@ -78,7 +78,7 @@ pub(crate) async fn read_claims(
         return Ok(());
     }
     match read_missing(client, namespace, sources, objects).await {
-        Err(error) if claims::lacks_api(&error) => {
+        Err(error) if error.is_unknown_kind() => {
             objects.lacks_api = true;
             Ok(())
         }
@@ -98,11 +98,11 @@ async fn read_missing(
         if let Entry::Vacant(entry) = objects.claims.entry(key) {
             let claim = match source {
                 ClaimSource::Claim(name) => {
-                    claims::get(client, &claims::claims(Some(namespace)), name).await?
+                    claims::claims(Some(namespace)).get(client, name).await?
                 }
                 ClaimSource::Template(name) => {
                     let all = claims::templates(namespace);
-                    let template = claims::get::<ClaimTemplate>(client, &all, name).await?;
+                    let template = all.get::<ClaimTemplate>(client, name).await?;
                     template.map(|template| template.spec)
                 }
             };
@@ -116,7 +116,7 @@ async fn read_missing(
     classes.dedup();
     classes.retain(|name| !objects.classes.contains_key(name) && check_dns_subdomain(name).is_ok());
     for name in classes.into_iter().take(MAX_CLASSES) {
-        let class = claims::get(client, &claims::classes(), &name).await?;
+        let class = claims::classes().get(client, &name).await?;
         objects.classes.insert(name, class);
     }
     Ok(())

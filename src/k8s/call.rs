@@ -25,6 +25,7 @@ use tokio::{
     time::timeout,
 };
 
+use super::not_found::NotFound;
 use crate::base::text::{error_chain, one_line};
 
 /// The time limit of a call. The API server's own limit is 60 s.
@@ -159,14 +160,6 @@ impl CallError {
         Self::denied(verb, object, Box::new(status.with_code(409)))
     }
 
-    /// Names the CRD if the kind is unknown, because the API server only says "page not found".
-    pub(super) fn naming_crd(mut self, crd: Option<String>) -> Self {
-        if let Some(crd) = crd.filter(|_| self.is_unknown_kind()) {
-            self.message = format!("the CRD {crd} is not installed");
-        }
-        self
-    }
-
     /// The cause on one line, without verb and object.
     pub fn message(&self) -> &str {
         &self.message
@@ -180,14 +173,12 @@ impl CallError {
     /// The object does not exist. This is false if the API server does not know the kind, see
     /// [`Self::is_unknown_kind`].
     pub fn is_not_found(&self) -> bool {
-        self.has_status(|status| status.code == 404 && status.reason == "NotFound")
+        self.has_status(|status| NotFound::of(status) == Some(NotFound::Object))
     }
 
     /// The API server does not know the kind, for example because its CRD is not installed.
     pub fn is_unknown_kind(&self) -> bool {
-        // A missing object is a `Status` with the reason `NotFound`. A missing kind is a 404 in
-        // plain text.
-        self.has_status(|status| status.code == 404 && status.reason != "NotFound")
+        self.has_status(|status| NotFound::of(status) == Some(NotFound::Kind))
     }
 
     /// The object exists already, or it is not the version or the uid that the caller read.
@@ -241,10 +232,10 @@ impl CallError {
     }
 }
 
-/// Turns "not found" into `None`.
+/// Turns a missing object into `None`.
 ///
 /// # Errors
-/// Every other error.
+/// Every other error, including an unknown kind.
 pub fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
     match result {
         Ok(answer) => Ok(Some(answer)),
@@ -273,7 +264,7 @@ pub enum Deletion {
 }
 
 /// Returns the request that deletes an object of a kind without a grace period. A missing object is
-/// no error.
+/// no error, but an unknown kind is one.
 pub async fn delete<K>(
     api: &Api<K>,
     name: &str,
@@ -283,7 +274,7 @@ where
     K: Resource + Clone + Debug + DeserializeOwned,
 {
     let object = match api.delete(name, params).await {
-        Err(kube::Error::Api(status)) if status.reason == "NotFound" => None,
+        Err(kube::Error::Api(status)) if NotFound::of(&status) == Some(NotFound::Object) => None,
         answer => answer?.left(),
     };
     // The API server returns some objects even if they do not exist any more.
@@ -409,8 +400,12 @@ mod tests {
         let rejected = "the server rejected our request due to an error in our request";
         for (status, expected) in [
             (
-                json!({"code": 404, "reason": "NotFound"}),
+                json!({"code": 404, "reason": "NotFound", "details": {"name": "a"}}),
                 &["not found", "outdated"][..],
+            ),
+            (
+                json!({"code": 404, "reason": "NotFound"}),
+                &["unknown kind"],
             ),
             (
                 json!({"code": 404, "reason": "Failed to parse error data"}),

@@ -11,6 +11,7 @@ use kube::{
 use tower::{BoxError, ServiceBuilder, filter::AsyncFilterLayer, retry::RetryLayer};
 
 use super::{
+    not_found::NameMissingKind,
     requests::escape_apply,
     responses::clean_response,
     transport::{connector::http_client, exec::ExecLogin, oidc::OidcLogin},
@@ -56,6 +57,7 @@ pub(super) fn create_client_with_login(config: &Config, login: Option<Login>) ->
         other => other.into(),
     });
     let service = ServiceBuilder::new()
+        .layer_fn(NameMissingKind)
         .map_err(without_command)
         .map_response(clean_response)
         .map_request(escape_apply)

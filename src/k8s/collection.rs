@@ -177,15 +177,6 @@ impl Collection {
         client: &Client,
         name: &str,
     ) -> Result<Option<T>, CallError> {
-        found(self.get_existing(client, name).await)
-    }
-
-    /// Reads one object. A missing object is an error.
-    pub(crate) async fn get_existing<T: DeserializeOwned>(
-        &self,
-        client: &Client,
-        name: &str,
-    ) -> Result<T, CallError> {
         let request = Request::new(&self.path);
         let params = GetParams::default();
         let request = if self.has_metadata_only {
@@ -198,7 +189,7 @@ impl Collection {
                 .request(request.map_err(kube::Error::BuildRequest)?)
                 .await
         };
-        call("read", format!("{}/{name}", self.name), answer).await
+        found(call("read", format!("{}/{name}", self.name), answer).await)
     }
 
     /// Lists the objects page by page, and returns the version of the list.

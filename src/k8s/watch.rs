@@ -163,7 +163,6 @@ impl Reflector {
                     continue;
                 }
                 Err(error) => {
-                    let error = error.naming_crd(self.collection.crd_name());
                     self.record_error(&error);
                     health.end_list(turn, Err(error));
                     list_pauses.pause()

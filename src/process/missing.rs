@@ -39,7 +39,7 @@ pub(crate) async fn warn_about_crds(client: &Client) {
     let request = client.list_api_group_resources(API_VERSION);
     let served = match call_within(CONNECT_TIMEOUT, "list", "the kinds", request).await {
         Ok(list) => list.resources,
-        Err(error) if error.is_unknown_kind() || error.is_not_found() => Vec::new(),
+        Err(error) if error.is_unknown_kind() => Vec::new(),
         // The watches report other errors.
         Err(_) => return,
     };

@@ -64,7 +64,8 @@ impl ComparedServer {
         let answer = self.user.call(method.clone(), path, type_, body).await?;
         let (code, object) = (answer.code, &answer.body);
         if !answer.allowed() {
-            return Ok(json!({ "code": code, "reason": object["reason"] }));
+            let missing = (code == 404).then(|| &object["details"]["name"]);
+            return Ok(json!({ "code": code, "reason": object["reason"], "missing": missing }));
         }
         if let Some(items) = object["items"].as_array() {
             let names: Vec<&str> = items

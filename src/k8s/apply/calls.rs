@@ -19,7 +19,8 @@ pub(super) struct ApplierCalls {
 impl ApplierCalls {
     /// Reads an object. `None` if it does not exist.
     pub(super) async fn get(&self, object: &ObjectRef) -> Result<Option<DynamicObject>, Error> {
-        call_for_object("read", object, self.api(object).get_opt(&object.name)).await
+        let read = call::call("read", object, self.api(object).get(&object.name)).await;
+        call::found(read).map_err(|error| Error::of_call(object, error))
     }
 
     /// Creates an object with initial content, which users manage afterwards. Also succeeds if the

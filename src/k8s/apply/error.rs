@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{ObjectRef, UnmanagedKind};
-use crate::k8s::call::CallError;
+use crate::k8s::{call::CallError, not_found::describe_missing_kind};
 
 /// The reason why an object could not be applied or deleted.
 #[derive(Debug, thiserror::Error)]
@@ -12,7 +12,7 @@ pub enum Error {
     Unsupported(#[from] UnmanagedKind),
     /// The API server does not know the kind, such as `ServiceMonitor` without the Prometheus
     /// operator.
-    #[error("{0}: the API server does not know this kind")]
+    #[error("{}: {}", .0, describe_missing_kind(.0.kind.group, .0.kind.version, .0.kind.plural))]
     UnknownKind(ObjectRef),
     /// An object with this name exists, and nothing proves that it belongs to the operator.
     #[error("{0} exists and is not managed by this operator: delete or rename it")]

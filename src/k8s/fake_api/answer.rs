@@ -18,11 +18,13 @@ impl Failure {
     pub(super) const CONFLICT: Self = Self(StatusCode::CONFLICT, "Conflict");
     pub(super) const INVALID: Self = Self(StatusCode::UNPROCESSABLE_ENTITY, "Invalid");
 
-    pub(super) fn answer(self) -> Answer {
+    /// Returns the answer. `name` is that of the object, if the failure concerns one.
+    pub(super) fn answer(self, name: Option<&str>) -> Answer {
         let Self(status, reason) = self;
         let body = json!({
             "kind": "Status", "apiVersion": "v1", "status": "Failure",
             "code": status.as_u16(), "reason": reason, "message": reason,
+            "details": name.map(|name| json!({ "name": name })),
         });
         respond_text(status, body.to_string())
     }

@@ -183,12 +183,11 @@ impl FakeApi {
             return None;
         }
         if state.unknown.iter().any(|part| line.contains(part)) {
-            let text = "404 page not found\n".to_owned();
-            return Some(respond_text(StatusCode::NOT_FOUND, text));
+            return Some(Failure::NOT_FOUND.answer(None));
         }
         let failing = state.failing.iter().find(|(part, _)| line.contains(**part));
         if let Some((_, status)) = failing {
-            return Some(Failure(*status, "Injected").answer());
+            return Some(Failure(*status, "Injected").answer(None));
         }
         if parts.uri.path() == "/apis" {
             return Some(state.list_groups());
@@ -214,9 +213,10 @@ impl FakeApi {
         } else {
             StatusCode::OK
         };
-        Some(object.map_or_else(Failure::answer, |object| {
-            respond_text(status, encode(&object, request.metadata_only))
-        }))
+        Some(match object {
+            Ok(object) => respond_text(status, encode(&object, request.metadata_only)),
+            Err(failure) => failure.answer(Some(&request.path.name)),
+        })
     }
 }
 

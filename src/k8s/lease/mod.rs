@@ -39,7 +39,7 @@ use self::{
 pub(crate) use self::{observed::ObservedLease, succession::Standing};
 use super::{
     cache::{Cache, from_json},
-    call::{CallError, call, call_within},
+    call::{CallError, call, call_within, found},
     collection::Collection,
 };
 use crate::{base::time, settings::LeaderElection};
@@ -254,8 +254,8 @@ impl LeaseCandidate {
     }
 
     async fn read(&mut self) -> Result<(), CallError> {
-        let lease = self.api.get_opt(LEASE_NAME);
-        let lease = call_within(self.time_limit(), "read", LEASE, lease).await?;
+        let lease = self.api.get(LEASE_NAME);
+        let lease = found(call_within(self.time_limit(), "read", LEASE, lease).await)?;
         if let Some(lease) = &lease {
             self.cache.record_write(lease);
         }

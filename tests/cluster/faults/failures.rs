@@ -593,6 +593,11 @@ async fn missing_kinds_and_names_of_others_cause_no_requests_until_they_change()
     }
     scene.is_ready().await?;
 
+    let config = scene.admin().must_get(CONFIG, "default").await?;
+    let degraded = world::condition(&config, "Degraded")?;
+    let missing = "the CRD servicemonitors.monitoring.coreos.com is not installed";
+    ensure!(text(&degraded, "/message").contains(missing), "{degraded}");
+
     // The operator notices new kinds as soon as the API server serves them.
     for (kind, plural, name) in [
         (SERVICE_MONITOR, "servicemonitors", EXPORTER),

@@ -10,6 +10,7 @@ pub(crate) mod nads;
 mod namespaces;
 mod restarts;
 mod rights;
+mod without_multus;
 
 use std::time::Duration;
 

@@ -17,7 +17,7 @@ impl Cleaner {
         let classes = match call("list", "DeviceClasses", api.list_metadata(&params)).await {
             Ok(classes) => classes.items,
             // Without this permission or this API, the operator has created no class.
-            Err(error) if error.is_forbidden() || claims::lacks_api(&error) => return,
+            Err(error) if error.is_forbidden() || error.is_unknown_kind() => return,
             Err(error) => return self.problems.push(error.into()),
         };
         for class in classes {

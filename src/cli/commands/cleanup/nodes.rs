@@ -83,7 +83,7 @@ impl Cleaner {
         match call("look for", &version, kinds).await {
             Ok(_) => self.resume_pools().await,
             // There is no such kind outside of OpenShift.
-            Err(error) if error.is_unknown_kind() || error.is_not_found() => {}
+            Err(error) if error.is_unknown_kind() => {}
             Err(error) => self.problems.push(error.into()),
         }
     }

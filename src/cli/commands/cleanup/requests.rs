@@ -33,7 +33,7 @@ impl Cleaner {
     where
         K: Clone + fmt::Debug + DeserializeOwned,
     {
-        match call("read", format!("{kind} {name}"), api.get_opt(name)).await {
+        match found(call("read", format!("{kind} {name}"), api.get(name)).await) {
             Err(error) if error.is_unknown_kind() => Ok(None),
             other => other,
         }

@@ -207,7 +207,7 @@ fn multus_pods(facts: &ClusterFacts) -> Finding {
         .contains(Kind::NETWORK_ATTACHMENT_DEFINITION.group)
     {
         return Failed
-            .because("the CRD of NetworkAttachmentDefinitions is missing, so pods cannot attach to a second network")
+            .because("the CRD network-attachment-definitions.k8s.cni.cncf.io is missing, so pods cannot attach to a second network")
             .with_fix(INSTALL);
     }
     Finding::of(&facts.daemon_sets, |daemon_sets| {

@@ -188,8 +188,8 @@ async fn find_nad(
     let namespace = wanted.namespace.as_deref().unwrap_or(preferred);
     let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
     let nad = Readable::with_permission(&nads.right("get"), nads.get(client, name).await);
-    if nad.is_unknown_kind() {
-        bail!("the cluster does not know NetworkAttachmentDefinitions. Install Multus");
+    if let Some(reason) = nad.reason().filter(|_| nad.is_unknown_kind()) {
+        bail!("{reason}");
     }
     let mut reason = match nad {
         Readable::Read(Some(nad)) => return Ok(nad),

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     cli::snapshot::{readable::Readable, reader::FactReader},
     k8s::{
-        call::{CallError, call, delete},
+        call::{CallError, call, delete, found},
         collection::Collection,
     },
 };
@@ -56,7 +56,7 @@ impl<'a> TestPods<'a> {
     pub(super) async fn check_permissions(&self, name: &str) -> Result<()> {
         let api = self.api();
         let dry_run = DeleteParams::default().dry_run();
-        let read = call("read", name, api.get_opt(name)).await.map(drop);
+        let read = found(call("read", name, api.get(name)).await).map(drop);
         let deleted = call("delete", name, delete(&api, name, &dry_run)).await;
         for (verb, result) in [("get", read), ("delete", deleted.map(drop))] {
             Readable::with_permission(&self.collection().right(verb), result).required()?;

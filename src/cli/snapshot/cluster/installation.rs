@@ -76,7 +76,9 @@ pub(crate) async fn ensure_installed(reader: &FactReader<'_>) -> Result<()> {
     let config = has_config(reader).await;
     if config.is_unknown_kind() {
         bail!(
-            "the CRDs of the operator are missing. Run `kubectl sriov preflight`, and install the operator"
+            "the CRDs of the operator are missing, such as \
+             sriovoperatorconfigs.sriovnetwork.openshift.io. Run `kubectl sriov preflight`, and \
+             install the operator"
         );
     }
     if is_absent(config)

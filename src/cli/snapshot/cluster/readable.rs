@@ -67,9 +67,8 @@ impl<T> Readable<T> {
         let (unreadable, cause) = if error.is_forbidden() {
             let reason = format!("you have no permission to {permission}");
             (reason, UnreadableCause::Forbidden)
-        } else if error.is_unknown_kind() || error.is_not_found() {
-            let reason = failed("the API server does not know the kind");
-            (reason, UnreadableCause::UnknownKind)
+        } else if error.is_unknown_kind() {
+            (failed(error.message()), UnreadableCause::UnknownKind)
         } else if error.is_result_unknown() || error.is_expired() || is_throttled {
             (failed(error.message()), UnreadableCause::Temporary)
         } else {

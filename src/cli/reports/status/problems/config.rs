@@ -14,7 +14,7 @@ impl Problems<'_> {
     pub(super) fn check_config(&mut self) {
         match &self.report.config {
             Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
-                "the CRDs are not installed",
+                "the CRD sriovoperatorconfigs.sriovnetwork.openshift.io is not installed",
                 "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
             ),
             Readable::Unreadable { .. } => {}

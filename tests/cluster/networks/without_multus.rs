@@ -1,0 +1,46 @@
+//! A cluster that gets Multus only after the operator.
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+
+use super::{is, is_provisioned, network};
+use crate::support::kinds::{NAD, NETWORK, text};
+use crate::support::scene::{Scene, both_webhooks};
+use crate::support::{cli, world};
+
+const CRD: &str = "network-attachment-definitions.k8s.cni.cncf.io";
+
+#[tokio::test]
+async fn the_operator_becomes_ready_and_each_error_names_multus() -> Result<()> {
+    let mut scene = Scene::empty().await?;
+    let admin = &scene.admin().clone();
+    let (multus, others): (Vec<Value>, Vec<Value>) = world::seeds()?
+        .into_iter()
+        .partition(|object| object["kind"] == NAD.name || text(object, "/metadata/name") == CRD);
+    world::load(admin, &others).await?;
+    scene.configure(&both_webhooks()).await?;
+    scene.operator.start()?;
+    scene.operator.ready().await?;
+    scene.is_ready().await?;
+    scene.is_validating().await?;
+
+    admin.create(&network(NETWORK, "net", "default")).await?;
+    let message = format!("the CRD {CRD} is not installed. Install Multus");
+    let reason = "NetworkAttachmentDefinitionInvalid";
+    is(admin, NETWORK, "net", reason, &message).await?;
+    for command in [&["status"][..], &["verify", "default/net", "--image=a"]] {
+        let outcome = cli::run(&scene.cluster.admin_kubeconfig(), command).await?;
+        let said = format!("{}{}", outcome.out, outcome.err);
+        ensure!(said.contains(CRD) && said.contains("Multus"), "{said}");
+    }
+    ensure!(scene.operator.said("page not found")? == 0);
+
+    admin.create(&network(NETWORK, "other", "default")).await?;
+    is(admin, NETWORK, "other", reason, &message).await?;
+    admin.delete(NETWORK, "other").await?;
+    scene.is_deleted(NETWORK, "other").await?;
+
+    world::load(admin, &multus).await?;
+    is_provisioned(admin, NETWORK, "net").await?;
+    scene.was_allowed_everything()
+}
