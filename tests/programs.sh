@@ -36,8 +36,31 @@ look_in_kubebuilder_assets() {
   look_in "$(cd "$KUBEBUILDER_ASSETS" && pwd)"
 }
 
-# Returns if Go 1.21 or newer is installed, which downloads the toolchain that a module needs.
+# Returns if Go 1.21 or newer is installed, which can download the toolchain that a module needs.
 has_go() { [[ $(GOTOOLCHAIN=local go version 2>/dev/null) =~ go1\.([0-9]+) ]] && ((BASH_REMATCH[1] >= 21)); }
+
+# go_reads MODULE: returns if Go is new enough for the go.mod in that directory. Without GOTOOLCHAIN
+# in the environment, it downloads nothing.
+go_reads() { GOTOOLCHAIN=${GOTOOLCHAIN:-local} GOWORK=off go list -C "$1" -m; }
+
+# choose_go MODULE: makes the later calls of Go use a version that can build the module.
+choose_go() {
+  local needed
+  export GOTOOLCHAIN=${GOTOOLCHAIN:-local}
+  if go_reads "$1" &>/dev/null; then return; fi
+  # Some distributions turn off the download of a toolchain, and the database that verifies it.
+  GOTOOLCHAIN=auto
+  [[ $(GOTOOLCHAIN=local go env GOSUMDB) != off ]] || export GOSUMDB=sum.golang.org
+  needed=$(awk '$1 == "go" { print $2 }' "$1/go.mod")
+  attempt "download a newer Go" go_reads "$1" || exit_without_go "$needed"
+}
+
+# exit_without_go VERSION: names the programs that need this version of Go, and ends the script.
+exit_without_go() {
+  say "failed to build ${missing[*]}: install Go $1 or newer (https://go.dev/dl/)." \
+    "make demo and make test can also use KUBEBUILDER_ASSETS, or micromamba on x86-64"
+  exit 2
+}
 
 conda_installer() { command -v micromamba || command -v conda; }
 
@@ -78,15 +101,13 @@ go_build() (
     -o "$part" -ldflags "-s -w $4" "$3" && mv "$part" "$2"
 )
 
-# build_missing DIRECTORY FUNCTION: calls the function with the name of each missing program. The function builds it into the directory.
+# build_missing MODULE DIRECTORY FUNCTION: calls the function with the name of each missing program.
+# The function builds it from the module into the directory.
 build_missing() {
-  local directory=$1 build=$2 name
+  local module=$1 directory=$2 build=$3 name
   ((${#missing[@]} > 0)) || return 0
-  if ! has_go; then
-    say "failed to build ${missing[*]}: install Go 1.21 or newer (https://go.dev/dl/)." \
-      "make demo and make test can also use KUBEBUILDER_ASSETS, or micromamba on x86-64"
-    exit 2
-  fi
+  has_go || exit_without_go 1.21
+  choose_go "$module"
   mkdir -p "$directory"
   exec 9>"$directory/.lock"
   flock -n 9 || step "wait for another build" flock 9

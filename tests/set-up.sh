@@ -29,8 +29,9 @@ provide() {
 
 compile() { step "compile the Rust code (some minutes the first time)" "$@"; }
 
-# Without Go, nothing replaces a failed download. The user must learn that before the compilation.
-if ! has_go; then
+# Without a Go that can build Kubernetes, nothing replaces a failed download. The user must learn
+# that before the compilation.
+if ! go_reads "$here/control-plane" &>/dev/null; then
   provide
   compile "$@"
   exit

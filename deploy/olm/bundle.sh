@@ -49,7 +49,10 @@ END
 } >"$directory/bundle.Dockerfile"
 
 # The exit code of the tool is 0 even if it finds errors.
-found=$(go run "github.com/operator-framework/api/cmd/operator-verify@$verify_version" manifests "$directory" 2>&1)
+found=$(go run "github.com/operator-framework/api/cmd/operator-verify@$verify_version" manifests "$directory" 2>&1) || {
+  echo "$found" >&2
+  exit 1
+}
 if [[ -n $found ]]; then
   echo "$found" >&2
   [[ $found != *level=error* && $found != *level=fatal* ]] || exit 1

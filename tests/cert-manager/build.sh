@@ -23,5 +23,5 @@ build() { step "build cert-manager (2 to 5 min on 2 cores)" copy_crds_and_build;
 
 missing=(cert-manager)
 look_in "$built"
-build_missing "$built" build
+build_missing "$here" "$built" build
 print_directory "$built"

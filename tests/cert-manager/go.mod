@@ -3,6 +3,8 @@ module github.com/cert-manager/cert-manager/test-binary
 
 go 1.26.0
 
+toolchain go1.27.3
+
 require (
 	github.com/cert-manager/cert-manager v1.21.3
 	github.com/spf13/pflag v1.0.10

@@ -82,5 +82,5 @@ if $may_download; then
   look_in_package "kubernetes-client=$conda_kubernetes" kubectl
   look_in_envtest
 fi
-build_missing "$built" build
+build_missing "$here" "$built" build
 print_directory "$built"

@@ -42,5 +42,5 @@ case $* in
     exit 2
     ;;
 esac
-build_missing "$built" build
+build_missing "$here" "$built" build
 print_directory "$built"

@@ -2,6 +2,8 @@ module sriov-operator.test/helm
 
 go 1.26.0
 
+toolchain go1.27.3
+
 require (
 	helm.sh/helm/v3 v3.21.4
 	helm.sh/helm/v4 v4.2.4

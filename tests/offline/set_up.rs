@@ -14,6 +14,7 @@ const MICROMAMBA: &str = r#"bin=${*: -2:1}/bin; mkdir -p "$bin"
     done"#;
 /// Fails to download envtest, and builds a program that prints `built`.
 const GO: &str = r#"[[ $1 != version ]] || { echo "go version go1.22.2 linux/amd64"; exit; }
+    [[ $1 != list ]] || exit 0
     [[ $1 == build ]] || exit 1
     while [[ $1 != -o ]]; do shift; done
     echo "echo built" >"$2"; chmod +x "$2""#;
@@ -24,6 +25,11 @@ fn tools() -> Result<StandIns> {
     tools.add("micromamba", MICROMAMBA)?;
     tools.add("go", GO)?;
     Ok(tools)
+}
+
+/// Returns true for a call that only checks the version of Go.
+fn only_asks_go(call: &str) -> bool {
+    call == "go version" || call.starts_with("go list ")
 }
 
 /// Runs a script that prints a directory, and returns the name and the source of each program
@@ -82,7 +88,7 @@ fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
     let calls = tools.take_calls()?;
     let sources: Vec<&str> = calls
         .lines()
-        .filter(|it| *it != "go version")
+        .filter(|it| !only_asks_go(it))
         .filter_map(|it| it.split(' ').nth(1))
         .collect();
     ensure!(
@@ -111,7 +117,10 @@ fn the_download_runs_while_cargo_compiles() -> Result<()> {
 /// conda-forge has no etcd for arm64, and the Go of Debian 12 cannot read the modules.
 #[test]
 fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
-    for go in [None, Some("echo go version go1.19.8 linux/arm64")] {
+    for go in [
+        None,
+        Some("[[ $1 == version ]] && echo go version go1.19.8 linux/arm64"),
+    ] {
         let tools = StandIns::new()?;
         tools.add("cargo", "")?;
         if let Some(go) = go {
@@ -133,6 +142,41 @@ fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
         tools.add("micromamba", MICROMAMBA)?;
         ensure!(provided(&tools, "tests/set-up.sh etcd -- cargo build")? == "etcd etcd=3.4.16\n");
         ensure!(tools.take_calls()?.contains("cargo build"));
+    }
+    Ok(())
+}
+
+/// Like that of Fedora or RHEL, this Go is too old for the modules, and its defaults prevent the
+/// download of a newer one.
+#[test]
+fn an_old_go_downloads_a_newer_one_or_fails_before_the_compilation() -> Result<()> {
+    let old = "[[ $1 != env ]] || { echo off; exit; }
+        [[ $1 == version || ${GOTOOLCHAIN:-} == auto && ${GOSUMDB:-off} != off && -e ~/online ]] ||
+          { echo 'go.mod requires a newer go' >&2; exit 1; }";
+    for (setting, program) in [("", "etcd"), ("GOTOOLCHAIN=local", "etcd"), ("", "helm")] {
+        let tools = StandIns::new()?;
+        tools.add("cargo", "")?;
+        tools.add("go", &format!("{old}\n{GO}"))?;
+        let line = format!("{setting} tests/set-up.sh {program} -- cargo build");
+        let error = tools.run(&line, &[])?.failed()?;
+        ensure!(
+            error.contains("install Go") && !error.contains("Go 1.21"),
+            "{error}"
+        );
+        let calls = tools.take_calls()?;
+        ensure!(
+            !calls.contains("cargo build") && !calls.contains("go build"),
+            "{calls}"
+        );
+
+        tools
+            .run(&format!(": >~/online; {line}"), &[])?
+            .succeeded()?;
+        let calls = tools.take_calls()?;
+        ensure!(
+            calls.contains("\ngo build") && calls.contains("cargo build"),
+            "{calls}"
+        );
     }
     Ok(())
 }
@@ -241,6 +285,6 @@ fn invalid_input_is_named() -> Result<()> {
             "{failed:?}"
         );
     }
-    ensure!(tools.take_calls()?.lines().all(|it| it == "go version"));
+    ensure!(tools.take_calls()?.lines().all(only_asks_go));
     Ok(())
 }
