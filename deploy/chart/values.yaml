@@ -173,6 +173,10 @@ flowControl:
 sriovOperatorConfig:
   # -- Create the `SriovOperatorConfig` named `default`.
   deploy: false
+  # -- Turn the injector on or off. Empty: as `operator.admissionControllers.enabled`.
+  enableInjector: null
+  # -- Turn the operator webhook on or off. Empty: as `operator.admissionControllers.enabled`.
+  enableOperatorWebhook: null
   # -- Nodes on which the config daemon runs. Empty: Linux nodes with the label `node-role.kubernetes.io/worker`, or all Linux nodes if no node has it when the operator first deploys the daemon.
   configDaemonNodeSelector: {}
   # -- Log level of operator and config daemon: 0 info, 1 debug, 2 trace.

@@ -79,6 +79,8 @@ own:
   - operator.admissionControllers.requireInjector
   - operator.admissionControllers.serving
   - operator.admissionControllers.port
+  - sriovOperatorConfig.enableInjector
+  - sriovOperatorConfig.enableOperatorWebhook
   - namespace
   - networkPolicy
   - restrictExternalIPs

@@ -23,8 +23,9 @@ and only the first call does the work. It sets these fields of the context:
 {{- include "sriov-operator.findUnknownKeys" (list . $known "" .Values) -}}
 {{- include "sriov-operator.readOtherForms" . -}}
 {{- include "sriov-operator.readImages" (list . $known) -}}
-{{- include "sriov-operator.readCertificates" . -}}
 {{- include "sriov-operator.findUnusedValues" . -}}
+{{- include "sriov-operator.readToggles" . -}}
+{{- include "sriov-operator.readCertificates" . -}}
 {{- end -}}
 {{- end -}}
 
@@ -179,6 +180,16 @@ would replace these pods. A tag can mislead, and most old config daemons exit wi
 {{- end -}}
 {{- end -}}
 
+{{/* Gives each toggle of a webhook the common value, unless the config of the chart has its own. */}}
+{{- define "sriov-operator.readToggles" -}}
+{{- $config := .Values.sriovOperatorConfig -}}
+{{- range list "enableInjector" "enableOperatorWebhook" -}}
+{{- if not (and $config.deploy (kindIs "bool" (index $config .))) -}}
+{{- $_ := set $config . $.Values.operator.admissionControllers.enabled -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Turns off the switches of the certificates that another value overrules. The order is that of the upstream chart. */}}
 {{- define "sriov-operator.readCertificates" -}}
 {{- $path := "operator.admissionControllers.certificates" -}}
@@ -187,11 +198,12 @@ would replace these pods. A tag can mislead, and most old config daemons exit wi
 {{- $custom := $admission.certificates.custom -}}
 {{- /* Helm knows kinds only if it has asked a cluster. Without a cluster, the chart assumes that cert-manager exists. */ -}}
 {{- $lacksCertManager := and (.Capabilities.APIVersions.Has "apps/v1/Deployment") (not (.Capabilities.APIVersions.Has "cert-manager.io/v1")) -}}
+{{- $hasWebhook := or .Values.sriovOperatorConfig.enableInjector .Values.sriovOperatorConfig.enableOperatorWebhook -}}
 {{- $reason := "" -}}
 {{- if eq .Values.operator.clusterType "openshift" -}}
 {{- $reason = "the service CA of OpenShift issues the certificates" -}}
-{{- else if and $certManager.enabled $certManager.generateSelfSigned $lacksCertManager (not $admission.enabled) -}}
-{{- $reason = "the cluster has no cert-manager, and operator.admissionControllers.enabled is false" -}}
+{{- else if and $certManager.enabled $certManager.generateSelfSigned $lacksCertManager (not $hasWebhook) -}}
+{{- $reason = "the cluster has no cert-manager, and the values turn on no webhook" -}}
 {{- end -}}
 {{- if and $reason $certManager.enabled -}}
 {{- $_ := set .IgnoredValues (print $path ".certManager.enabled") $reason -}}
@@ -232,7 +244,8 @@ would replace these pods. A tag can mislead, and most old config daemons exit wi
 {{- $defaults := dict "logLevel" "2" "configurationMode" "daemon" -}}
 {{- range $key, $value := .Values.sriovOperatorConfig -}}
 {{- $path := print "sriovOperatorConfig." $key -}}
-{{- if and $value (ne (toString $value) (get $defaults $key)) (not (has $path $.UnknownValues)) -}}
+{{- $isToggle := and (has $key (list "enableInjector" "enableOperatorWebhook")) (kindIs "bool" $value) -}}
+{{- if and (or $value $isToggle) (ne (toString $value) (get $defaults $key)) (not (has $path $.UnknownValues)) -}}
 {{- $_ := set $.IgnoredValues $path $reason -}}
 {{- end -}}
 {{- end -}}

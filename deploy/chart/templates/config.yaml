@@ -9,8 +9,8 @@ metadata:
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
 spec:
-  enableInjector: {{ .Values.operator.admissionControllers.enabled }}
-  enableOperatorWebhook: {{ .Values.operator.admissionControllers.enabled }}
+  enableInjector: {{ $config.enableInjector }}
+  enableOperatorWebhook: {{ $config.enableOperatorWebhook }}
   logLevel: {{ $config.logLevel }}
   disableDrain: {{ $config.disableDrain }}
   configurationMode: {{ $config.configurationMode }}

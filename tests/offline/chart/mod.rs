@@ -10,5 +10,6 @@ mod object_rights;
 mod objects;
 mod ports;
 pub(crate) mod rights;
+mod toggles;
 mod upstream_values;
 mod vendors;

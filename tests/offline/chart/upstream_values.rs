@@ -21,7 +21,7 @@ fn read_chart_file(name: &str) -> Result<Value> {
 }
 
 /// Returns values that set these paths, as `--set` does.
-fn values<'a>(settings: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
+pub(super) fn values<'a>(settings: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
     let mut values = json!({});
     for (path, value) in settings {
         *path
@@ -31,7 +31,12 @@ fn values<'a>(settings: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
     values
 }
 
-fn render_with(helm: Helm, chart: &str, values: &Value, flags: &[&str]) -> Result<Objects> {
+pub(super) fn render_with(
+    helm: Helm,
+    chart: &str,
+    values: &Value,
+    flags: &[&str],
+) -> Result<Objects> {
     let file = values_file(values)?;
     let file = path(file.path());
     let arguments = ["template", RELEASE, chart, "-n", NAMESPACE, "-f", &file];
@@ -39,7 +44,7 @@ fn render_with(helm: Helm, chart: &str, values: &Value, flags: &[&str]) -> Resul
 }
 
 /// Returns the text of `NOTES.txt`.
-fn notes(values: &Value) -> Result<String> {
+pub(super) fn notes(values: &Value) -> Result<String> {
     let file = values_file(values)?;
     let (chart, file) = (chart(), path(file.path()));
     let arguments = ["install", RELEASE, &chart, "--dry-run=client", "-f", &file];
@@ -49,7 +54,7 @@ fn notes(values: &Value) -> Result<String> {
 }
 
 /// Returns the keys that `NOTES.txt` lists as without effect.
-fn ignored_keys(values: &Value) -> Result<Vec<String>> {
+pub(super) fn ignored_keys(values: &Value) -> Result<Vec<String>> {
     let notes = notes(values)?;
     let list = notes.split("These values had no effect:").nth(1);
     let lines = list.unwrap_or_default().lines();
