@@ -259,8 +259,9 @@ is_ready
 finish
 
 begin 'remove a webhook that does not answer' any
-documented remove-operator-webhook
+documented remove-webhooks
 is_ready
+documented turn-off-injector false true
 documented turn-off-operator-webhook false true
 is_ready
 finish

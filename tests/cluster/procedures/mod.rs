@@ -12,4 +12,5 @@ mod outage;
 mod real_cert_manager;
 mod release;
 mod restore;
+mod toggles;
 mod upgrade;

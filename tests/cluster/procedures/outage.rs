@@ -1,4 +1,4 @@
-//! The repair while the operator webhook does not answer: `docs/troubleshooting/operator.md`.
+//! The repair while a webhook does not answer: `docs/troubleshooting/operator.md`.
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use super::release::{RESTART, Release};
 use crate::offline::docs::pages::commands;
 use crate::support::helm::{Helm, RELEASE};
-use crate::support::kinds::{MUTATING, POLICY, VALIDATING};
+use crate::support::kinds::{MUTATING, NAD, POLICY, VALIDATING};
 use crate::support::load::is_answered;
 use crate::support::user::User;
 use crate::support::world;
@@ -47,16 +47,42 @@ async fn a_webhook_that_does_not_answer_is_turned_off_and_later_on() -> Result<(
 
     // Without a replica, nobody deletes the webhook configurations.
     release.run(&scale(0)).await?;
-    release.follow(&["e2e:remove-operator-webhook"]).await?;
+    pods_are_freed(&mut release).await?;
     release.until("the removal", is_removed).await?;
     release.run(&scale(2)).await?;
     release.follow(&["e2e:wait"]).await?;
     is_removed(admin).await?;
 
-    release.run(&turn_on).await?;
+    let injector = commands("e2e:turn-off-injector")?.replace("false", "true");
+    release.run(&(injector + &turn_on)).await?;
     // The repair leaves no field that the next upgrade would report as a conflict.
     release.follow(&["e2e:upgrade", "e2e:wait"]).await?;
     is_answered(admin).await
+}
+
+/// Follows the page in an outage that denies each pod with a network, as the recommended values do.
+async fn pods_are_freed(release: &mut Release) -> Result<()> {
+    let mut macvlan = world::custom(
+        NAD,
+        "macvlan",
+        &json!({ "config": r#"{"type":"macvlan"}"# }),
+    );
+    macvlan["metadata"]["namespace"] = "default".into();
+    release.admin().create(&macvlan).await?;
+    let pods = ["macvlan", "fast"].map(|network| world::pod("app", network));
+    for pod in &pods {
+        let denied = release.admin().ask_create(pod).await?;
+        ensure!(
+            denied.message().contains("failed calling webhook"),
+            "{denied:?}"
+        );
+    }
+    release.follow(&["e2e:remove-webhooks"]).await?;
+    for pod in &pods {
+        let is_allowed = async |admin: &User| admin.ask_create(pod).await?.object();
+        release.until("the pod to be allowed", is_allowed).await?;
+    }
+    Ok(())
 }
 
 fn scale(replicas: u8) -> String {
