@@ -38,8 +38,10 @@ test: tools ## run the unit, offline and core cluster tests; TIER=unit, offline,
 test-all: tools ## run all tests of the four tiers
 	@exec tests/run.sh all
 
-# Older API servers accept fewer CEL expressions, and lack ResourceClaims, so the default is the tests of both.
-TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims
+# The default is the tests in which older API servers differ. They accept fewer CEL expressions,
+# lack ResourceClaims, report a missing CRD in plain text, and treat malformed metadata differently.
+TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims \
+	networks::without_multus deletion_time too_deep_for_a_list a_node_that_ends_each_watch
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
 	@threads=$$(tests/threads.sh); \
 	KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \

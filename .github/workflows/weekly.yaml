@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       # Reads the cache of ci.yaml, which matches only with the same paths.
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
@@ -34,6 +34,38 @@ jobs:
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       # Without --keep-going, a failed test would hide a new advisory.
       - run: make long deny --keep-going
+
+  # A release of Kubernetes can change an answer that the operator reads.
+  latest-kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.27"
+          cache: false
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - name: Download the latest release of Kubernetes
+        run: |
+          mkdir "$RUNNER_TEMP/kubernetes"
+          cd "$RUNNER_TEMP/kubernetes"
+          version=$(curl -fsSL --retry 3 https://dl.k8s.io/release/stable.txt)
+          for program in kube-apiserver kube-controller-manager kubectl; do
+            address=https://dl.k8s.io/release/$version/bin/linux/amd64/$program
+            curl -fsSL --retry 3 --remote-name-all "$address" "$address.sha256"
+            echo "$(cat "$program.sha256")  $program" | sha256sum --check
+            chmod +x "$program"
+          done
+          ./kube-apiserver --version
+          echo "KUBEBUILDER_ASSETS=$PWD" >>"$GITHUB_ENV"
+      # Without this build, the tests would download an old etcd.
+      - run: tests/control-plane/build.sh etcd
+      - run: make test
 
   # Users build with the Go that they have. This job has no cache, so it compiles each program.
   newest-go:

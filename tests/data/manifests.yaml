@@ -189,9 +189,12 @@
 - manifest: $
   variants:
     - '{"apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetwork", "metadata": {"name": "a"}, "spec": {"resourceName": "a", "vlan": "x", "vlan": 8.0}}'
-    - '{"apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkList", "items": [{"metadata": {"name": "a"}, "spec": {"resourceName": "a"}}]}'
     - "\uFEFF{\"apiVersion\": \"sriovnetwork.openshift.io/v1\", \"kind\": \"OVSNetwork\", \"metadata\": {\"name\": \"a\"}}\n{\"apiVersion\": \"sriovnetwork.openshift.io/v1\", \"kind\": \"OVSNetwork\", \"metadata\": {\"name\": \"b\"}}"
     - "{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {a: 1}}, spec: {containers: [{name: a, image: a}]}}"
+- manifest: $
+  refused_from: 38
+  variants:
+    - '{"apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovNetworkList", "items": [{"metadata": {"name": "a"}, "spec": {"resourceName": "a"}}]}'
 
 - manifest: *network
   flags: [--server-side]

@@ -2,6 +2,7 @@
 //! or in the directory of `tests/control-plane/build.sh`.
 
 use std::io::Write as _;
+use std::ops::RangeBounds;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
@@ -29,12 +30,19 @@ pub(crate) fn binary(name: &str) -> Result<PathBuf> {
 
 /// Returns the minor version of the API server, such as 30 for Kubernetes 1.30.
 pub(crate) fn kubernetes_minor() -> Result<u32> {
-    let output = Command::new(binary("kube-apiserver")?)
-        .arg("--version")
-        .output()?;
+    minor_of("kube-apiserver", &["--version"])
+}
+
+/// Returns the minor version of kubectl, which can differ from that of the API server.
+pub(crate) fn kubectl_minor() -> Result<u32> {
+    minor_of("kubectl", &["version", "--client"])
+}
+
+fn minor_of(program: &str, arguments: &[&str]) -> Result<u32> {
+    let output = Command::new(binary(program)?).args(arguments).output()?;
     let version = String::from_utf8_lossy(&output.stdout);
     let minor = version.split('.').nth(1).and_then(|it| it.parse().ok());
-    minor.with_context(|| format!("failed to read the version {version:?} of kube-apiserver"))
+    minor.with_context(|| format!("failed to read the version {version:?} of {program}"))
 }
 
 /// Returns the flags with which the API server has all features of DRA that the tests use.
@@ -48,16 +56,23 @@ pub(crate) fn dra_flags() -> Result<&'static [&'static str]> {
 /// Returns true if the API server lacks `resource.k8s.io/v1`, and names the test that therefore
 /// skips its checks.
 pub(crate) fn skips_dra() -> Result<bool> {
+    skips_unless(FIRST_WITH_DRA.., "the API of DRA")
+}
+
+/// Returns true if the API server is not one of the minor versions that have a feature, and names
+/// the test that therefore skips its checks.
+pub(crate) fn skips_unless(versions: impl RangeBounds<u32>, feature: &str) -> Result<bool> {
     let minor = kubernetes_minor()?;
-    if minor < FIRST_WITH_DRA {
+    let skips = !versions.contains(&minor);
+    if skips {
         // The test harness would hide the output of `eprintln!`, because the test passes.
         writeln!(
             std::io::stderr(),
-            "SKIPPED: the checks of DRA in {}, because Kubernetes 1.{minor} lacks its API",
+            "SKIPPED: checks in {}, because Kubernetes 1.{minor} lacks {feature}",
             std::thread::current().name().unwrap_or("a test")
         )?;
     }
-    Ok(minor < FIRST_WITH_DRA)
+    Ok(skips)
 }
 
 fn directory() -> Result<PathBuf> {

@@ -201,6 +201,8 @@ fn start_api_server(
         format!("--etcd-servers=http://{}", addresses.etcd()),
         format!("--bind-address={}", address.ip()),
         format!("--advertise-address={}", address.ip()),
+        // From Kubernetes 1.38, the default reconciler rejects a loopback address.
+        "--endpoint-reconciler-type=none".to_owned(),
         format!("--secure-port={}", address.port()),
         format!("--service-cluster-ip-range={}", addresses.services()),
         format!("--cert-dir={}", directory.display()),

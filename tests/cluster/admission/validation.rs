@@ -16,7 +16,7 @@ use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::user::{Answer, DeniedBy, User};
 use crate::support::wait::{Delays, eventually};
-use crate::support::{NAMESPACE, cli, world};
+use crate::support::{NAMESPACE, assets, cli, world};
 
 const ROUNDS: usize = 1_000;
 /// The number of concurrent loops. Each loop uses its own virtual functions.
@@ -354,8 +354,8 @@ fn checked(scene: &Scene, object: &Value) -> Result<Outcome> {
     Ok((allowed, errors.collect(), warnings.map(text).collect()))
 }
 
-/// The API server removes the deletion time from a POST, but not from a server-side apply. It
-/// cannot read this time again, because its year in UTC has five digits.
+/// Before Kubernetes 1.38, the API server removes the deletion time from a POST, but not from a
+/// server-side apply. It cannot read this time again, because its year in UTC has five digits.
 #[tokio::test]
 async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
     let scene = Scene::registered().await?;
@@ -373,12 +373,23 @@ async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
             .await
     };
     let reason = "a new object cannot have metadata.deletionTimestamp";
+    let removes_time = assets::kubernetes_minor()? >= 38;
+    let is_harmless = |answer: &Answer| {
+        let is_denied = answer.denied_by() == Some(DeniedBy::Webhook);
+        let lacks_time = answer.allowed() && answer.body["metadata"]["deletionTimestamp"].is_null();
+        removes_time && (is_denied || lacks_time)
+    };
 
     // No webhook gets these kinds.
     for kind in [NODE_STATE, NAD] {
         eventually(PATIENCE, "the denial", async || {
             let answer = apply(kind, json!({})).await?;
-            ensure!(answer.message().contains(reason), "{answer:?}");
+            // The whole answer has a new uid each time, which would count as progress.
+            let (code, message) = (answer.code, answer.message());
+            ensure!(
+                is_harmless(&answer) || message.contains(reason),
+                "{code} {message}"
+            );
             Ok(())
         })
         .await?;
@@ -398,14 +409,18 @@ async fn a_new_object_cannot_have_a_deletion_time() -> Result<()> {
         (NETWORK, json!({ "resourceName": "a" })),
     ] {
         eventually(PATIENCE, "the denial", async || {
-            is_denied(&apply(kind, spec.clone()).await?, reason)
+            let answer = apply(kind, spec.clone()).await?;
+            if is_harmless(&answer) {
+                return Ok(());
+            }
+            is_denied(&answer, reason)
         })
         .await?;
     }
     Ok(())
 }
 
-/// The API server drops such a time, and keeps the object.
+/// Before Kubernetes 1.38, the API server drops such a time, and keeps the object.
 #[tokio::test]
 async fn an_invalid_deletion_time_does_not_skip_the_validation_of_an_update() -> Result<()> {
     let scene = Scene::registered().await?;
@@ -418,7 +433,12 @@ async fn an_invalid_deletion_time_does_not_skip_the_validation_of_an_update() ->
         network["metadata"]["deletionTimestamp"] = time.into();
         let content_type = "application/apply-patch+yaml";
         let answer = admin.call(Method::PATCH, &path, content_type, Some(&network));
-        is_denied(&answer.await?, "spec.ipam")?;
+        let answer = answer.await?;
+        if assets::kubernetes_minor()? < 38 || answer.code != 422 {
+            is_denied(&answer, "spec.ipam")?;
+        }
+        let stored = admin.must_get(NETWORK, "net").await?;
+        ensure!(stored["spec"]["ipam"].is_null(), "{stored}");
     }
     Ok(())
 }

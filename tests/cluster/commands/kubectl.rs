@@ -102,6 +102,8 @@ struct Manifests {
     #[serde(default)]
     flags: Vec<String>,
     differs: Option<String>,
+    /// The minor version from which kubectl may refuse these files, which older versions accept.
+    refused_from: Option<u32>,
 }
 
 /// Returns a text as editors and Windows save it.
@@ -136,6 +138,7 @@ async fn check_gives_the_verdict_of_kubectl() -> Result<()> {
 
     let scene = Scene::registered().await?;
     let desk = Desk::new(&scene)?;
+    let kubectl = assets::kubectl_minor()?;
     let (mut accepted, mut denied, mut wrong) = (0, 0, String::new());
     for (file, group) in files {
         desk.write(&file)?;
@@ -143,7 +146,8 @@ async fn check_gives_the_verdict_of_kubectl() -> Result<()> {
         let theirs = desk.kubectl(&["apply", "--dry-run=server"], &flags).await?;
         let ours = desk.run(&["check", "--offline"], &flags).await?;
         ensure!(matches!(ours.code, Some(0..=2)), "{ours:?}");
-        if (ours.success != theirs.status.success()) != group.differs.is_some() {
+        let was_accepted = group.refused_from.is_some_and(|minor| kubectl >= minor);
+        if (ours.success != (theirs.status.success() || was_accepted)) != group.differs.is_some() {
             let file = String::from_utf8_lossy(&file);
             writeln!(wrong, "{file}{flags:?}\n{ours:?}\n{theirs:?}\n")?;
         }

@@ -10,6 +10,7 @@ use super::{
     FINALIZER, has_no_nad, has_own_nad, in_operator_namespace, installed, is_deleted,
     is_provisioned, namespace, network, owner, scene,
 };
+use crate::support::assets;
 use crate::support::cluster::Cluster;
 use crate::support::gateway::Trouble;
 use crate::support::kinds::{CONFIG, NAD, NETWORK};
@@ -181,6 +182,10 @@ async fn a_network_returns_to_its_namespace_although_the_watch_hangs() -> Result
 
 #[tokio::test]
 async fn a_nad_that_is_too_deep_for_a_list_does_not_stop_the_start() -> Result<()> {
+    // A server emulates only the three versions before its own. `make test-oldest` runs this test.
+    if assets::skips_unless(..=36, "lists that are encoded as a whole")? {
+        return Ok(());
+    }
     let mut scene = Scene::on(Cluster::boot_without_streamed_lists().await?).await?;
     scene.configure(&both_webhooks()).await?;
     let admin = scene.admin().clone();

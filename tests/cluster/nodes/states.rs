@@ -14,7 +14,7 @@ use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
 use crate::support::wait::{eventually, throughout};
 use crate::support::world::{condition, custom};
-use crate::support::{NAMESPACE, cli};
+use crate::support::{NAMESPACE, assets, cli};
 
 const PLUGIN_CONFIG: &str = "device-plugin-config";
 const PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
@@ -779,6 +779,19 @@ async fn a_node_that_ends_each_watch_hides_no_other_node() -> Result<()> {
     let admin = scene.admin();
     join(admin, "bad").await?;
     make_unencodable(admin, "bad").await?;
+    // From Kubernetes 1.38, this Node also breaks each list in JSON, including that of kubectl.
+    if assets::kubernetes_minor()? >= 38 {
+        eventually(PATIENCE * 4, "the report of the list", async || {
+            let degraded = condition(&admin.must_get(CONFIG, "default").await?, "Degraded")?;
+            ensure!(
+                text(&degraded, "/message").contains("list nodes"),
+                "{degraded}"
+            );
+            Ok(())
+        })
+        .await?;
+        admin.delete(NODE, "bad").await?;
+    }
     join(admin, "good").await?;
     admin.create(&policy("a", &["ens1f0"], &json!({}))).await?;
     has_groups(admin, "good", &["ens1f0 0-3 a"]).await
