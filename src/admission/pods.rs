@@ -78,6 +78,11 @@ impl PodWebhook {
         let mut injection = self.inject_with_networks(request, None, deadline).await?;
         if injection == Injection::UnknownNetwork {
             injection = Box::pin(self.wait_for_unknown_network(request, deadline)).await?;
+            if let Injection::Denied { errors, .. } = &mut injection
+                && let Some(cause) = self.stores.missing_crd()
+            {
+                errors.push(FieldError::forbidden("metadata.annotations", cause));
+            }
         }
         Decision::from_injection(injection)
     }

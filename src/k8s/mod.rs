@@ -16,7 +16,7 @@ pub mod health;
 pub mod lease;
 pub(crate) mod metadata;
 mod missing_kind;
-mod not_found;
+pub(crate) mod not_found;
 pub(crate) mod object;
 pub(crate) mod overrides;
 pub(crate) mod pod;

@@ -41,7 +41,7 @@ impl NotFound {
 }
 
 /// Returns the message for a kind that the API server does not know.
-pub(super) fn describe_missing_kind(group: &str, version: &str, plural: &str) -> String {
+pub(crate) fn describe_missing_kind(group: &str, version: &str, plural: &str) -> String {
     let is_built_in = !group.contains('.') || group.ends_with(".k8s.io");
     if is_built_in {
         format!("the API server does not serve version {version} of {plural}")

@@ -18,8 +18,9 @@ use super::{
 use crate::{
     base::field_error::join_errors,
     k8s::{
-        apply::LiveObject,
+        apply::{Kind, LiveObject},
         cache::{Cache, Subscription},
+        not_found::describe_missing_kind,
     },
     rules::{
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nads, NeededClaims},
@@ -157,6 +158,13 @@ impl PodStores {
     /// Returns true if the watch of the NADs works.
     pub fn is_watching(&self) -> bool {
         self.cache.health().is_live(Instant::now())
+    }
+
+    /// Returns the message about the CRD of the NADs, if it is missing.
+    pub(crate) fn missing_crd(&self) -> Option<String> {
+        let nad = Kind::NETWORK_ATTACHMENT_DEFINITION;
+        let is_missing = self.cache.health().is_unknown_kind();
+        is_missing.then(|| describe_missing_kind(nad.group, nad.version, nad.plural))
     }
 
     /// Returns the current settings from the ConfigMap `nri-control-switches`.

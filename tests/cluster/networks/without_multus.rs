@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::{is, is_provisioned, network};
 use crate::support::kinds::{NAD, NETWORK, text};
 use crate::support::scene::{Scene, both_webhooks};
+use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{cli, world};
 
 const CRD: &str = "network-attachment-definitions.k8s.cni.cncf.io";
@@ -18,6 +19,7 @@ async fn the_operator_becomes_ready_and_each_error_names_multus() -> Result<()> 
         .into_iter()
         .partition(|object| object["kind"] == NAD.name || text(object, "/metadata/name") == CRD);
     world::load(admin, &others).await?;
+    admin.create(&world::pod("early", "net")).await?;
     scene.configure(&both_webhooks()).await?;
     scene.operator.start()?;
     scene.operator.ready().await?;
@@ -28,11 +30,21 @@ async fn the_operator_becomes_ready_and_each_error_names_multus() -> Result<()> 
     let message = format!("the CRD {CRD} is not installed. Install Multus");
     let reason = "NetworkAttachmentDefinitionInvalid";
     is(admin, NETWORK, "net", reason, &message).await?;
-    for command in [&["status"][..], &["verify", "default/net", "--image=a"]] {
+    for command in [
+        &["status"][..],
+        &["explain", "pod/default/early"],
+        &["verify", "default/net", "--image=a"],
+    ] {
         let outcome = cli::run(&scene.cluster.admin_kubeconfig(), command).await?;
         let said = format!("{}{}", outcome.out, outcome.err);
         ensure!(said.contains(CRD) && said.contains("Multus"), "{said}");
     }
+    eventually(PATIENCE, "the denial of a pod", async || {
+        let answer = admin.ask_create(&world::pod("late", "net")).await?;
+        ensure!(answer.message().contains(&message), "{}", answer.message());
+        Ok(())
+    })
+    .await?;
     ensure!(scene.operator.said("page not found")? == 0);
 
     admin.create(&network(NETWORK, "other", "default")).await?;

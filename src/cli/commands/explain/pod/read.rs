@@ -167,7 +167,9 @@ async fn read_nad(
     injector: &InjectorSettings,
 ) -> (Readable<Option<Nad>>, Option<String>) {
     let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
-    let nad = reader.get::<Value>(&nads, name).await;
+    // `reader.get` would turn a missing CRD into a missing network.
+    let nad = nads.get::<Value>(&reader.cluster.client, name).await;
+    let nad = reader.answer(&nads.right("get"), nad);
     let config = nad
         .read()
         .and_then(|nad| nad.as_ref()?["spec"]["config"].as_str());
