@@ -41,7 +41,8 @@ look_in_package() {
 }
 
 setup_envtest() {
-  GOWORK=off GOFLAGS=-mod=mod timeout --foreground 60 go run sigs.k8s.io/controller-runtime/tools/setup-envtest@v0.25.3 \
+  GOTOOLCHAIN=auto GOWORK=off GOFLAGS=-mod=mod timeout --foreground 60 \
+    go run sigs.k8s.io/controller-runtime/tools/setup-envtest@v0.25.3 \
     use "1.$minor.x" --bin-dir "$cache/envtest" --print path ${ENVTEST_INDEX:+--index "$ENVTEST_INDEX"} >"$1"
 }
 

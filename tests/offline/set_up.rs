@@ -182,6 +182,18 @@ fn an_old_go_downloads_a_newer_one_or_fails_before_the_compilation() -> Result<(
 }
 
 #[test]
+fn an_old_go_does_not_prevent_the_download_of_envtest() -> Result<()> {
+    let tools = StandIns::new()?;
+    let envtest = "if [[ $1 == run && $GOTOOLCHAIN == auto ]]; then
+          echo 'echo envtest' >~/etcd; chmod +x ~/etcd; echo ~; exit
+        fi";
+    tools.add("go", &format!("{envtest}\n{GO}"))?;
+    let line = format!("GOTOOLCHAIN=local {CONTROL_PLANE} --download etcd");
+    ensure!(provided(&tools, &line)? == "etcd envtest\n");
+    Ok(())
+}
+
+#[test]
 fn a_failed_step_prints_the_end_of_its_log_and_the_path() -> Result<()> {
     let tools = tools()?;
     tools.add("cargo", "printf 'line %s.\\n' {1..100}; exit 101")?;
