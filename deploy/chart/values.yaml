@@ -87,7 +87,7 @@ operator:
     # -- Let another controller drain the nodes.
     enabled: false
   admissionControllers:
-    # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates.
+    # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates. The toggles below `sriovOperatorConfig` override this value.
     enabled: false
     # -- Deny pods with a network annotation while the injector does not answer. Otherwise, they get no VF, and stay in `ContainerCreating`.
     requireInjector: false
@@ -173,9 +173,9 @@ flowControl:
 sriovOperatorConfig:
   # -- Create the `SriovOperatorConfig` named `default`.
   deploy: false
-  # -- Turn the injector on or off. Empty: as `operator.admissionControllers.enabled`.
+  # -- Turn the injector on or off. With `null`, it follows `operator.admissionControllers.enabled`.
   enableInjector: null
-  # -- Turn the operator webhook on or off. Empty: as `operator.admissionControllers.enabled`.
+  # -- Turn the operator webhook on or off. With `null`, it follows `operator.admissionControllers.enabled`.
   enableOperatorWebhook: null
   # -- Nodes on which the config daemon runs. Empty: Linux nodes with the label `node-role.kubernetes.io/worker`, or all Linux nodes if no node has it when the operator first deploys the daemon.
   configDaemonNodeSelector: {}
