@@ -40,7 +40,7 @@ pub fn check_label_key(key: &str) -> Result<(), NameError> {
         None => (None, key),
     };
     if name.contains('/') {
-        Err("a label key has at most one '/'")
+        Err("a label key must have at most one '/'")
     } else if prefix.is_some_and(|prefix| check_dns_subdomain(prefix).is_err()) {
         Err("the prefix of a label key must be a DNS name in lower case, such as example.com")
     } else if name.is_empty() {
@@ -49,7 +49,7 @@ pub fn check_label_key(key: &str) -> Result<(), NameError> {
         Err("the name of a label key may have at most 63 characters")
     } else if !is_word(name, b"-_.") {
         Err(
-            "a label key consists of letters, digits, '-', '_' and '.', and begins and ends with a letter or digit",
+            "a label key must consist of letters, digits, '-', '_' and '.', and begin and end with a letter or digit",
         )
     } else {
         Ok(())
@@ -64,7 +64,7 @@ pub fn check_label_value(value: &str) -> Result<(), NameError> {
         Err("a label value may have at most 63 characters")
     } else if !is_word(value, b"-_.") {
         Err(
-            "a label value consists of letters, digits, '-', '_' and '.', and begins and ends with a letter or digit",
+            "a label value must consist of letters, digits, '-', '_' and '.', and begin and end with a letter or digit",
         )
     } else {
         Ok(())
@@ -78,7 +78,9 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
     } else if name.len() > MAX_LABEL {
         Err("may have at most 63 characters")
     } else if !is_word(name, b"-_") {
-        Err("consists of letters, digits, '-' and '_', and begins and ends with a letter or digit")
+        Err(
+            "must consist of letters, digits, '-' and '_', and begin and end with a letter or digit",
+        )
     } else {
         Ok(())
     }
@@ -88,7 +90,7 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
 /// contain dots.
 pub fn check_network_resource_name(name: &str) -> Result<(), NameError> {
     check_label_value(name).map_err(|_| {
-        "a resource name has at most 63 letters, digits, '-', '_' and '.', and begins and ends with a letter or digit"
+        "a resource name must have at most 63 letters, digits, '-', '_' and '.', and begin and end with a letter or digit"
     })
 }
 

@@ -214,8 +214,8 @@ fn check_variable(name: &str, validation: &mut Validation) {
         validation.add_error(FieldError::invalid(
             path(),
             name,
-            "the name of an environment variable must not be empty, and consists of printable \
-             ASCII characters without '='",
+            "the name of an environment variable must not be empty, and must consist of \
+             printable ASCII characters without '='",
         ));
     } else if RESERVED_VARIABLES.contains(&name) {
         validation.add_error(FieldError::forbidden(

@@ -11,6 +11,6 @@ spec:
 
 # Output:
 # -: SriovNetworkNodePolicy sriov-network-operator/nics: denied
-#   line 8: spec.nodeSelector[role/of/node]: Invalid value: "role/of/node": a label key has at most one '/'
+#   line 8: spec.nodeSelector[role/of/node]: Invalid value: "role/of/node": a label key must have at most one '/'
 #   the policy selects no NIC
 # 1 checked, 1 denied, 0 skipped

@@ -11,7 +11,7 @@ spec:
 
 # Output:
 # -: SriovNetworkNodePolicy sriov-network-operator/nics: denied
-#   line 7: spec.resourceName: Invalid value: "fast.nics": consists of letters, digits, '-' and '_', and begins and ends with a letter or digit
+#   line 7: spec.resourceName: Invalid value: "fast.nics": must consist of letters, digits, '-' and '_', and begin and end with a letter or digit
 #   NODE      NIC     PCI ADDRESS   VFS
 #   worker-0  ens1f0  0000:18:00.0  0-7
 #   worker-1  ens1f0  0000:18:00.0  0-7

@@ -112,7 +112,7 @@ fn nic(text: &str) -> Result<String, &'static str> {
     }
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.@+-".contains(&byte);
     if text.is_empty() || !text.bytes().all(is_allowed) {
-        return Err("the name of a NIC consists of letters, digits and _ . @ + -");
+        return Err("the name of a NIC must consist of letters, digits and _ . @ + -");
     }
     Ok(text.to_owned())
 }
