@@ -303,7 +303,7 @@ fn the_errors_of_the_config_daemon() -> Result<()> {
         let (error, cause, remedy) = (known.text, known.cause, known.remedy);
         writeln!(text, "| `{error}` | {cause}. | {remedy}. |")?;
     }
-    Page::read("docs/troubleshooting/nodes.md")?.settle("errors", &text)
+    Page::read("docs/reference/errors.md")?.settle("errors", &text)
 }
 
 #[test]

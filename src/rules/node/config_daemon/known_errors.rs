@@ -1,5 +1,5 @@
-//! The errors of the config daemon with a known cause. The page about nodes without progress shows
-//! the same table.
+//! The errors of the config daemon with a known cause. `docs/reference/errors.md` shows the same
+//! table.
 //!
 //! To add an error, add an entry to [`KNOWN_ERRORS`] and run `make generate`.
 

@@ -16,8 +16,8 @@ pub(crate) struct SandboxError {
     pub(crate) place: ErrorPlace,
     /// True if the error also occurs for a while on a busy node, or while a program restarts.
     pub(crate) can_pass: bool,
-    cause: &'static str,
-    remedy: &'static str,
+    pub(super) cause: &'static str,
+    pub(super) remedy: &'static str,
 }
 
 /// The place where the user finds the cause.

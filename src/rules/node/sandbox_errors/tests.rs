@@ -197,3 +197,29 @@ fn a_network_that_the_pod_does_not_select_is_the_cluster_network() {
     let direct = r#"Failed to create pod sandbox: plugin type="flannel" failed (add): x"#;
     assert!(advice(direct).unwrap().contains("cluster network flannel"));
 }
+
+/// The table is private, so the tests of the other generated pages cannot read it.
+#[test]
+fn the_manual_lists_each_error() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/errors.md");
+    let page = std::fs::read_to_string(path).unwrap();
+    let start = "<!-- generated: errors of pods -->\n";
+    let (before, rest) = page.split_once(start).unwrap();
+    let after = &rest[rest.find("<!-- end: ").unwrap()..];
+    let rows = SANDBOX_ERRORS.iter().map(|error| {
+        let texts: Vec<&str> = error.texts.iter().map(|text| text.trim()).collect();
+        format!(
+            "| `{}` | {}. | {}. |",
+            texts.join("`, `"),
+            error.cause,
+            error.remedy
+        )
+    });
+    let rows = rows.collect::<Vec<_>>().join("\n");
+    let head = "| The Event contains | Cause | What to do |\n| --- | --- | --- |";
+    let wanted = format!("{before}{start}{head}\n{rows}\n{after}");
+    if std::env::var_os("GENERATE").is_some() {
+        return std::fs::write(path, wanted).unwrap();
+    }
+    assert!(page == wanted, "{path} is outdated; run `make generate`");
+}

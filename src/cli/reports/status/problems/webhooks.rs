@@ -65,8 +65,9 @@ impl Problems<'_> {
                 has_unreachable_webhook,
                 &status.test.message,
                 "check the path from the API server to the webhook: firewalls, \
-                 networkPolicy.webhookClients, and .svc in NO_PROXY of the API server. After \
-                 an x509 error, compare the clocks",
+                 networkPolicy.webhookClients, and .svc in NO_PROXY of the API server. A hosted \
+                 control plane can need operator.hostNetwork. After an x509 error, compare the \
+                 clocks",
             );
         }
     }
