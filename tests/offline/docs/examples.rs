@@ -70,6 +70,20 @@ fn the_readme_shows_a_real_plan() -> Result<()> {
     readme.settle_lines(first(&readme, "text")?.lines, &plan)
 }
 
+#[test]
+fn the_readme_shows_a_real_denial() -> Result<()> {
+    let mut blocks = Page::read("README.md")?.blocks()?.into_iter();
+    let example = blocks.find(|block| block.text.contains("kind: SriovNetworkNodePolicy"));
+    let example = example.context("the README has no policy")?.text;
+    let (policy, denial) = example.split_once("\n# ").context("it has no denial")?;
+    let output = output_for(policy, &CHECK)?;
+    ensure!(
+        output.contains("1 denied") && output.contains(denial),
+        "{output}"
+    );
+    Ok(())
+}
+
 /// The quick start shows what its own command `generate` prints, and the plan for these objects.
 #[test]
 fn the_quick_start_shows_real_objects_and_their_plan() -> Result<()> {
