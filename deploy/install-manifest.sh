@@ -18,6 +18,8 @@ render() {
 echo "# Generated from deploy/chart by \`make generate\`. Do not edit."
 case ${1:-} in
   operator)
+    echo "# Apply namespace-and-crds.yaml first. No image of the operator is published, so build one, and"
+    echo "# replace its name in this file. docs/install/helm.md has the commands."
     echo "# Do not let targetNamespace, namespace or namePrefix of Flux or Kustomize change this file. Its admission"
     echo "# policies contain the names as text, and would protect nothing. For another namespace, use the chart."
     render --no-hooks

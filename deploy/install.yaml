@@ -1,4 +1,6 @@
 # Generated from deploy/chart by `make generate`. Do not edit.
+# Apply namespace-and-crds.yaml first. No image of the operator is published, so build one, and
+# replace its name in this file. docs/install/helm.md has the commands.
 # Do not let targetNamespace, namespace or namePrefix of Flux or Kustomize change this file. Its admission
 # policies contain the names as text, and would protect nothing. For another namespace, use the chart.
 ---

@@ -6,6 +6,9 @@
 #   wait    something has not happened yet
 #   fault   Kubernetes reports an error, which fails the wait if it lasts
 #   note    something is missing, but the installation is not the cause
+#
+# If a third of the nodes is down, Kubernetes replaces no further pod of a DaemonSet. The new images
+# then stay untested until those nodes return.
 
 # shellcheck disable=SC2154 # deploy.sh sets namespace and recommended.
 

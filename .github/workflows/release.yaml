@@ -1,4 +1,13 @@
 # A tag such as v0.2.0 makes a release: images, the chart, binaries, manifests. docs/develop/releases.md describes the steps.
+#
+# The chart goes to oci://ghcr.io/OWNER/charts/sriov-operator, and names the published image. The
+# image, the chart and SHA256SUMS are signed without a key. To check them, give `cosign verify`, or
+# `cosign verify-blob SHA256SUMS --bundle SHA256SUMS.sigstore.json`, these flags:
+#
+#   --certificate-oidc-issuer https://token.actions.githubusercontent.com
+#   --certificate-identity REPOSITORY_URL/.github/workflows/release.yaml@refs/tags/vVERSION
+#
+# `gh attestation verify FILE --repo OWNER/sriov-operator` checks the origin of a file.
 name: Release
 
 on:

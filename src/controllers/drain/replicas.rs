@@ -1,4 +1,12 @@
 //! Reads the facts that decide about the operator's own pods on a draining node.
+//!
+//! The last replica stays during a reboot if no other node can run it, or if its successor is
+//! unschedulable or not ready in time. Without a successor, the operator deletes the other replicas
+//! of that node despite their PodDisruptionBudget. If the replicas tolerate the cordon and no other
+//! node can run them, all of them stay.
+//!
+//! If two draining nodes would each keep a replica, they reboot in turn. The second node does not
+//! wait for one that is `Degraded` or whose drain is blocked, or beyond its own time limit.
 
 use std::collections::BTreeMap;
 

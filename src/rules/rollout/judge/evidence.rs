@@ -20,7 +20,8 @@ pub(super) struct FailureEvidence {
     has_failed: bool,
     /// The number of attempts since the last step.
     attempts: u32,
-    /// The number of reboots that have changed nothing.
+    /// The number of reboots that have changed nothing. This includes a reboot by somebody else
+    /// while the node is drained for a reboot, or while it changes with `disableDrain`.
     reboots: u32,
     /// The next boot can end a reboot for an earlier spec or config, or an outage that the config
     /// daemon has not caused.
