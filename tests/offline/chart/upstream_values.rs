@@ -305,7 +305,7 @@ fn the_notes_name_the_keys_that_had_no_effect() -> Result<()> {
         "operator.admissionControllers.certificates.certManager.issuer",
         "operator.replicaCount",
         "serviceAccount",
-        "sriovOperatorConfig.enableInjector",
+        "sriovOperatorConfig.useCDI",
     ];
     let unused = [
         ("images.webhook", json!("mirror.example.com/webhook:v1.6.0")),
