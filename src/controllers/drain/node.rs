@@ -76,7 +76,12 @@ impl DrainController {
                 self.stop(name);
                 // A new Node has no request. Its config daemon would wait without end for the one
                 // in the node state of the old Node.
-                let desired = desired || wanted && state.drain_request(None).is_some();
+                let has_old_request = wanted && state.drain_request(None).is_some();
+                if has_old_request {
+                    // A late watch of the Nodes makes a new request look like an old one.
+                    self.writer.confirm_node(name, &node).await?;
+                }
+                let desired = desired || has_old_request;
                 if current || desired {
                     let written = self.writer.initialize_state(name, state, current, desired);
                     written.await?;

@@ -82,6 +82,16 @@ impl DrainWriter {
         }
     }
 
+    /// Fails with a conflict if the Node has a newer version. It sends an empty patch, because the
+    /// operator lacks the permission `get` for Nodes.
+    pub(crate) async fn confirm_node(
+        &self,
+        name: &str,
+        node: &Cached<NodeSummary>,
+    ) -> Result<(), Error> {
+        self.nodes.patch(name, node, json!({})).await
+    }
+
     /// Sets the annotation of the Node to Idle.
     pub(crate) async fn initialize_node(
         &self,

@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::*;
+use crate::support::gateway::Trouble;
 use crate::support::kinds::POOL;
 use crate::support::user::User;
 use crate::support::world;
@@ -282,4 +283,57 @@ async fn a_node_gets_no_annotation_while_the_owner_of_its_state_is_deleted() -> 
         )
         .await?;
     eventually(PATIENCE, "the annotation", async || has("one", IDLE).await).await
+}
+
+/// A request that only the node state has can be that of an earlier Node with the same name.
+#[tokio::test]
+async fn the_first_request_of_a_node_outlasts_a_late_watch_of_the_nodes() -> Result<()> {
+    let mut scene = Scene::empty().await?;
+    let admin = &scene.admin().clone();
+    // Without a node state, the operator does not annotate the Node.
+    join(admin, "a", &json!({})).await?;
+    let mut state = admin.must_get(NODE_STATE, "a").await?;
+    admin.delete(NODE_STATE, "a").await?;
+    let gateway = scene.cluster.gateway(21).await?;
+    scene.operator.reach(&gateway.url())?;
+    scene.operator.argument("--leader-elect=false");
+    scene.operator.start()?;
+    // A new leader lists the Nodes again before its first drain, which would show the request.
+    join(admin, "other", &json!({})).await?;
+    set_drain_request(admin, "other", DRAIN).await?;
+    wait_for_drain_state(admin, "other", COMPLETE, true).await?;
+    finish_drain(admin, &["other"]).await?;
+
+    gateway.make(Trouble::StaleWatch(&["nodes"]));
+    let request = json!({ "metadata": { "annotations": { STATE: DRAIN } } });
+    admin.merge(NODE, "a", &request).await?;
+    let annotations = json!({ CURRENT: IDLE, DESIRED: DRAIN });
+    state["metadata"] = json!({ "name": "a", "namespace": NAMESPACE, "annotations": annotations });
+    admin.create(&state).await?;
+    throughout(A_WHILE, "the request to stay", async || {
+        let state = admin.must_get(NODE_STATE, "a").await?;
+        ensure!(annotation(&state, DESIRED) == DRAIN, "the request is reset");
+        Ok(())
+    })
+    .await?;
+    gateway.make(Trouble::None);
+    wait_for_drain_state(admin, "a", COMPLETE, true).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_new_node_does_not_inherit_the_request_in_its_node_state() -> Result<()> {
+    let mut scene = Scene::empty().await?;
+    let admin = &scene.admin().clone();
+    join(admin, "a", &json!({})).await?;
+    let request = json!({ "metadata": { "annotations": { DESIRED: DRAIN } } });
+    admin.merge(NODE_STATE, "a", &request).await?;
+    scene.operator.start()?;
+    eventually(PATIENCE, "the reset", async || {
+        ensure!(annotation(&admin.must_get(NODE, "a").await?, STATE) == IDLE);
+        ensure!(annotation(&admin.must_get(NODE_STATE, "a").await?, DESIRED) == IDLE);
+        is(admin, "a", IDLE, false).await
+    })
+    .await?;
+    scene.was_allowed_everything()
 }
