@@ -120,6 +120,7 @@ install() {
   kubectl label namespace "$namespace" --overwrite pod-security.kubernetes.io/enforce=privileged
   kubectl apply --server-side --force-conflicts -f deploy/chart/crds
   kubectl wait --for=condition=Established --timeout=1m -f deploy/chart/crds >/dev/null
+  remember_failed_nodes
   helm upgrade --install "$release" deploy/chart "${values[@]}" --set-string "images.operator=$image"
   wait_until_ready
   say "the operator is ready, with the image $image"

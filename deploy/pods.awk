@@ -9,6 +9,8 @@ $1 == "nodes" {
   requests_drain[$2] = $4 ~ /_Required$/
 }
 
+$1 == "sriovnetworknodestates" { had_failed[$2] = $3 == "True" }
+
 $1 == "replicasets" && kind == $1 && $3 == "sriov-operator" && $4 + 0 > revision {
   newest_set = $2; revision = $4 + 0; refusal = $5
 }
@@ -53,6 +55,8 @@ function check_node_program() {
     running[owner]++
   } else if (waits_for_daemon && error == "" && requests_drain[node]) {
     excuse("is in a change that needs a drain")
+  } else if (waits_for_daemon && error == "" && had_failed[node]) {
+    excuse("was Degraded before the upgrade")
   } else {
     report_pod()
   }

@@ -21,6 +21,13 @@ get() { kubectl -n "$namespace" get "$@"; }
 # rows KIND FIELDS [FLAG]: prints the kind and the fields of each object, separated by |.
 rows() { get "$1" --output "jsonpath={range .items[*]}$1|$2{\"\\n\"}{end}" "${@:3}"; }
 
+ready_message() { get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}'; }
+
+# Sets `earlier_states`. A node that has failed before the upgrade is no fault of the new images.
+remember_failed_nodes() {
+  earlier_states=$(rows sriovnetworknodestates '{.metadata.name}|{.status.conditions[?(@.type=="Degraded")].status}') || true
+}
+
 # poll LIMIT CHECK [STABLE]: repeats a check until it has had only notes for STABLE seconds. After
 # LIMIT seconds or a lasting fault, sets `obstacle` and fails.
 poll() {
@@ -62,6 +69,7 @@ check_pods() {
   # An evicted pod keeps its error, although its owner has replaced it.
   local unfinished=--field-selector=status.phase!=Failed,status.phase!=Succeeded
   {
+    echo "$earlier_states"
     rows nodes "{.metadata.name}|$ready|{$own/state}" && rows "$1" "$2" &&
       rows controllerrevisions "$owner|{.revision}|$hash" && rows pods "$pods" "$unfinished"
   } | awk -v kind="$1" -f deploy/pods.awk
@@ -82,8 +90,11 @@ check_replicas() {
 # The condition Ready can still be that of the previous leader, so only the images show that the new
 # one has written the DaemonSets.
 check_templates() {
-  local pod=.spec.template.spec name variables='' wanted deployed
-  for name in SRIOV_NETWORK_CONFIG_DAEMON SRIOV_DEVICE_PLUGIN {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI; do
+  local pod=.spec.template.spec name names=(SRIOV_DEVICE_PLUGIN) variables='' wanted deployed
+  # During this wait, the config daemons keep their images. The next step waits for its end.
+  [[ $(ready_message) == *"waiting for a new device plugin"* ]] ||
+    names+=(SRIOV_NETWORK_CONFIG_DAEMON {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI)
+  for name in "${names[@]}"; do
     variables+="{$pod.containers[0].env[?(@.name==\"${name}_IMAGE\")].value} "
   done
   wanted=$(get "$deployment" --output "jsonpath=$variables") || return
@@ -100,7 +111,7 @@ check_node_programs() {
   pods=$(check_pods daemonsets "$sets") || return
   # The condition comes first, because the operator also reads the causes that only an Event has.
   if ! kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null; then
-    reason=$(get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}') || return
+    reason=$(ready_message) || return
     if [[ $reason == *" has no pods"* ]]; then
       echo "fault $reason"
     elif [[ $pods == *" is down, "* ]] && ! grep -qv " pods are not ready: " <<<"${reason//;/$'\n'}"; then

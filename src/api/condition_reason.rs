@@ -5,6 +5,9 @@
 pub(crate) const CONFIG_READY: &str = "OperatorConfigReady";
 pub(crate) const CONFIG_SYNC_FAILED: &str = "OperatorConfigSyncFailed";
 pub(crate) const WAITING_FOR_CA_BUNDLE: &str = "WaitingForCABundle";
+pub(crate) const WAITING_FOR_DEVICE_PLUGIN: &str = "WaitingForDevicePlugin";
+/// The reasons of `Ready` for waits that end by themselves.
+pub(crate) const PLANNED_WAITS: [&str; 2] = [WAITING_FOR_CA_BUNDLE, WAITING_FOR_DEVICE_PLUGIN];
 pub(crate) const UNSUPPORTED_CONFIGURATION: &str = "UnsupportedConfiguration";
 pub(crate) const AS_EXPECTED: &str = "AsExpected";
 pub(crate) const WARNINGS: &str = "Warnings";

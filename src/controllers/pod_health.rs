@@ -8,16 +8,20 @@ use kube::ResourceExt;
 use serde::Deserialize;
 
 use crate::{
-    api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message},
+    api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message, labels::DRA_DRIVER_LABEL},
     base::{json_scan::decode_limited, time::after},
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
         pod::{
-            container_statuses, describe_cause, is_crashing, is_creating, is_error, waiting_cause,
+            container_statuses, describe_cause, is_crashing, is_creating, is_error, ready_since,
+            waiting_cause,
         },
     },
-    rules::render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
+    rules::{
+        render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
+        rollout::daemon_update::PluginPod,
+    },
 };
 
 /// The time for which a pod may be not ready before this changes the condition `Ready` from True to
@@ -58,6 +62,8 @@ pub(super) struct ComponentPod {
     pub(super) waits_for_daemon: bool,
     /// True if the operator has ended this wait before the config daemon had finished.
     pub(super) has_started_early: bool,
+    /// `None` for a deleted pod, and for other programs than the device plugin.
+    pub(super) plugin: Option<Box<PluginPod>>,
 }
 
 impl From<Pod> for ComponentPod {
@@ -65,8 +71,11 @@ impl From<Pod> for ComponentPod {
         let app = pod.labels().get("app").map(String::as_str);
         let is_plugin = app == Some(DEVICE_PLUGIN);
         let is_deleted = pod.metadata.deletion_timestamp.is_some();
+        // The DRA driver has the label `app` of the device plugin.
+        let is_driver = pod.labels().contains_key(DRA_DRIVER_LABEL);
         Self {
             health: PodHealth::new(&pod),
+            plugin: (is_plugin && !is_driver && !is_deleted).then(|| plugin_pod(&pod).into()),
             is_daemon: app == Some(CONFIG_DAEMON),
             is_deleted,
             waits_for_daemon: is_plugin && pod.annotations().contains_key(WAIT_FOR_CONFIG),
@@ -80,6 +89,33 @@ impl From<Pod> for ComponentPod {
                 None
             },
         }
+    }
+}
+
+fn plugin_pod(pod: &Pod) -> PluginPod {
+    let label = |key: &str| pod.labels().get(key).map(|value| value.as_str().into());
+    let error = pod.status.as_ref().and_then(|status| {
+        match waiting_cause(status).and_then(|(reason, _)| reason.as_deref()) {
+            Some(reason) if !is_creating(reason) => Some(steady_reason(reason)),
+            _ if container_statuses(status).any(has_failed) => Some("CrashLoopBackOff"),
+            // The kubelet has rejected the pod.
+            _ if status.phase.as_deref() == Some("Failed") => status.reason.as_deref(),
+            _ => None,
+        }
+    });
+    PluginPod {
+        generation: label("pod-template-generation"),
+        hash: label("controller-revision-hash"),
+        ready_since: ready_since(pod),
+        error: error.map(|reason| describe_cause(reason, "").into()),
+    }
+}
+
+/// Returns one reason for an image that the kubelet cannot pull, because it alternates between two.
+fn steady_reason(reason: &str) -> &str {
+    match reason {
+        "ErrImagePull" => "ImagePullBackOff",
+        reason => reason,
     }
 }
 
@@ -132,9 +168,7 @@ impl PodHealth {
         let reason = match reason.as_deref().unwrap_or_default() {
             "" if !is_ready => return None,
             _ if is_crashing => "CrashLoopBackOff",
-            // The kubelet alternates between two reasons for an image that it cannot pull.
-            "ErrImagePull" => "ImagePullBackOff",
-            reason => reason,
+            reason => steady_reason(reason),
         };
         let created = pod.metadata.creation_timestamp.as_ref();
         let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
@@ -280,6 +314,28 @@ mod tests {
     fn at(seconds: i64) -> Timestamp {
         let created: Timestamp = CREATED.parse().unwrap();
         created + jiff::SignedDuration::from_secs(seconds)
+    }
+
+    #[test]
+    fn only_a_real_error_fails_a_device_plugin_and_the_dra_driver_is_none() {
+        let waiting = |reason: &str| json!({"state": {"waiting": {"reason": reason}}});
+        let restarted =
+            json!({"state": {"running": {}}, "lastState": {"terminated": {"exitCode": 1}}});
+        for (container, error) in [
+            (waiting("ContainerCreating"), None),
+            (waiting("PodInitializing"), None),
+            (waiting("ErrImagePull"), Some("ImagePullBackOff")),
+            (restarted, Some("CrashLoopBackOff")),
+        ] {
+            let mut pod = json!({
+                "metadata": {"labels": {"app": DEVICE_PLUGIN}},
+                "status": {"containerStatuses": [container]},
+            });
+            let plugin = |pod: &Value| ComponentPod::deserialize(pod).unwrap().plugin;
+            assert_eq!(plugin(&pod).unwrap().error.as_deref(), error);
+            pod["metadata"]["labels"][DRA_DRIVER_LABEL] = "true".into();
+            assert_eq!(plugin(&pod), None);
+        }
     }
 
     fn health(status: &Value) -> Option<PodHealth> {

@@ -8,6 +8,7 @@ pub(crate) mod claims;
 pub mod client;
 pub mod collection;
 pub(crate) mod connect;
+pub(crate) mod daemon_set;
 pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]

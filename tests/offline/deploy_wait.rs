@@ -8,7 +8,7 @@ use crate::support::cli::Outcome;
 
 const DAEMON: &str = "sriov-network-config-daemon";
 const NODES: &str = "nodes|a|True|Idle\nnodes|b|True|Idle\nnodes|down|Unknown|\n\
-    nodes|held|True|Drain_Required";
+    nodes|held|True|Drain_Required\nnodes|failed|True|Idle\nsriovnetworknodestates|failed|True";
 /// The last fields of a pod.
 const READY: &str = "|True|| |";
 const STARTING: &str = "|False||PodInitializing PodInitializing|";
@@ -70,6 +70,11 @@ fn a_node_that_cannot_start_its_programs_now_gets_a_note() -> Result<()> {
             2,
             &[("a", 2, READY), ("held", 2, GATED)],
             "note: node held is in a change",
+        ),
+        (
+            2,
+            &[("a", 2, READY), ("failed", 2, GATED)],
+            "note: node failed was Degraded",
         ),
         (
             2,

@@ -133,12 +133,22 @@ impl Cluster {
 
     /// Does the same for a cluster that is in use.
     pub(crate) fn start_controller_manager(&mut self) -> Result<()> {
+        self.start_controllers(
+            "garbage-collector-controller,namespace-controller,serviceaccount-controller",
+        )
+    }
+
+    /// Starts the controller manager with these controllers, which commas separate.
+    pub(crate) fn start_controllers(&mut self, names: &str) -> Result<()> {
         let arguments = vec![
             format!("--kubeconfig={}", self.admin_kubeconfig().display()),
-            "--controllers=garbage-collector-controller,namespace-controller,serviceaccount-controller".to_owned(),
+            format!("--controllers={names}"),
             "--leader-elect=false".to_owned(),
             "--secure-port=0".to_owned(),
-            format!("--service-account-private-key-file={}", self.plane.pki.file("service-accounts.key")),
+            format!(
+                "--service-account-private-key-file={}",
+                self.plane.pki.file("service-accounts.key")
+            ),
             format!("--root-ca-file={}", self.plane.pki.file("ca.crt")),
             // The garbage collector finds new custom resources in its next discovery.
             "--kube-api-qps=200".to_owned(),

@@ -1,8 +1,9 @@
 //! Deploys one component: renders its objects, applies them in order, and deletes those that it no
 //! longer has.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
@@ -10,10 +11,15 @@ use super::{
     certificates::IssuedCertificates,
     events::ConfigEvents,
     report::KeyReport,
+    update_order::UpdateOrder,
     webhooks::{WebhookPlan, WebhookPlanner},
 };
 use crate::{
-    api::{SriovOperatorConfig, event_reason::Reason},
+    api::{
+        SriovOperatorConfig,
+        condition_reason::{WAITING_FOR_CA_BUNDLE, WAITING_FOR_DEVICE_PLUGIN},
+        event_reason::Reason,
+    },
     caches::node_selector,
     certs::published::WebhookConfiguration,
     controllers::ControllerContext,
@@ -25,14 +31,19 @@ use crate::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
             RenderedComponent, inventory, plugin_volume::extend_plugin_volume,
         },
+        rollout::daemon_update::DaemonWait,
     },
 };
 
-/// Deploys components. A component does not wait for another one.
+/// The interval at which waiting config daemons are compared with the cached device plugins.
+const PLUGIN_CHECK: Duration = Duration::from_secs(2);
+
+/// Deploys components.
 pub(crate) struct ComponentDeployer {
     pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) applier: Arc<Applier>,
+    pub(crate) order: UpdateOrder,
     pub(crate) webhooks: WebhookPlanner,
     pub(crate) events: Arc<ConfigEvents>,
 }
@@ -58,6 +69,12 @@ impl ComponentDeployer {
             Ok(DesiredComponent::Off) => {
                 let has_changed = self.delete_unrendered(component, &[], &mut report).await;
                 Some((false, has_changed))
+            }
+            Ok(DesiredComponent::On(rendered))
+                if component == Component::ConfigDaemon
+                    && self.wait_for_plugin(config, &rendered, &mut report) =>
+            {
+                None
             }
             Ok(DesiredComponent::On(rendered)) => {
                 let has_changed = self
@@ -96,6 +113,36 @@ impl ComponentDeployer {
             .with([component.name(), result]);
         time.observe(started.elapsed().as_secs_f64());
         Some(report)
+    }
+
+    /// Returns true and reports the wait if the config daemons must keep their pods for now.
+    fn wait_for_plugin(
+        &self,
+        config: &SriovOperatorConfig,
+        daemon: &RenderedComponent,
+        report: &mut KeyReport,
+    ) -> bool {
+        let render_plugin =
+            || match self.render(config, Component::DevicePlugin, &WebhookPlan::default()) {
+                Ok(DesiredComponent::On(plugin)) => daemon_set(&plugin).cloned(),
+                _ => None,
+            };
+        let wait = daemon_set(daemon)
+            .and_then(|daemon| self.order.daemon_wait(&self.applier, daemon, render_plugin));
+        let Some(wait) = wait else {
+            return false;
+        };
+        if matches!(wait, DaemonWait::Failing(_)) {
+            report.wait_for(Component::ConfigDaemon, wait.describe());
+        } else {
+            report.wait_as_planned(
+                WAITING_FOR_DEVICE_PLUGIN,
+                Component::ConfigDaemon,
+                wait.describe(),
+            );
+        }
+        report.requeue_within(PLUGIN_CHECK);
+        true
     }
 
     fn render(
@@ -176,7 +223,9 @@ impl ComponentDeployer {
             report.add_warning(warning.to_string());
         }
         match &webhook.waiting_for {
-            Some(missing) if webhook.is_settling => report.wait_for_bundle(component, missing),
+            Some(missing) if webhook.is_settling => {
+                report.wait_as_planned(WAITING_FOR_CA_BUNDLE, component, missing)
+            }
             Some(missing) => report.wait_for(component, missing),
             None => {}
         }
@@ -285,4 +334,11 @@ impl ComponentDeployer {
         }
         !removal.removed.is_empty()
     }
+}
+
+fn daemon_set(component: &RenderedComponent) -> Option<&Value> {
+    component
+        .objects
+        .iter()
+        .find(|object| object["kind"] == "DaemonSet")
 }

@@ -9,7 +9,8 @@
 //! Status         writes the conditions from the last report of each key
 //! ```
 //!
-//! Each key is reconciled on its own, so that a slow or failing component delays no other one. A
+//! Each key is reconciled on its own, so that a slow or failing component delays no other one. The
+//! exception is `update_order`, which lets the config daemons wait for a new device plugin. A
 //! reconcile without a change sends no request, because the caches show the live objects.
 //!
 //! When the config is deleted, each key deletes what it created: first the components, then the
@@ -28,6 +29,7 @@ mod progress;
 mod remove;
 mod report;
 mod status;
+mod update_order;
 mod warnings;
 mod webhooks;
 
@@ -49,6 +51,7 @@ use self::{
     pods::ComponentPods,
     progress::ConfigProgress,
     status::ConfigStatusWriter,
+    update_order::UpdateOrder,
     warnings::ClusterWarnings,
     webhooks::{WebhookPlanner, WebhookTester},
 };
@@ -172,6 +175,7 @@ impl Controller for ConfigController {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),
                 applier: Arc::clone(&applier),
+                order: UpdateOrder::new(caches),
                 webhooks: WebhookPlanner::new(context, inputs, Arc::clone(&webhook_tester)),
                 events: Arc::clone(&events),
             },

@@ -14,9 +14,8 @@ pub(crate) enum ConfigReadiness {
     Ready,
     /// The platform does not support the config.
     Unsupported(String),
-    /// Nothing has failed. A webhook changes its backend as soon as every API server knows the new
-    /// CA bundle.
-    Settling(String),
+    /// Nothing has failed, and a planned wait ends by itself. Has the reason and the message.
+    Settling(&'static str, String),
     /// Something failed, and the operator tries it again.
     Failed(String),
 }
@@ -25,8 +24,10 @@ pub(crate) enum ConfigReadiness {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct KeyReport {
     errors: Vec<String>,
-    /// Those of the errors that are planned waits for a CA bundle.
+    /// Those of the errors that are planned waits.
     settling: Vec<String>,
+    /// The reason of the first planned wait.
+    settling_reason: Option<&'static str>,
     /// True if one of the errors is no wait.
     has_failure: bool,
     unsupported: Option<String>,
@@ -55,8 +56,14 @@ impl KeyReport {
         push(&mut self.errors, text);
     }
 
-    /// Adds the planned wait until every API server knows a CA bundle.
-    pub(crate) fn wait_for_bundle(&mut self, subject: impl Display, missing: impl Display) {
+    /// Adds a wait that ends by itself. `reason` is for the condition `Ready`.
+    pub(crate) fn wait_as_planned(
+        &mut self,
+        reason: &'static str,
+        subject: impl Display,
+        missing: impl Display,
+    ) {
+        self.settling_reason.get_or_insert(reason);
         let text = format!("{subject}: waiting for {missing}");
         push(&mut self.settling, text.clone());
         push(&mut self.errors, text);
@@ -115,6 +122,7 @@ impl KeyReport {
                 push(into, text);
             }
         }
+        self.settling_reason = self.settling_reason.or(other.settling_reason);
         self.unsupported = self.unsupported.take().or(other.unsupported);
         if let Some(pause) = other.requeue_after {
             self.requeue_within(pause);
@@ -150,8 +158,12 @@ impl KeyReport {
             Some(reason) if errors.is_empty() => ConfigReadiness::Unsupported(reason.clone()),
             Some(reason) => ConfigReadiness::Unsupported(format!("{reason}; {errors}")),
             None if errors.is_empty() => ConfigReadiness::Ready,
-            None if self.errors == self.settling => ConfigReadiness::Settling(errors),
-            None => ConfigReadiness::Failed(errors),
+            None => match self.settling_reason {
+                Some(reason) if self.errors == self.settling => {
+                    ConfigReadiness::Settling(reason, errors)
+                }
+                _ => ConfigReadiness::Failed(errors),
+            },
         }
     }
 
@@ -251,11 +263,11 @@ mod tests {
     fn a_planned_wait_is_no_failure_and_hides_none() {
         let mut report = KeyReport::default();
         let mut other = KeyReport::default();
-        other.wait_for_bundle("a", "x");
+        other.wait_as_planned("Reason", "a", "x");
         report.merge(other);
         assert_eq!(
             report.readiness(),
-            ConfigReadiness::Settling("a: waiting for x".into())
+            ConfigReadiness::Settling("Reason", "a: waiting for x".into())
         );
         report.wait_for("b", "y");
         assert_eq!(

@@ -123,7 +123,7 @@ impl ConfigStatusWriter {
         }
         match &readiness {
             ConfigReadiness::Ready => info!("the SriovOperatorConfig is ready"),
-            ConfigReadiness::Settling(message) => {
+            ConfigReadiness::Settling(_, message) => {
                 info!(%message, "the SriovOperatorConfig is not ready yet");
             }
             ConfigReadiness::Unsupported(message) | ConfigReadiness::Failed(message) => {
@@ -144,11 +144,13 @@ impl ConfigStatusWriter {
     }
 }
 
-/// Returns whether the condition `Ready` is True for this generation of the config.
+/// Returns whether the condition `Ready` is True for this generation of the config. The wait for
+/// a new device plugin counts too, or each pod that starts during an upgrade would be a failure.
 fn is_ready(config: &SriovOperatorConfig) -> bool {
     stored_conditions(config).iter().any(|condition| {
         condition.type_ == READY
-            && condition.status == "True"
+            && (condition.status == "True"
+                || condition.reason == condition_reason::WAITING_FOR_DEVICE_PLUGIN)
             && condition.observed_generation == config.metadata.generation
     })
 }
@@ -171,11 +173,7 @@ fn conditions(
             condition_reason::CONFIG_READY,
             "All enabled components are deployed.",
         ),
-        ConfigReadiness::Settling(message) => (
-            "False",
-            condition_reason::WAITING_FOR_CA_BUNDLE,
-            message.as_str(),
-        ),
+        ConfigReadiness::Settling(reason, message) => ("False", *reason, message.as_str()),
         ConfigReadiness::Unsupported(message) => (
             "False",
             condition_reason::UNSUPPORTED_CONFIGURATION,

@@ -143,6 +143,11 @@ impl Applier {
         self.known.follow_kinds().await;
     }
 
+    /// Returns true if this applier has applied the rendering, and nobody has changed it since.
+    pub(crate) fn has_applied(&self, rendering: &Value) -> bool {
+        ObjectRef::of(rendering).is_ok_and(|object| self.known.is_current(&object, rendering))
+    }
+
     /// Applies a rendered object, unless it is as rendered.
     ///
     /// # Errors

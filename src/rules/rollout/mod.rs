@@ -5,9 +5,11 @@
 //! [`stored`]. `selection` sums up the verdicts for a policy or a pool. `tracker` remembers what
 //! waits. `plugin_map` and `state_object` are the writes that carry a change to a node. `change`
 //! names the next change of a node. `moves` takes a node to the DRA driver and back.
-//! `drain_request` decides if a requested drain begins, waits or is canceled.
+//! `drain_request` decides if a requested drain begins, waits or is canceled. `daemon_update`
+//! decides when the config daemons may be replaced.
 
 pub(crate) mod change;
+pub(crate) mod daemon_update;
 pub(crate) mod drain_request;
 pub(crate) mod firmware_risks;
 pub mod hold;

@@ -5,5 +5,6 @@ pub(crate) mod components;
 mod contests;
 mod dedicated;
 pub(crate) mod drift;
+mod images;
 mod node_programs;
 mod platforms;

@@ -1,9 +1,6 @@
 //! The status of the operator and of the components that it deploys.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::{
     api::{
@@ -17,15 +14,15 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
-    base::{
-        text::{one_line, shorten_middle},
-        time::span,
-    },
+    base::text::{one_line, shorten_middle},
     caches::{has_no_node, node_selector},
     cli::snapshot::{operator_settings::is_operator, readable::Readable},
-    k8s::pod::{
-        MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
-        why_not_running,
+    k8s::{
+        daemon_set::{count_outdated, has_recent_step},
+        pod::{
+            MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
+            why_not_running,
+        },
     },
     rules::render::Component,
 };
@@ -159,9 +156,6 @@ impl FailingPod {
     }
 }
 
-/// The time in which a DaemonSet usually replaces a pod, with the pull of its image.
-const UPDATE_STEP: Duration = Duration::from_secs(300);
-
 /// Returns whether the config enables a component, or `None` if the config cannot be read.
 pub(crate) fn is_enabled(gathered: &StatusObjects, component: Component) -> Option<bool> {
     let config = gathered.config.read()?.as_ref();
@@ -223,19 +217,9 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
 
 fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
     let status = live.status.clone().unwrap_or_default();
-    let updated = status.updated_number_scheduled.unwrap_or_default();
-    let outdated = (status.current_number_scheduled - updated).max(0);
     let selector = live.spec.as_ref().map(|spec| &spec.selector);
     let failing_pod = FailingPod::find(&gathered.pods, selector);
-    // While old pods are left, each change of the status is a step of the update.
-    let steps = live
-        .metadata
-        .managed_fields
-        .iter()
-        .flatten()
-        .filter(|write| write.subresource.is_none() || outdated > 0);
-    let last_step = steps.filter_map(|write| Some(write.time.as_ref()?.0)).max();
-    let is_updating = last_step.is_some_and(|at| span(at, gathered.now) < UPDATE_STEP)
+    let is_updating = has_recent_step(live, gathered.now)
         && !failing_pod.as_ref().is_some_and(FailingPod::has_error);
     let labels: Vec<String> = node_selector(live)
         .into_iter()
@@ -246,7 +230,7 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
         name: format!("DaemonSet {}", live.name_any()),
         desired: status.desired_number_scheduled,
         ready: status.number_ready,
-        outdated,
+        outdated: count_outdated(live),
         is_updating,
         selects_no_node: has_no_node(live).then(|| labels.join(",")),
         failing_pod,

@@ -6,7 +6,7 @@ use crate::{
         Condition,
         condition::{DRA_DUTY, DRAIN_DUTY, POLICY_DUTY, READY},
         condition_message::LastingError,
-        condition_reason::{UNSUPPORTED_CONFIGURATION, WAITING_FOR_CA_BUNDLE},
+        condition_reason::{PLANNED_WAITS, UNSUPPORTED_CONFIGURATION},
     },
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
@@ -45,7 +45,7 @@ fn explain_absence(state: &str) -> Explanation {
 
 fn is_problem(condition: &Condition) -> bool {
     if condition.type_ == READY {
-        condition.status == "False" && condition.reason != WAITING_FOR_CA_BUNDLE
+        condition.status == "False" && !PLANNED_WAITS.contains(&&*condition.reason)
     } else {
         condition.type_ == ConditionKind::Degraded.name() && condition.status == "True"
     }

@@ -5,7 +5,7 @@ use crate::{
     api::{
         condition::{DRAINING, NODES_STALLED},
         condition_message::split_unready_pods,
-        condition_reason::{DRAIN_BLOCKED, WAITING_FOR_CA_BUNDLE},
+        condition_reason::{DRAIN_BLOCKED, PLANNED_WAITS},
     },
     cli::snapshot::readable::{Readable, UnreadableCause},
 };
@@ -68,7 +68,7 @@ impl Problems<'_> {
         }
         let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
         let is_explained = message.is_empty() && !ready.message.is_empty();
-        if ready.status != "True" && ready.reason != WAITING_FOR_CA_BUNDLE && !is_explained {
+        if ready.status != "True" && !PLANNED_WAITS.contains(&&*ready.reason) && !is_explained {
             self.add(
                 format!("the condition Ready is {}: {message}", ready.status),
                 format!("{GENERAL_REMEDY}: {kubectl} events --for sriovoperatorconfig/default"),

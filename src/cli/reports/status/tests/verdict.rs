@@ -47,6 +47,7 @@ fn the_reason_decides_if_a_config_that_is_not_ready_is_in_progress() {
     world.policies = Readable::Read(Vec::new());
     for (reason, verdict) in [
         ("WaitingForCABundle", "Progressing"),
+        ("WaitingForDevicePlugin", "Progressing"),
         ("OperatorConfigSyncFailed", "Unhealthy"),
     ] {
         let mut ready = condition("Ready", "False", "waiting for every API server");

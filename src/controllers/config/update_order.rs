@@ -1,0 +1,129 @@
+//! Collects the facts for [`crate::rules::rollout::daemon_update`] from the caches.
+
+use k8s_openapi::api::apps::v1::DaemonSet;
+use kube::{ResourceExt as _, api::DynamicObject};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use crate::{
+    base::{fingerprint::fingerprint, time},
+    caches::{Cache, Caches},
+    controllers::pod_health::{ComponentPod, component_pods},
+    k8s::{
+        apply::{AdoptedFields, Applier, LiveObject, Preview, is_created},
+        daemon_set::{count_outdated, has_unread_spec},
+    },
+    rules::{
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        rollout::daemon_update::{DaemonWait, PluginPod, PluginUpdate},
+    },
+};
+
+/// The API server counts the templates of a DaemonSet in this annotation. The other source, the
+/// ControllerRevisions, would need a permission.
+const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
+
+/// Lets the device plugin try its new template before the config daemons get theirs.
+pub(crate) struct UpdateOrder {
+    namespace: String,
+    daemon_sets: Cache<LiveObject>,
+    pods: Cache<ComponentPod>,
+    /// The fingerprint of an update of the device plugin, and the time since which the config
+    /// daemons have waited for it without an error. A new leader waits the whole time again.
+    untested: Mutex<Option<(u64, Instant)>>,
+}
+
+impl UpdateOrder {
+    pub(crate) fn new(caches: &Caches) -> Self {
+        Self {
+            namespace: caches.namespace().to_owned(),
+            daemon_sets: caches.daemon_sets(),
+            pods: component_pods(caches),
+            untested: Mutex::default(),
+        }
+    }
+
+    /// Returns why the operator must not apply the rendered DaemonSet of the config daemon yet.
+    /// `render_plugin` returns that of the device plugin, unless its template has an error.
+    pub(crate) fn daemon_wait(
+        &self,
+        applier: &Applier,
+        daemon: &Value,
+        render_plugin: impl FnOnce() -> Option<Value>,
+    ) -> Option<DaemonWait> {
+        if applier.has_applied(daemon) || !self.is_plain_update(daemon) {
+            return None;
+        }
+        let wanted = render_plugin();
+        let unapplied = wanted
+            .as_ref()
+            .filter(|plugin| !applier.has_applied(plugin));
+        let live = self.daemon_sets.get(&self.namespace, DEVICE_PLUGIN)?;
+        let plugin = live.as_daemon_set()?;
+        let status = plugin.status.as_ref()?;
+        let is_read = !has_unread_spec(plugin)
+            && !unapplied.is_some_and(|wanted| replaces_pods(plugin, wanted));
+        if is_read && count_outdated(plugin) == 0 {
+            return None;
+        }
+        let pods = self.plugin_pods();
+        let generation = plugin.annotations().get(TEMPLATE_GENERATION);
+        let update = PluginUpdate {
+            generation: generation.filter(|_| is_read).map(String::as_str),
+            pods: pods.as_deref(),
+            lacks_pods: status.current_number_scheduled < status.desired_number_scheduled,
+        };
+        self.decide(fingerprint((&wanted, generation)), update)
+    }
+
+    /// Returns true if the rendering replaces our own config daemons on the same nodes. After a
+    /// creation, an adoption or a new node selector, only a new config daemon can unblock the new
+    /// device plugins.
+    fn is_plain_update(&self, rendering: &Value) -> bool {
+        let live = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
+        let Some(live) = live.as_ref().and_then(|live| live.as_daemon_set()) else {
+            return false;
+        };
+        is_created(&live.metadata)
+            && !changes_nodes(live, rendering)
+            && replaces_pods(live, rendering)
+    }
+
+    fn plugin_pods(&self) -> Option<Vec<PluginPod>> {
+        self.pods.health().is_filled().then(|| {
+            let pods = self.pods.list();
+            pods.iter()
+                .filter_map(|pod| pod.plugin.as_deref().cloned())
+                .collect()
+        })
+    }
+
+    fn decide(&self, update_id: u64, update: PluginUpdate<'_>) -> Option<DaemonWait> {
+        let mut untested = self.untested.lock();
+        untested.take_if(|(known, _)| *known != update_id);
+        let (_, since) = untested.get_or_insert_with(|| (update_id, Instant::now()));
+        let wait = update.daemon_wait(since.elapsed(), time::now())?;
+        // If a user deletes a failing pod, its successor needs some time to show the error again.
+        if wait != DaemonWait::Untested {
+            *since = Instant::now();
+        }
+        Some(wait)
+    }
+}
+
+fn replaces_pods(live: &DaemonSet, rendering: &Value) -> bool {
+    changes_field(live, rendering, "/spec/template")
+}
+
+fn changes_nodes(live: &DaemonSet, rendering: &Value) -> bool {
+    changes_field(live, rendering, "/spec/template/spec/nodeSelector")
+}
+
+/// Returns true if an apply of the rendering would change the field with this JSON pointer.
+fn changes_field(live: &DaemonSet, rendering: &Value, pointer: &str) -> bool {
+    let live: Option<DynamicObject> = serde_json::from_value(json!(live)).ok();
+    let Preview { before, after } =
+        Preview::of_apply(live.as_ref(), rendering, AdoptedFields::OfUpstream);
+    before.unwrap_or_default().pointer(pointer) != after.unwrap_or_default().pointer(pointer)
+}

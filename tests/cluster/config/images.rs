@@ -1,0 +1,240 @@
+//! Upgrades of the images on three nodes, with the real controller of DaemonSets. The test plays
+//! the scheduler, the kubelets and the start of each config daemon.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use http::Method;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use crate::support::config_daemons::{ConfigDaemons, set_ready};
+use crate::support::kinds::{DAEMON_SET, POD, POLICY, text};
+use crate::support::scene::{PATIENCE, Scene};
+use crate::support::user::User;
+use crate::support::wait::{eventually, throughout};
+use crate::support::{NAMESPACE, cli, world};
+
+const DAEMON: &str = "sriov-network-config-daemon";
+const PLUGIN: &str = "sriov-device-plugin";
+/// No node can pull this image.
+const MISSING: &str = "example.com/plugin:missing";
+/// A pod with this image never starts, and has no error.
+const BLOCKED: &str = "example.com/plugin:blocked";
+const NEW_PLUGIN: &str = "example.com/plugin:2";
+const NEW_CNI: &str = "example.com/cni:2";
+const NODE_OF_POD: &str = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution\
+    /nodeSelectorTerms/0/matchFields/0/values/0";
+
+struct Site {
+    _nodes: JoinSet<()>,
+    scene: Scene,
+}
+
+impl Site {
+    async fn start() -> Result<Self> {
+        let mut scene = Scene::empty().await?;
+        scene.cluster.start_controllers("daemonset-controller")?;
+        let admin = scene.admin().clone();
+        for name in ["a", "b", "c"] {
+            let labels = json!({ "kubernetes.io/os": "linux", "sriov": "true" });
+            let metadata = json!({ "name": name, "labels": labels });
+            admin
+                .create(&json!({ "apiVersion": "v1", "kind": "Node", "metadata": metadata }))
+                .await?;
+            set_ready(&admin, name, true).await?;
+        }
+        let policy = json!({
+            "resourceName": "fast", "numVfs": 4,
+            "nodeSelector": { "sriov": "true" }, "nicSelector": { "vendor": "8086" },
+        });
+        admin
+            .create(&world::custom(POLICY, "fast", &policy))
+            .await?;
+        scene.configure(&json!({})).await?;
+        scene.operator.argument("--leader-elect=false");
+        scene.operator.start()?;
+        let mut nodes = JoinSet::new();
+        nodes.spawn(async move {
+            let mut daemons = ConfigDaemons::default();
+            loop {
+                if let Err(error) = run_pods(&admin).await.and(daemons.turn(&admin).await) {
+                    eprintln!("failed to play the nodes: {error:#}");
+                }
+                tokio::time::sleep(Duration::from_millis(300)).await;
+            }
+        });
+        let site = Self {
+            _nodes: nodes,
+            scene,
+        };
+        site.runs_everywhere(DAEMON, "").await?;
+        site.runs_everywhere(PLUGIN, "").await?;
+        Ok(site)
+    }
+
+    /// Restarts the operator with new images for both DaemonSets.
+    fn upgrade(&mut self, plugin: &str) -> Result<()> {
+        let operator = &mut self.scene.operator;
+        operator.kill();
+        operator.set("SRIOV_CNI_IMAGE", NEW_CNI);
+        operator.set("SRIOV_DEVICE_PLUGIN_IMAGE", plugin);
+        operator.start()
+    }
+
+    /// Returns the names of the running pods of a DaemonSet whose spec contains a text.
+    async fn running(&self, app: &str, part: &str) -> Result<BTreeSet<String>> {
+        let mut pods = self.scene.admin().list(POD).await?;
+        pods.retain(|pod| {
+            pod["metadata"]["labels"]["app"] == app
+                && pod["metadata"]["deletionTimestamp"].is_null()
+                && pod["status"]["phase"] == "Running"
+                && pod["spec"].to_string().contains(part)
+        });
+        Ok(pods
+            .iter()
+            .map(|pod| text(pod, "/metadata/name").to_owned())
+            .collect())
+    }
+
+    async fn runs_everywhere(&self, app: &str, part: &str) -> Result<()> {
+        eventually(PATIENCE * 2, app, async || {
+            let pods = self.running(app, part).await?;
+            ensure!(pods.len() == 3, "{pods:?}");
+            Ok(())
+        })
+        .await
+    }
+}
+
+async fn run_pods(admin: &User) -> Result<()> {
+    let pods = admin.list(POD).await?;
+    for pod in &pods {
+        let name = text(pod, "/metadata/name");
+        let path = format!("/api/v1/namespaces/{NAMESPACE}/pods/{name}");
+        if pod["metadata"]["deletionTimestamp"].is_string() {
+            let path = format!("{path}?gracePeriodSeconds=0");
+            admin
+                .call(Method::DELETE, &path, "application/json", None)
+                .await?;
+        } else if pod["spec"]["nodeName"].is_null() {
+            let binding = json!({
+                "apiVersion": "v1", "kind": "Binding",
+                "metadata": { "name": name }, "target": { "name": text(pod, NODE_OF_POD) },
+            });
+            let path = format!("{path}/binding");
+            admin
+                .call(Method::POST, &path, "application/json", Some(&binding))
+                .await?
+                .object()?;
+        } else if pod["status"]["containerStatuses"].is_null() {
+            if pod["metadata"]["labels"]["app"] == DAEMON {
+                delete_plugin(admin, &pods, text(pod, NODE_OF_POD)).await?;
+            }
+            admin.merge_status(POD, name, &first_status(pod)).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn delete_plugin(admin: &User, pods: &[Value], node: &str) -> Result<()> {
+    for pod in pods {
+        if pod["metadata"]["labels"]["app"] == PLUGIN && pod["spec"]["nodeName"] == node {
+            admin.delete(POD, text(pod, "/metadata/name")).await?;
+        }
+    }
+    Ok(())
+}
+
+fn first_status(pod: &Value) -> Value {
+    let container = &pod["spec"]["containers"][0];
+    let waiting = |reason: &str| {
+        (
+            "Pending",
+            "False",
+            json!({ "waiting": { "reason": reason } }),
+        )
+    };
+    let (phase, ready, state) = match text(container, "/image") {
+        MISSING => waiting("ErrImagePull"),
+        BLOCKED => waiting("PodInitializing"),
+        _ => ("Running", "True", json!({ "running": {} })),
+    };
+    json!({
+        "phase": phase,
+        "conditions": [{ "type": "Ready", "status": ready, "lastTransitionTime": Timestamp::now() }],
+        "containerStatuses": [{ "name": container["name"], "state": state }],
+    })
+}
+
+#[tokio::test]
+async fn a_missing_image_of_the_device_plugin_stops_at_one_node_until_it_is_corrected() -> Result<()>
+{
+    let mut site = Site::start().await?;
+    let daemons = site.running(DAEMON, "").await?;
+    site.upgrade(MISSING)?;
+    throughout(Duration::from_secs(12), "the other pods stay", async || {
+        ensure!(
+            site.running(DAEMON, "").await? == daemons,
+            "a config daemon has restarted"
+        );
+        ensure!(site.running(PLUGIN, "").await?.len() >= 2);
+        Ok(())
+    })
+    .await?;
+    let said = [
+        "waiting for a new device plugin",
+        "ImagePullBackOff",
+        "correct or revert",
+    ];
+    site.scene
+        .is_not_ready("OperatorConfigSyncFailed", &said)
+        .await?;
+    ensure!(site.running(DAEMON, "").await? == daemons);
+
+    site.upgrade(NEW_PLUGIN)?;
+    let kubeconfig = site.scene.cluster.admin_kubeconfig();
+    cli::run(&kubeconfig, &["rollout", "status", "--timeout=5m"])
+        .await?
+        .succeeded()?;
+    ensure!(site.running(DAEMON, NEW_CNI).await?.len() == 3);
+    site.runs_everywhere(PLUGIN, NEW_PLUGIN).await?;
+    site.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_new_node_selector_and_a_deleted_daemon_set_do_not_wait_for_the_device_plugin()
+-> Result<()> {
+    let mut site = Site::start().await?;
+    site.upgrade(BLOCKED)?;
+    let waits = async || {
+        site.scene
+            .is_not_ready("WaitingForDevicePlugin", &["2 minutes"])
+            .await
+    };
+    let has_template = async |part: &str| {
+        eventually(PATIENCE, part, async || {
+            let live = site.scene.admin().must_get(DAEMON_SET, DAEMON).await?;
+            ensure!(live["spec"].to_string().contains(part));
+            Ok(())
+        })
+        .await
+    };
+    waits().await?;
+    // New config daemons would replace the old device plugins, and so end each later wait.
+    site.scene.cluster.signal_controller_manager("STOP")?;
+    site.scene.admin().delete(DAEMON_SET, DAEMON).await?;
+    has_template(NEW_CNI).await?;
+
+    site.scene
+        .reconfigure(&json!({ "disablePlugins": ["mellanox"] }))
+        .await?;
+    waits().await?;
+    site.scene
+        .reconfigure(&json!({ "configDaemonNodeSelector": { "sriov": "true" } }))
+        .await?;
+    has_template("mellanox").await?;
+    site.scene.cluster.signal_controller_manager("CONT")
+}
