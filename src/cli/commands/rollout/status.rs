@@ -4,7 +4,10 @@ use std::{process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::ArgAction;
-use k8s_openapi::api::core::v1::Node;
+use k8s_openapi::api::{
+    apps::v1::DaemonSet,
+    core::v1::{Node, Pod},
+};
 use tokio::time::Instant;
 
 use crate::{
@@ -15,7 +18,7 @@ use crate::{
     base::time,
     cli::{
         output::{ReportArgs, progress::ProgressLines},
-        reports::rollout::{RolloutPhase, RolloutReport, by_name},
+        reports::rollout::{RolloutPhase, RolloutReport, by_name, daemons::ConfigDaemons},
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
@@ -27,6 +30,7 @@ use crate::{
         },
     },
     k8s::collection::Collection,
+    rules::render::CONFIG_DAEMON,
     settings::{dns_subdomain, duration},
 };
 
@@ -44,8 +48,8 @@ const NOT_ENDED: u8 = 3;
 /// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
 ///
 /// You can run the command directly after kubectl apply, because it ignores the conditions of
-/// earlier versions. It waits during a pause, for a maintenance window, for canaries and for
-/// drains. It fails if a node or a canary fails, or if a policy has no effect.
+/// earlier versions. It waits during a pause, for a maintenance window, for canaries, for drains
+/// and for new config daemons. It fails if a node or a canary fails, or if a policy has no effect.
 ///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
 /// the cluster, and 3 if the rollout has not ended in time.
@@ -181,12 +185,7 @@ impl RolloutStatusCommand {
             }
         }
         if self.policies.is_empty() && report.depends_on_nodes(&config) {
-            let mut nodes = NodesByName::new();
-            let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
-            reader
-                .scan(&Collection::of::<Node>(None), |_| true, add)
-                .await
-                .required()?;
+            let nodes = read_nodes(&reader).await?;
             let add = |_: &_, state: ListedNodeState| {
                 if let Some(node) = nodes.get(state.name()) {
                     report.add_node(node, &state, &policies, time::now());
@@ -199,12 +198,56 @@ impl RolloutStatusCommand {
                 bail!(reason);
             }
         }
+        if report.state != RolloutPhase::Waiting {
+            match add_daemons(&mut report, &reader).await {
+                // A role that was written for an earlier release lacks these permissions.
+                Err(error) if !is_temporary(&error) => {
+                    report.add_unchecked_daemons(&error.to_string())
+                }
+                added => added?,
+            }
+        }
         report.add_blocked_drains(&config);
         if report.state == RolloutPhase::Waiting && installation::is_stopped(&reader).await {
             report.add_stopped_operator();
         }
         Ok(report)
     }
+}
+
+async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
+    let mut nodes = NodesByName::new();
+    let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
+    let all = Collection::of::<Node>(None);
+    reader.scan(&all, |_| true, add).await.required()?;
+    Ok(nodes)
+}
+
+async fn add_daemons(report: &mut RolloutReport, reader: &FactReader<'_>) -> Result<(), ReadError> {
+    let daemon_set = reader.get_own::<DaemonSet>(CONFIG_DAEMON).await;
+    let Some(daemon_set) = daemon_set.required()? else {
+        return Ok(());
+    };
+    let pods = reader
+        .cluster
+        .collection::<Pod>()
+        .with_label("app", CONFIG_DAEMON);
+    let daemons = ConfigDaemons {
+        daemon_set: &daemon_set,
+        pods: &reader.list(&pods).await.required()?,
+        nodes: None,
+        states: &[],
+        now: time::now(),
+    };
+    // The nodes can only end this wait, so a settled cluster needs neither list.
+    if daemons.are_being_replaced() {
+        report.add_daemons(ConfigDaemons {
+            nodes: Some(&read_nodes(reader).await?),
+            states: &reader.list_node_states().await.required()?,
+            ..daemons
+        });
+    }
+    Ok(())
 }
 
 /// Returns the nodes that the operator has cordoned. They only add names to the lines of the steps,

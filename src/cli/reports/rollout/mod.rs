@@ -4,6 +4,7 @@
 //! generation. No condition covers a node that a policy has left, so the node states are the last
 //! step.
 
+pub(crate) mod daemons;
 mod screen;
 mod steps;
 #[cfg(test)]
@@ -82,7 +83,7 @@ struct SelectionProgress {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RolloutReport {
     pub(crate) state: RolloutPhase,
-    /// The policies and pools. The config and the nodes appear only if they have not finished.
+    /// The policies and pools. Other objects appear only if they have not finished.
     pub(crate) objects: Vec<ObjectProgress>,
     /// The number of unfinished nodes that `objects` leaves out.
     pub(crate) unlisted_nodes: usize,

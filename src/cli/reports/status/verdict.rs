@@ -1,5 +1,7 @@
 //! The overall result of the status, with one sentence that explains it.
 
+use kube::ResourceExt as _;
+
 use super::{
     gather::StatusObjects,
     report::{StatusReport, StatusVerdict},
@@ -7,10 +9,13 @@ use super::{
 use crate::{
     base::text::{MAX_LINE, one_line, shorten},
     cli::{
-        reports::rollout::{RolloutPhase, RolloutReport, by_name},
+        reports::rollout::{
+            RolloutPhase, RolloutReport, by_name,
+            daemons::{ConfigDaemons, DaemonPod},
+        },
         snapshot::readable::Readable,
     },
-    rules::rollout::hold::WaitReason,
+    rules::{render::CONFIG_DAEMON, rollout::hold::WaitReason},
 };
 
 pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {
@@ -81,5 +86,31 @@ fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
             rollout.add_node(node, state, &policies, gathered.now);
         }
     }
+    if rollout.state == RolloutPhase::Complete {
+        add_daemons(&mut rollout, gathered);
+    }
     rollout
+}
+
+fn add_daemons(rollout: &mut RolloutReport, gathered: &StatusObjects) {
+    let mut daemon_sets = gathered.daemon_sets.read().into_iter().flatten();
+    let Some(daemon_set) = daemon_sets.find(|live| live.name_any() == CONFIG_DAEMON) else {
+        return;
+    };
+    let pods = gathered.pods.read().into_iter().flatten();
+    let pods: Vec<DaemonPod> = pods
+        .filter(|pod| {
+            pod.labels()
+                .get("app")
+                .is_some_and(|app| app == CONFIG_DAEMON)
+        })
+        .map(DaemonPod::from)
+        .collect();
+    rollout.add_daemons(ConfigDaemons {
+        daemon_set,
+        pods: &pods,
+        nodes: gathered.nodes.read(),
+        states: gathered.node_states.read().map_or(&[], Vec::as_slice),
+        now: gathered.now,
+    });
 }

@@ -1,5 +1,6 @@
 //! A node state in a report about all nodes, which has no room for the reported VFs.
 
+use jiff::Timestamp;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 
@@ -47,6 +48,12 @@ impl From<SriovNetworkNodeState> for ListedNodeState {
 impl ListedNodeState {
     pub(crate) fn name(&self) -> &str {
         self.object.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the time of the last report, if the config daemon has finished.
+    pub(crate) fn result_at(&self) -> Option<Timestamp> {
+        let finished = self.summary.as_ref().filter(|state| !state.is_in_progress);
+        finished?.times.report
     }
 
     pub(crate) fn has_external_drainer(&self) -> bool {
