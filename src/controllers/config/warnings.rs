@@ -1,8 +1,8 @@
 //! Finds the problems outside of the components, for the condition `Degraded`: lasting errors of
-//! controllers and watches, settings that have no effect, and missing node states. This sends no
-//! request.
+//! controllers and watches, settings that have no effect, and nodes without a config daemon or a
+//! node state. This sends no request.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use futures::future::select_all;
 use parking_lot::Mutex;
@@ -14,14 +14,17 @@ use crate::{
         DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig,
         node_policy::DEFAULT_POLICY_NAME,
     },
-    base::text::ShortList,
+    base::{text::ShortList, time},
     caches::{Cache, node_selector},
-    controllers::ControllerContext,
+    controllers::{ControllerContext, node_table::NodeTable},
     k8s::collection::Collection,
     rules::{
         model::{
             Cluster, ClusterView,
-            daemon_nodes::{default_daemon_nodes, describe_empty_selection},
+            daemon_nodes::{
+                default_daemon_nodes, describe_empty_selection, describe_left_nodes,
+                is_wanted_by_policy,
+            },
             supported_nics::CONFIG_MAP,
         },
         node_state::placement::daemon_selector,
@@ -67,6 +70,7 @@ impl AnnotationWarnings {
 /// Finds the warnings, and notices when they change.
 pub(crate) struct ClusterWarnings {
     context: ControllerContext,
+    table: Arc<NodeTable>,
     annotations: [Cache<AnnotationWarnings>; 2],
     /// The last result of [`Self::report`], or `None` before the first one.
     reported: Mutex<Option<Vec<String>>>,
@@ -88,6 +92,7 @@ impl ClusterWarnings {
         ];
         Self {
             context: context.clone(),
+            table: context.node_table(),
             annotations,
             reported: Mutex::default(),
         }
@@ -97,6 +102,7 @@ impl ClusterWarnings {
     /// remove warnings that still hold.
     pub(crate) fn is_listed(&self) -> bool {
         self.context.caches.supported_nics().health().is_filled()
+            && self.context.caches.node_states().health().is_filled()
             && self
                 .annotations
                 .iter()
@@ -108,6 +114,12 @@ impl ClusterWarnings {
         self.context
             .caches
             .supported_nics()
+            .health()
+            .wait_filled()
+            .await;
+        self.context
+            .caches
+            .node_states()
             .health()
             .wait_filled()
             .await;
@@ -156,7 +168,10 @@ impl ClusterWarnings {
     /// Returns the warnings. Those about watches come last, because they can fill the message.
     fn find(&self, config: &SriovOperatorConfig) -> Vec<String> {
         let mut warnings = Vec::new();
-        warnings.extend(self.check_daemon_nodes(config));
+        warnings.extend(
+            self.check_daemon_nodes(config)
+                .or_else(|| self.check_left_nodes()),
+        );
         warnings.extend(self.check_nic_ids());
         warnings.extend(self.check_held_states());
         warnings.extend(self.context.failures().warnings());
@@ -184,6 +199,25 @@ impl ClusterWarnings {
             let selector = selector.unwrap_or_else(|| default_daemon_nodes(nodes, deployed));
             describe_empty_selection(nodes, &selector)
         })
+    }
+
+    /// Names the nodes that should offer VFs, but have had no config daemon for the progress
+    /// timeout. A label can be missing for some minutes, for example after a boot.
+    fn check_left_nodes(&self) -> Option<String> {
+        let timeout = self.context.settings.components.node_progress_timeout;
+        let states = self.context.caches.node_states();
+        let mut names = states
+            .find_names(|state| state.written.keep_until.is_some() && state.written.configures);
+        names.retain(|name| {
+            self.table.get(name).is_some_and(|node| {
+                let is_wanted =
+                    |cluster: &Cluster| is_wanted_by_policy(cluster, name, &node.state.nics);
+                !node.verdict.is_in_rollout()
+                    && node.verdict.has_lasted(timeout, time::now())
+                    && self.context.cluster.read(is_wanted)
+            })
+        });
+        describe_left_nodes(&names)
     }
 
     fn check_nic_ids(&self) -> Option<String> {

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::Nodes;
-use crate::api::{condition_message, labels::WORKER_LABEL};
+use super::{Cluster, ClusterView, Nodes, nic_selector::Nic};
+use crate::{
+    api::{condition_message, labels::WORKER_LABEL, node_policy::DEFAULT_POLICY_NAME},
+    base::text::ShortList,
+};
 
 /// Returns the node selector of the upstream operator: Linux nodes with the worker label.
 pub fn linux_workers() -> BTreeMap<String, String> {
@@ -51,6 +54,33 @@ pub(crate) fn describe_empty_selection(
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
     Some(condition_message::no_daemon_nodes(&labels.join(",")))
+}
+
+/// Returns true if a policy wants VFs on one of the NICs of a node.
+pub(crate) fn is_wanted_by_policy(cluster: &Cluster, node: &str, nics: &[Nic]) -> bool {
+    let Some(node) = cluster.nodes().get(node) else {
+        return false;
+    };
+    ClusterView::from(cluster)
+        .policies_except(DEFAULT_POLICY_NAME)
+        .any(|policy| {
+            policy.vf_count() > 0
+                && node.has_labels(policy.node_selector())
+                && nics.iter().any(|nic| policy.nics().is_match(nic))
+        })
+}
+
+/// Returns a warning about the nodes that a policy selects, and that the config daemon has left.
+pub(crate) fn describe_left_nodes(names: &[Box<str>]) -> Option<String> {
+    let names: ShortList = names.iter().collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "these nodes of a policy have no config daemon and no allocatable VFs: {}. Give them \
+             the labels of spec.configDaemonNodeSelector, or delete their SriovNetworkNodeStates \
+             to retire them",
+            names.join(", ")
+        )
+    })
 }
 
 #[cfg(test)]

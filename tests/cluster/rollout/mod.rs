@@ -5,6 +5,7 @@ mod conditions;
 mod harness;
 mod hold;
 mod late_watches;
+mod lost_daemons;
 mod monitoring;
 mod plugin_maps;
 mod previews;
