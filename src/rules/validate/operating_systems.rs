@@ -65,6 +65,20 @@ pub(super) fn warn_about_arguments(
     }
 }
 
+/// Warns if the boot service fails on some of the nodes that get systemd mode.
+pub(super) fn warn_about_systemd_mode(mut nodes: Vec<&Node>, validation: &mut Validation) {
+    nodes.retain(|node| host::needs_boot_script(node.operating_system()));
+    if !nodes.is_empty() {
+        let warning = format!(
+            "spec.configurationMode: use daemon, or first {} on each host. Otherwise these nodes \
+             reboot and have no VFs: {}",
+            host::BOOT_SCRIPT_STEP,
+            describe(&nodes)
+        );
+        validation.add_warning_of(WarningKind::Nodes, warning);
+    }
+}
+
 /// Returns true if a policy binds VFs to `vfio-pci`. A virtual machine needs no IOMMU for that.
 fn needs_iommu(policy: &ParsedPolicy, nics: &[Nic]) -> bool {
     policy.uses_vfio()

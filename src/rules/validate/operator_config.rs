@@ -1,9 +1,12 @@
 //! Rules of `SriovOperatorConfig`.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
+    operating_systems::warn_about_systemd_mode,
     protections::Protections,
     rollout::Rollout,
     subject::{ValidationSettings, ValidationSubject},
@@ -103,6 +106,20 @@ fn warn_about_nodes(
     if after.replaces_daemon(before) {
         Rollout::of_config(view, before, after).report(validation);
     }
+    if after.uses_systemd {
+        let nodes = view.cluster.nodes();
+        let [old, new] = [&old, spec].map(|spec| daemon_selector(spec, nodes));
+        let gets_mode =
+            |node: &&Node| node.has_labels(&new) && !(before.uses_systemd && node.has_labels(&old));
+        warn_about_systemd_mode(nodes.iter().filter(gets_mode).collect(), validation);
+    }
+}
+
+fn daemon_selector(spec: &SriovOperatorConfigSpec, nodes: &Nodes) -> BTreeMap<String, String> {
+    spec.config_daemon_node_selector
+        .clone()
+        .filter(|selector| !selector.is_empty())
+        .unwrap_or_else(|| default_daemon_nodes(nodes, None))
 }
 
 /// Warns about the fields of the config and of policies that have no effect with this config.
@@ -141,11 +158,7 @@ fn warn_about_missing_units(
         return;
     }
     let nodes = view.cluster.nodes();
-    let selector = spec
-        .config_daemon_node_selector
-        .clone()
-        .filter(|it| !it.is_empty())
-        .unwrap_or_else(|| default_daemon_nodes(nodes, None));
+    let selector = daemon_selector(spec, nodes);
     let without_units: ShortList = nodes
         .iter()
         .filter(|node| {

@@ -8,6 +8,16 @@ use crate::rules::model::operating_system::OperatingSystem::{
 pub(crate) const IOMMU_STEP: &str =
     "add the kernel arguments iommu=pt and, for Intel CPUs, intel_iommu=on";
 
+/// The step that prepares a node for systemd mode, if [`needs_boot_script`] is true.
+pub(crate) const BOOT_SCRIPT_STEP: &str = "create the empty file /bindata/scripts/kargs.sh";
+
+/// Returns true if the boot service of systemd mode fails, and so creates no VFs. It runs
+/// `kargs.sh` with `/bin/sh` of the host, which lacks that script. The service accepts the exit
+/// code 127 of bash, but dash exits with 2.
+pub(crate) fn needs_boot_script(system: OperatingSystem) -> bool {
+    matches!(system, Debian | Ubuntu)
+}
+
 /// Returns false if the host lacks the writable `/etc`, the shell or systemd.
 pub(crate) fn can_run_daemon(system: OperatingSystem) -> bool {
     system != Talos

@@ -78,6 +78,13 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
         remedy: "Decrease mtu in the policy. `ip -details link` on the node shows the limit as maxmtu",
     },
     KnownError {
+        text: "to update the plugin status exit status 2",
+        cause: "With configurationMode: systemd, the boot service fails on Debian and Ubuntu, \
+            because the host lacks a script",
+        remedy: "Set configurationMode: daemon. Or create the empty file /bindata/scripts/kargs.sh \
+            on each node, and drain and reboot the failed ones",
+    },
+    KnownError {
         text: "failed to apply configuration",
         cause: "With configurationMode: systemd, a service has failed to configure the node, and \
             the error does not contain the cause",

@@ -88,7 +88,7 @@ pub(crate) fn predict_changes_on(
             changes.push(NodeChange::of_node(NodeEffect::Configure, text));
         }
     }
-    changes.extend(node::systemd(view, &changes));
+    changes.extend(node::systemd(view, system, &changes));
     if is_replaced && certain_effect(&changes) == NodeEffect::Nothing {
         let text = "the config daemon restarts with its new settings";
         changes.push(NodeChange::of_node(NodeEffect::Configure, text));

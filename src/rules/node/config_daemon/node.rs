@@ -112,9 +112,19 @@ pub(super) fn bridges(view: &RolloutView<'_>) -> Option<NodeChange> {
 }
 
 /// Returns the restart that applies the other changes, if services of the host configure the NICs.
-pub(super) fn systemd(view: &RolloutView<'_>, changes: &[NodeChange]) -> Option<NodeChange> {
+pub(super) fn systemd(
+    view: &RolloutView<'_>,
+    system: OperatingSystem,
+    changes: &[NodeChange],
+) -> Option<NodeChange> {
     let text = if !view.settings.uses_systemd {
         return None;
+    } else if !view.settings_before.uses_systemd && host::needs_boot_script(system) {
+        &format!(
+            "configurationMode: daemon -> systemd: no VFs on {}, unless you first {}",
+            system.name(),
+            host::BOOT_SCRIPT_STEP
+        )
     } else if !view.settings_before.uses_systemd {
         "configurationMode: daemon -> systemd"
     } else if view.settings.manages_bridges != view.settings_before.manages_bridges {

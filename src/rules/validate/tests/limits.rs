@@ -101,6 +101,31 @@ fn each_change_of_the_rdma_mode_names_its_kernel_argument() {
 }
 
 #[test]
+fn only_the_nodes_with_dash_that_get_systemd_mode_are_named() {
+    let systemd = json!({"configurationMode": "systemd"});
+    let on = |node: &str| {
+        merged(
+            systemd.clone(),
+            &json!({"configDaemonNodeSelector": {"name": node}}),
+        )
+    };
+    for (os_image, old, named) in [
+        (UBUNTU, json!({}), Some("a (Ubuntu)")),
+        ("Debian GNU/Linux 12", on("b"), Some("a (Debian)")),
+        (UBUNTU, on("a"), None),
+        (COREOS, json!({}), None),
+    ] {
+        let config = TestObject::update(ResourceKind::OperatorConfig, "default", old, on("a"));
+        let validation = config.validation(&cluster(os_image, &json!({}), &[]), &rules());
+        let warning = validation
+            .warnings()
+            .iter()
+            .find(|it| it.contains("kargs.sh"));
+        assert_eq!(warning.and_then(|it| it.rsplit(": ").next()), named);
+    }
+}
+
+#[test]
 fn the_kind_of_a_network_must_fit_the_devices() {
     let plain = json!({});
     let ethernet = json!({"linkType": "ETH"});

@@ -122,6 +122,17 @@ fn a_reboot_loop_on_ubuntu_is_named_with_its_remedy() {
 }
 
 #[test]
+fn systemd_mode_on_debian_is_named_with_its_remedy() {
+    let mut debian = node("worker-1", &json!({}));
+    debian["status"] = json!({"nodeInfo": {"osImage": "Debian GNU/Linux 12 (bookworm)"}});
+    let spec = json!({"configurationMode": "systemd"});
+    let config = custom_resource_in(NAMESPACE, "SriovOperatorConfig", "default", spec);
+    let plan = plan(&[debian, config]).unwrap();
+    let is_named = |node: usize| plan["nodes"][node].to_string().contains("kargs.sh");
+    assert!(is_named(1) && !is_named(0), "{plan:#}");
+}
+
+#[test]
 fn pools_and_the_config_restart_nodes() {
     let object =
         |kind: &str, name: &str, spec: Value| custom_resource_in(NAMESPACE, kind, name, spec);
