@@ -15,7 +15,7 @@ use super::{
         WAIT_FOR_CONFIG, annotation_patch, interface, now_text,
     },
     operator::DaemonVersion,
-    server::{Server, ServerFault, ServerTruth, SpecWork},
+    server::{BootService, Server, ServerFault, ServerTruth, SpecWork},
     world::World,
 };
 use crate::k8s::fake_api::FakeWriter;
@@ -30,6 +30,7 @@ pub(super) struct ConfigDaemon {
     world: Rc<World>,
     server: Rc<Server>,
     has_firmware_plugin: bool,
+    uses_systemd: bool,
     /// The number outlasts a node state that is created again.
     applied_generation: u64,
     /// A spec has needed the kernel arguments for the IOMMU. No later spec takes them back.
@@ -45,14 +46,18 @@ enum Requeue {
 }
 
 impl ConfigDaemon {
-    pub(super) async fn run(world: Rc<World>, server: Rc<Server>, has_firmware_plugin: bool) {
+    pub(super) async fn run(world: Rc<World>, server: Rc<Server>, arguments: Vec<Value>) {
         let mut daemon = Self {
             world,
             server,
-            has_firmware_plugin,
+            has_firmware_plugin: !arguments.contains(&"--disable-plugins=mellanox".into()),
+            uses_systemd: arguments.contains(&"--use-systemd-service".into()),
             applied_generation: 0,
             wants_iommu: false,
         };
+        if !daemon.uses_systemd && daemon.server.truth().boot_service.is_some() {
+            daemon.server.change(|truth| truth.boot_service = None);
+        }
         let mut backoff = FIRST_BACKOFF;
         loop {
             let state = daemon.state();
@@ -126,13 +131,34 @@ impl ConfigDaemon {
         self.report("InProgress", state["status"]["lastSyncError"].clone());
         self.wants_iommu |= needs_iommu(spec);
         self.run_host_tools().await;
-        let needed = needed_request(&self.server, spec, self.has_firmware_plugin);
+        let mut needed = needed_request(&self.server, spec, self.has_firmware_plugin);
+        if self.uses_systemd {
+            self.write_boot_service(spec);
+            if needed != IDLE || self.boot_result().is_none() {
+                needed = REBOOT_REQUIRED;
+            }
+        }
         let needs_reboot =
             needed == REBOOT_REQUIRED || self.wants_iommu && !self.server.truth().has_iommu;
         match self.wait_for_drain(state, needs_reboot || needed != IDLE, needs_reboot) {
             Some(requeue) => requeue,
             None => self.apply(state, needs_reboot).await,
         }
+    }
+
+    /// Stores the spec for the next boot. A new spec removes the result of the last one.
+    fn write_boot_service(&self, spec: &Value) {
+        self.server.change(|truth| {
+            truth.boot_service.take_if(|service| service.spec != *spec);
+            truth.boot_service.get_or_insert_with(|| BootService {
+                spec: spec.clone(),
+                result: None,
+            });
+        });
+    }
+
+    fn boot_result(&self) -> Option<Result<(), &'static str>> {
+        self.server.truth().boot_service.as_ref()?.result
     }
 
     /// Takes the time between the report `InProgress` and the request. The config daemon does not
@@ -233,7 +259,7 @@ impl ConfigDaemon {
             self.reboot(spec).await;
             return pending().await;
         }
-        if !self.configure_nics(spec, &nics).await {
+        if !self.uses_systemd && !self.configure_nics(spec, &nics).await {
             self.note("fails to configure a NIC");
             self.server.change(ServerTruth::record_setback);
             if self.world.platform.daemons == DaemonVersion::V1_5 {
@@ -256,8 +282,13 @@ impl ConfigDaemon {
         }
         self.request(IDLE);
         sleep(self.server.random.seconds(0..=8)).await;
-        self.report("Succeeded", Value::Null);
         self.applied_generation = state.generation();
+        if let Some(Err(error)) = self.boot_result() {
+            self.report("Failed", error.into());
+            self.server.change(ServerTruth::record_setback);
+            return Requeue::Poll;
+        }
+        self.report("Succeeded", Value::Null);
         self.server.change(|truth| {
             truth.applied_spec = spec.clone();
             truth.record_idle();
@@ -295,8 +326,10 @@ impl ConfigDaemon {
             let has_succeeded = server.change(|truth| {
                 let nic = &mut truth.nics[index];
                 nic.reset();
-                let has_succeeded = entry.is_null()
-                    || truth.fault != Some(ServerFault::Fails) && nic.configure(entry);
+                let fails = truth.fault == Some(ServerFault::Fails)
+                    || truth.fault == Some(ServerFault::FailsForOldName)
+                        && entry["name"] != nic.name;
+                let has_succeeded = entry.is_null() || !fails && nic.configure(entry);
                 nic.had_vfs = !entry.is_null() && (nic.had_vfs || has_succeeded);
                 has_succeeded
             });

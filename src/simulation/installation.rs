@@ -193,6 +193,7 @@ fn config(world: &World, intent: &Intent) -> Value {
         "spec": {
             "configDaemonNodeSelector": { DAEMON_LABEL: "true" }, "enableInjector": false, "enableOperatorWebhook": false,
             "disableDrain": intent.disables_drain, "disablePlugins": disabled_plugins(intent),
+            "configurationMode": if intent.uses_systemd { "systemd" } else { "daemon" },
             "featureGates": {
                 "blockDevicePluginUntilConfigured": !world.platform.has_old_daemons(), "draPools": world.platform.has_dra,
             },
@@ -223,6 +224,11 @@ pub(super) fn write_config(world: &World, intent: &Intent) {
         disabled_plugins(intent)
             .iter()
             .map(|plugin| format!("--disable-plugins={plugin}")),
+    );
+    arguments.extend(
+        intent
+            .uses_systemd
+            .then(|| "--use-systemd-service".to_owned()),
     );
     let daemon = daemon_set(CONFIG_DAEMON, &json!({ DAEMON_LABEL: "true" }), &arguments);
     world.api.put_as("helm", DAEMON_SETS, daemon);

@@ -18,6 +18,10 @@ use crate::base::time;
 pub(super) const NO_ZONE: &str = "";
 
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the settings are independent"
+)]
 pub(super) struct Intent {
     /// The policies by number. A higher number overrides a lower one.
     pub(super) policies: BTreeMap<usize, Policy>,
@@ -28,6 +32,8 @@ pub(super) struct Intent {
     pub(super) holds: Holds,
     pub(super) disables_drain: bool,
     pub(super) disables_firmware_plugin: bool,
+    /// Only scripts use this mode.
+    pub(super) uses_systemd: bool,
     /// The zone of each node.
     pub(super) zones: BTreeMap<String, &'static str>,
     pub(super) cordoned: BTreeSet<String>,

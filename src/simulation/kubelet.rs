@@ -124,6 +124,7 @@ impl Kubelet {
             for nic in &mut truth.nics {
                 nic.total_vfs = nic.next_total_vfs;
             }
+            truth.run_boot_service();
         });
         self.booted_at = Some(Instant::now());
         self.initialized.clear();
@@ -252,11 +253,10 @@ impl Kubelet {
             harm::check_plugin_start(&self.world, &self.server, pod);
             self.plugin = Some(RunningPlugin::start(&self.world, &self.server, pod));
         } else if app == CONFIG_DAEMON {
-            let has_firmware_plugin = pod["spec"]["containers"][0]["args"][1].is_null();
             let daemon = ConfigDaemon::run(
                 Rc::clone(&self.world),
                 Rc::clone(&self.server),
-                has_firmware_plugin,
+                pod["spec"]["containers"][0]["args"].items().to_vec(),
             );
             self.daemon = Some((name.to_owned(), AbortOnDropHandle::new(spawn_local(daemon))));
             self.server

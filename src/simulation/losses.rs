@@ -12,7 +12,7 @@ use super::{
     nic::NicGlitch,
     objects::{CANARY_SINCE, FEATURE_LABEL, NODES, ObjectFields, POLICIES, STATES},
     script::{
-        ADMIN, LONG, POLICY, PROGRESS_TIMEOUT, assert_stays, has_message, is_degraded_by,
+        ADMIN, LONG, POLICY, PROGRESS_TIMEOUT, assert_stays, commands, has_message, is_degraded_by,
         is_rolled_out, minutes, policy, ready_cluster, wait_exactly, wait_for, wanted_vfs,
     },
     server::{Server, ServerFault},
@@ -113,6 +113,43 @@ fn add_second_policy(intent: &mut Intent) {
     "other".clone_into(&mut second.settings.resource);
     intent.policies.insert(1, second);
     intent.holds.canaries = Some((1, "2m"));
+}
+
+#[test]
+fn a_renamed_nic_blocks_the_other_nic_for_five_minutes_and_the_messages_have_both_names() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, add_second_policy).await;
+        let server = &world.servers[0];
+        let assert_names = async || {
+            assert!(has_message(
+                &world.state(server),
+                "Ready",
+                "ens1 is now ens1np0"
+            ));
+            let report = commands(&world).explain_node("n0").await.to_string();
+            assert!(report.contains("pfNames of the policy p0"), "{report}");
+            assert!(!report.contains("supported-nic-ids"), "{report}");
+        };
+        server.change(|truth| truth.fault = Some(ServerFault::FailsForOldName));
+        rename_nic(server, "ens1np0");
+        let is_failing = || world.state(server).reason("Phase") == "Failing";
+        let began = wait_for(&world, "the failure", is_failing).await;
+        assert_names().await;
+        let has_followed = || world.state(server)["spec"]["interfaces"].items().len() == 1;
+        wait_exactly(
+            &world,
+            (began, minutes(5)),
+            "the smaller spec",
+            has_followed,
+        )
+        .await;
+        sleep(minutes(2)).await;
+        assert_eq!(server.truth().offered.values().sum::<u64>(), 4);
+        assert_names().await;
+        world.operator.stop();
+        wait_for(&world, "the loss", || has_loss(&world, server)).await;
+        assert_names().await;
+    });
 }
 
 #[test]

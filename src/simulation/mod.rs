@@ -18,7 +18,7 @@
 //! | `planned_changes` | changes of the settled cluster, each after its `plan` |
 //! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
 //! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
-//! | `script`, `timers`, `reverts`, `reboots`, `pools`, `losses`, `large_pool` | scripted tests, with exact limits |
+//! | `script`, `timers`, `reverts`, `reboots`, `pools`, `losses`, `systemd_mode`, `large_pool` | scripted tests, with exact limits |
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -68,6 +68,7 @@ mod seed;
 mod server;
 mod situations;
 mod summary;
+mod systemd_mode;
 mod timers;
 mod world;
 

@@ -8,18 +8,20 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    cluster,
+    cluster, installation,
     intent::{Intent, NicSettings, NodeChoice, Policy, Pool},
     journal::Detail,
     nic::Nic,
     objects::{
-        CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, ObjectFields, POLICIES, annotation_patch,
+        CURRENT_STATE, DRAIN_COMPLETE, EVENTS, IDLE, NAMESPACE, ObjectFields, POLICIES,
+        annotation_patch,
     },
     operator::Platform,
     random::Random,
     server::{Server, ServerPace},
     world::World,
 };
+use crate::cli::testing::Commands;
 
 pub(super) const PROGRESS_TIMEOUT: Duration = minutes(30);
 
@@ -236,4 +238,10 @@ pub(super) async fn wait_for_event(
 pub(super) fn is_degraded_by(world: &World, server: &Server) -> bool {
     let policy = policy(world);
     policy.is("Degraded") && has_message(&policy, "Degraded", &server.name)
+}
+
+/// Returns the commands of the plugin, for the cluster as it is now.
+pub(super) fn commands(world: &World) -> Commands {
+    installation::prepare_for_commands(world);
+    Commands::new(world.api.client(), NAMESPACE)
 }

@@ -16,6 +16,7 @@ use tokio::{
 use super::{
     delays::HARMLESS_ABSENCE,
     nic::{Nic, NicGlitch},
+    objects::interface,
     random::Random,
 };
 
@@ -81,6 +82,17 @@ pub(super) enum ServerFault {
     OffersTooFew,
     /// A device plugin or a DRA driver that starts offers no VF.
     OffersNothing,
+    /// A change of a NIC fails while the spec has another name for it.
+    FailsForOldName,
+    /// The boot service of systemd mode fails, as on Debian.
+    LacksBootScript,
+}
+
+/// The files of systemd mode on a host.
+pub(super) struct BootService {
+    pub(super) spec: Value,
+    /// The result of the last boot with this spec.
+    pub(super) result: Option<Result<(), &'static str>>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -134,6 +146,7 @@ pub(super) struct ServerTruth {
     pub(super) has_daemon_since: Option<Instant>,
     /// The last time at which NICs have got other names or addresses for good.
     pub(super) rebuilt_at: Option<Instant>,
+    pub(super) boot_service: Option<BootService>,
     pub(super) work: SpecWork,
     /// The config daemon has really failed or stalled, and has not succeeded since.
     pub(super) is_failing: bool,
@@ -267,6 +280,24 @@ impl ServerTruth {
         self.nics
             .iter()
             .filter(|nic| nic.glitch != Some(NicGlitch::Missing))
+    }
+
+    /// Configures the NICs during a boot in systemd mode.
+    pub(super) fn run_boot_service(&mut self) {
+        let Some(service) = &mut self.boot_service else {
+            return;
+        };
+        let configure = |nic: &mut Nic| {
+            let entry = interface(&service.spec, &nic.address());
+            entry.is_null() || nic.configure(entry)
+        };
+        service.result = Some(if self.fault == Some(ServerFault::LacksBootScript) {
+            Err("pre: failed to run OnNodeStateChange to update the plugin status exit status 2")
+        } else if self.nics.iter_mut().all(configure) {
+            Ok(())
+        } else {
+            Err("pre: failed to apply configuration: cannot configure sriov interfaces")
+        });
     }
 
     /// Records that a fault gives the server a reason to change.

@@ -18,7 +18,7 @@ use crate::{
     caches::{Cache, CacheChange, Caches},
     controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
-        drain::{DrainBudget, DrainDenial, MachinePool, protocol},
+        drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
             hold::{CurrentHolds, Hold, rollout_settings},
@@ -94,6 +94,7 @@ impl DrainCaches {
         let seen = Arc::clone(&had_config);
         let reconfigured: Arc<Mutex<BTreeSet<Box<str>>>> = Arc::default();
         let (outdated, all_nodes) = (Arc::clone(&reconfigured), nodes.clone());
+        let shared_budget = Arc::clone(&budget);
         let config = inputs.watch(caches.config(), move |change, queue| {
             seen.store(true, Ordering::Relaxed);
             if has_other_daemon(change) {
@@ -101,6 +102,10 @@ impl DrainCaches {
                     |node: &NodeSummary| protocol::has_drain_request(node.daemon_request());
                 let requesting = all_nodes.find_names(has_request);
                 outdated.lock().extend(requesting);
+            }
+            if let Some(config) = change.after {
+                let uses_systemd = DaemonSettings::from(&config.spec).uses_systemd;
+                add_nodes(queue, &shared_budget.lock().set_systemd_mode(uses_systemd));
             }
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
@@ -274,6 +279,13 @@ fn on_state(
     queue: &Queue<DrainKey>,
 ) {
     let name = &change.key.name;
+    // This precedes the end of the drain, so that no other node can begin between the two.
+    let result = change
+        .after
+        .map_or(Some(NodeResult::Settled), |state| state.result());
+    if let Some(result) = result {
+        add_nodes(queue, &budget.lock().set_result(name, result));
+    }
     if change.has_changed(NodeStateSummary::view) {
         queue.add_after(DrainKey::Conditions, BATCH_DELAY);
     }

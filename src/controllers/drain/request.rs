@@ -15,7 +15,7 @@ use crate::{
     caches::Cached,
     controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
     rules::{
-        drain::DrainRequest,
+        drain::{DrainDenial, DrainRequest},
         model::{Cluster, NodeSummary},
         rollout::{
             drain_request::{
@@ -155,19 +155,31 @@ impl DrainController {
                 until_change
             }
             RequestWait::Pool(denial) => {
-                let reason = if denial.is_lasting() {
+                let (note, needs_person) = self.describe_denial(name, denial);
+                let reason = if needs_person {
                     self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
                     Reason::DrainBlocked
                 } else {
                     Reason::DrainWaiting
                 };
-                self.events
-                    .record_cause(name, state, reason, &denial.to_string());
+                self.events.record_cause(name, state, reason, &note);
                 // The conditions say how many nodes wait for a stalled node.
                 self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
                 until_change
             }
         }
+    }
+
+    /// Returns the note for a node that its pool denies, and true if only a person can end the wait.
+    fn describe_denial(&self, name: &str, denial: &DrainDenial) -> (String, bool) {
+        if let DrainDenial::Full { draining, .. } = denial
+            && let Some(failed) = self
+                .caches
+                .budget(|budget| budget.describe_failed_nodes(name))
+        {
+            return (format!("{denial}, and {failed}"), draining.is_empty());
+        }
+        (denial.to_string(), denial.is_lasting())
     }
 
     /// Records that a request needs no place in its pool now, and that nothing blocks it.

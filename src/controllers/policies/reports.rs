@@ -32,8 +32,10 @@ impl PolicyController {
         let is_busy = state.is_in_progress && !is_retrying;
         // A canary that has lost a NIC must not pass with a spec that lacks it.
         let must_wait = is_down || is_busy || state.written.canary.is_some();
-        // The pause between two attempts grows to 17 minutes.
-        let time = if is_retrying {
+        // The backoff between two attempts grows to 17 minutes. But an old name in the spec fails
+        // each attempt, so that the other NICs offer no VFs either.
+        let has_old_name = || state.written.nics.renamed(&state.nics).next().is_some();
+        let time = if is_retrying && !has_old_name() {
             self.progress_timeout
         } else {
             settle_time(self.progress_timeout)

@@ -41,6 +41,7 @@ mod time_limit;
 mod vf_resources;
 
 pub use crate::rules::model::pool::Pool;
+pub(crate) use budget::NodeResult;
 pub use budget::{DrainBudget, DrainDenial};
 pub use machine_pool::MachinePool;
 pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step};

@@ -50,6 +50,21 @@ impl ExpectedNic {
             || lacks(&selector.root_devices, &is_address)
     }
 
+    /// Returns the name under which a report has this NIC, if no NIC has the expected name.
+    pub(crate) fn new_name<'a>(&self, reported: &'a [Nic]) -> Option<&'a str> {
+        let old = self.name.as_deref()?;
+        if reported
+            .iter()
+            .any(|nic| nic.names().any(|name| name == old))
+        {
+            return None;
+        }
+        let nic = reported
+            .iter()
+            .find(|nic| fingerprint(&*nic.pci_address) == self.pci_address)?;
+        (!is_virtual(nic) && !nic.name.is_empty()).then_some(&*nic.name)
+    }
+
     fn is_in(&self, reported: &[Nic]) -> bool {
         reported.iter().any(|nic| {
             fingerprint(&*nic.pci_address) == self.pci_address
@@ -81,6 +96,16 @@ impl ConfiguredNics {
     /// a plan needs the stored spec.
     pub(crate) fn has_gaps(&self, reported: &[Nic]) -> bool {
         !self.0.iter().all(|configured| configured.is_in(reported))
+    }
+
+    /// Returns the old and the new name of each NIC that a report has under another name.
+    pub(crate) fn renamed<'a>(
+        &'a self,
+        reported: &'a [Nic],
+    ) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.0
+            .iter()
+            .filter_map(|nic| Some((nic.label(), nic.new_name(reported)?)))
     }
 
     /// Returns true if a NIC of this name gives a resource VFs, or if the policy of another resource

@@ -4,6 +4,8 @@
 //! from all nodes. This takes less than a millisecond for ten thousand nodes, while a drain takes
 //! minutes.
 
+mod node_result;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
@@ -12,6 +14,7 @@ use std::{
 
 use jiff::Timestamp;
 
+pub(crate) use self::node_result::NodeResult;
 use crate::{
     base::field_error::FieldError,
     rules::model::{
@@ -97,6 +100,7 @@ pub struct DrainBudget {
     /// The nodes that asked for a drain and were denied, each with the time at which its last drain
     /// was given up.
     waiting: BTreeMap<SharedName, Option<Timestamp>>,
+    uses_systemd: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -113,6 +117,13 @@ struct DrainNode {
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
     is_granted: bool,
+    result: NodeResult,
+}
+
+impl DrainNode {
+    fn has_drain(&self) -> bool {
+        self.is_draining || self.is_granted
+    }
 }
 
 /// The nodes of one pool, or the nodes without a pool. The index of a group is the index of its
@@ -121,6 +132,22 @@ struct DrainNode {
 struct DrainGroup<'a> {
     size: usize,
     draining: Vec<&'a SharedName>,
+    /// The nodes without a drain that count because of their [`NodeResult`].
+    awaited: Vec<&'a SharedName>,
+    failed: usize,
+}
+
+impl DrainGroup<'_> {
+    /// Returns the number of nodes that count for a request. If the requesting node lacks a success
+    /// itself, only drains count, so that failed nodes can be repaired in turn.
+    fn count_unavailable(&self, is_repair: bool) -> usize {
+        let without_drain = if is_repair {
+            0
+        } else {
+            self.awaited.len() + self.failed
+        };
+        self.draining.len() + without_drain
+    }
 }
 
 impl DrainBudget {
@@ -201,6 +228,7 @@ impl DrainBudget {
         if is_draining {
             self.waiting.remove(name);
         }
+        let was_draining = self.nodes.get(name).is_some_and(|node| node.is_draining);
         self.change(name, |node| {
             node.is_draining = is_draining;
             node.is_granted &= !is_draining;
@@ -209,6 +237,10 @@ impl DrainBudget {
                 node.kept_pools = Box::default();
             }
         });
+        if was_draining != is_draining && self.has_failed_nodes() {
+            // A wait for failed nodes needs a person only while no node drains.
+            return self.waiting.keys().cloned().collect();
+        }
         self.next_nodes()
     }
 
@@ -223,7 +255,7 @@ impl DrainBudget {
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
             return Err(DrainDenial::NoNode);
         };
-        if node.is_draining || node.is_granted {
+        if node.has_drain() {
             return Ok(());
         }
         let name = Arc::clone(name);
@@ -267,12 +299,13 @@ impl DrainBudget {
     pub fn find_waiting_for(&self, names: &[&str]) -> Vec<SharedName> {
         let nodes = names.iter().filter_map(|name| self.nodes.get(*name));
         let groups: BTreeSet<&[usize]> = nodes
-            .filter(|node| node.is_draining)
+            .filter(|node| node.is_draining || self.lacks_success(node))
             .map(|node| &*node.groups)
             .collect();
         let waits = |name: &&SharedName| {
             let node = self.nodes.get(*name);
-            node.is_some_and(|node| node.groups.len() == 1 && groups.contains(&*node.groups))
+            node.filter(|node| !self.lacks_success(node))
+                .is_some_and(|node| node.groups.len() == 1 && groups.contains(&*node.groups))
         };
         self.waiting.keys().filter(waits).cloned().collect()
     }
@@ -281,10 +314,11 @@ impl DrainBudget {
         let known = self.nodes.remove_entry(name);
         let (name, mut node) = known.unwrap_or_else(|| (name.into(), DrainNode::default()));
         change(&mut node);
-        if node.labels.is_some() || node.is_draining {
-            self.nodes.insert(name, node);
-        } else {
+        if node.labels.is_none() {
             self.waiting.remove(&name);
+        }
+        if node.labels.is_some() || node.is_draining || node.result != NodeResult::Settled {
+            self.nodes.insert(name, node);
         }
     }
 
@@ -313,8 +347,12 @@ impl DrainBudget {
             for index in node.groups.iter().chain(&former) {
                 if let Some(group) = groups.get_mut(*index) {
                     group.size += 1;
-                    if node.is_draining || node.is_granted {
+                    if node.has_drain() {
                         group.draining.push(name);
+                    } else if self.has_failed(node) {
+                        group.failed += 1;
+                    } else if self.lacks_success(node) {
+                        group.awaited.push(name);
                     }
                 }
             }
@@ -330,8 +368,12 @@ impl DrainBudget {
             let names = pools.map(|pool| Arc::clone(pool.name())).collect();
             return Err(DrainDenial::SeveralPools(names));
         };
+        let is_repair = self.lacks_success(node);
+        // A failed node must not queue behind the nodes that wait for its repair.
+        let competes =
+            |other: &DrainNode| other.groups == groups && (!is_repair || self.lacks_success(other));
         let is_ahead = |(name, other): &(&SharedName, &Option<Timestamp>)| {
-            **other < given_up && self.nodes.get(*name).is_some_and(|it| it.groups == groups)
+            **other < given_up && self.nodes.get(*name).is_some_and(competes)
         };
         let ahead = self.waiting.iter().filter(is_ahead).count();
         let groups = self.groups();
@@ -339,11 +381,15 @@ impl DrainBudget {
             return Err(DrainDenial::NoNode);
         };
         let limit = drain_limit(self.pools.get(*index), group.size)?;
-        let own = usize::from(node.is_draining || node.is_granted);
-        if group.draining.len().saturating_sub(own) + ahead < limit {
+        let own = usize::from(node.has_drain());
+        if group.count_unavailable(is_repair).saturating_sub(own) + ahead < limit {
             return Ok(());
         }
-        let draining = group.draining.iter().take(LISTED_NAMES);
+        let draining = group
+            .draining
+            .iter()
+            .chain(&group.awaited)
+            .take(LISTED_NAMES);
         Err(DrainDenial::Full {
             pool: self.pools.get(*index).map(|pool| Arc::clone(pool.name())),
             limit,
@@ -358,21 +404,22 @@ impl DrainBudget {
             return Vec::new();
         }
         let groups = self.groups();
-        let mut free: Vec<usize> = groups
+        let limits: Vec<usize> = groups
             .iter()
             .enumerate()
-            .map(|(index, group)| {
-                let limit = drain_limit(self.pools.get(index), group.size).unwrap_or(0);
-                limit.saturating_sub(group.draining.len())
-            })
+            .map(|(index, group)| drain_limit(self.pools.get(index), group.size).unwrap_or(0))
             .collect();
+        let mut chosen = vec![0; groups.len()];
         let mut may_drain = |name: &&SharedName| {
-            let [index] = self.nodes.get(*name)?.groups[..] else {
+            let node = self.nodes.get(*name)?;
+            let [index] = node.groups[..] else {
                 return None;
             };
-            let free = free.get_mut(index)?;
-            *free = free.checked_sub(1)?;
-            Some(())
+            let chosen = chosen.get_mut(index)?;
+            let unavailable = groups
+                .get(index)?
+                .count_unavailable(self.lacks_success(node));
+            (unavailable + *chosen < *limits.get(index)?).then(|| *chosen += 1)
         };
         let mut waiting: Vec<_> = self.waiting.iter().collect();
         waiting.sort_by_key(|(_, given_up)| **given_up);

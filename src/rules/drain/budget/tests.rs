@@ -292,3 +292,58 @@ fn a_node_that_was_given_up_waits_behind_the_other_nodes_of_its_pool() {
         next = budget.release_slot(name);
     }
 }
+
+fn systemd_budget(limit: u8) -> DrainBudget {
+    let mut budget = budget(&[("p", of("bm", json!(limit)))], 4);
+    budget.set_systemd_mode(true);
+    budget
+}
+
+#[test]
+fn in_systemd_mode_a_node_counts_from_its_drain_until_its_success() {
+    let mut budget = systemd_budget(1);
+    budget.set_draining("bm-0", true);
+    budget.set_result("bm-0", NodeResult::Awaited);
+    let while_drained = budget.claim("bm-1", None).unwrap_err();
+    assert_eq!(budget.set_draining("bm-0", false), []);
+    assert_eq!(budget.claim("bm-1", None), Err(while_drained));
+    assert_eq!(budget.describe_failed_nodes("bm-1"), None);
+
+    assert_eq!(
+        budget.set_result("bm-0", NodeResult::Failed),
+        ["bm-1".into()]
+    );
+    assert!(budget.claim("bm-1", None).is_err() && budget.claim("vm-0", None).is_ok());
+    assert!(
+        budget
+            .describe_failed_nodes("bm-1")
+            .unwrap()
+            .contains("bm-0")
+    );
+    assert_eq!(budget.find_waiting_for(&["bm-0"]), ["bm-1".into()]);
+
+    let ways_out: [fn(&mut DrainBudget) -> Vec<SharedName>; 4] = [
+        |budget| budget.set_result("bm-0", NodeResult::Settled),
+        |budget| budget.set_systemd_mode(false),
+        |budget| budget.set_node("bm-0", None),
+        |budget| budget.set_pools(pools(&[("p", of("bm", json!(2)))])),
+    ];
+    for way_out in ways_out {
+        let mut budget = budget.clone();
+        assert_eq!(way_out(&mut budget), ["bm-1".into()]);
+        assert_eq!(budget.claim("bm-1", None), Ok(()));
+    }
+}
+
+#[test]
+fn failed_nodes_drain_in_turn_even_after_a_drain_that_was_given_up() {
+    let mut budget = systemd_budget(1);
+    let given_up = Some(Timestamp::UNIX_EPOCH);
+    budget.set_result("bm-1", NodeResult::Failed);
+    budget.set_result("bm-2", NodeResult::Failed);
+    assert!(budget.claim("bm-0", None).is_err());
+    assert_eq!(budget.claim("bm-1", given_up), Ok(()));
+    assert!(budget.claim("bm-2", given_up).is_err());
+    assert_eq!(budget.release_slot("bm-1"), ["bm-2".into()]);
+    assert_eq!(budget.claim("bm-2", given_up), Ok(()));
+}

@@ -251,9 +251,10 @@ impl ComparedNode<'_> {
                 !is_given_up && !nics.has_nic(resource, nic)
             });
             for nic in lost {
+                let new_name = nic.new_name(&stored.nics);
                 origin
                     .shrunk
-                    .add(resource, before.vfs, nic.label(), &policies);
+                    .add(resource, before.vfs, nic.label(), new_name, &policies);
             }
         }
     }

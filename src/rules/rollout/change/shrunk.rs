@@ -24,6 +24,9 @@ struct ShrunkResource {
     vfs: u32,
     /// The names of the missing NICs.
     nics: BTreeSet<Box<str>>,
+    /// The new names of those that were only renamed, by their old names.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    renamed: BTreeMap<Box<str>, Box<str>>,
     /// The hash of the NIC selectors of its policies. With others, a user has chosen the NICs anew.
     selectors: u32,
 }
@@ -62,14 +65,30 @@ impl ShrunkResources {
         shrunk.flat_map(|shrunk| &shrunk.nics).map(AsRef::as_ref)
     }
 
+    /// Returns the old and the new name of each missing NIC that was only renamed.
+    pub(crate) fn renamed_nics(&self) -> impl Iterator<Item = (&str, &str)> {
+        let renamed = self.0.values().flat_map(|shrunk| &shrunk.renamed);
+        renamed.map(|(old, new)| (&**old, &**new))
+    }
+
     /// Records that a resource with `vfs` VFs loses a NIC. `policies` select the node.
-    pub(super) fn add(&mut self, resource: &str, vfs: u32, nic: &str, policies: &[&ParsedPolicy]) {
+    pub(super) fn add(
+        &mut self,
+        resource: &str,
+        vfs: u32,
+        nic: &str,
+        new_name: Option<&str>,
+        policies: &[&ParsedPolicy],
+    ) {
         let Some(selectors) = hash_selectors(resource, policies) else {
             return;
         };
         let shrunk = self.0.entry(resource.into()).or_default();
         shrunk.vfs = shrunk.vfs.max(vfs);
         shrunk.nics.insert(nic.into());
+        shrunk
+            .renamed
+            .extend(new_name.map(|new| (nic.into(), new.into())));
         shrunk.selectors = selectors;
     }
 
@@ -83,6 +102,7 @@ impl ShrunkResources {
     ) {
         self.0.retain(|resource, shrunk| {
             shrunk.nics.retain(|name| !nics.has_name(resource, name));
+            shrunk.renamed.retain(|old, _| shrunk.nics.contains(old));
             !shrunk.nics.is_empty()
                 && resources.settings(resource).vfs < shrunk.vfs
                 && hash_selectors(resource, policies) == Some(shrunk.selectors)

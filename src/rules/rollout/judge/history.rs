@@ -246,6 +246,7 @@ impl NodeHistory {
         verdict.offers.clone_from(&self.offers.record);
         if activity != NodePhase::Unselected {
             verdict.add_losses(state, &losses, shows_loss);
+            verdict.add_renamed_nics(state);
         }
         verdict
     }

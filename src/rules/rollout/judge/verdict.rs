@@ -282,6 +282,19 @@ impl NodeVerdict {
         self.text = format!("{}; {way_out}", facts.join(", and ")).into();
     }
 
+    /// Puts the renamed NICs before the text, because outputs shorten a long one.
+    pub(super) fn add_renamed_nics(&mut self, state: &NodeStateSummary) {
+        let renamed = state.renamed_nics().into_iter();
+        let renamed: ShortList = renamed
+            .map(|(old, new)| format!("{old} is now {new}"))
+            .collect();
+        if !renamed.is_empty() {
+            let renamed = renamed.join(", ");
+            self.text =
+                format!("{renamed} (add the new name to pfNames), and {}", self.text).into();
+        }
+    }
+
     fn finished_text(&self, node: &NodeSummary, state: &NodeStateSummary) -> Cow<'static, str> {
         // After a boot, the report is older than the NICs, so it proves no settings.
         let mut text = match &*self.missing {

@@ -1,7 +1,7 @@
 //! Node states as admission and the controllers use them, small enough for thousands of nodes. The
 //! cache keeps a hash of the spec, and nodes that report the same NICs share them.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 use kube::core::ObjectMeta;
@@ -13,7 +13,7 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
         drain::{
-            DOUBTFUL, DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, StateView,
+            DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, IDLE, NodeResult, REBOOT_REQUIRED, StateView,
             protocol::{has_drain_request, is_draining_or_drained},
             reboots::is_partial_drain,
         },
@@ -301,6 +301,34 @@ impl NodeStateSummary {
     /// Returns true if the report lacks a NIC of the spec, its name or its externally managed VFs.
     pub(crate) fn has_report_gaps(&self) -> bool {
         self.written.nics.has_gaps(&self.nics)
+    }
+
+    /// Returns the old and the new name of each renamed NIC that the spec still expects, or has
+    /// lost for that reason.
+    pub(crate) fn renamed_nics(&self) -> BTreeMap<&str, &str> {
+        let dropped = self.origin.shrunk.renamed_nics();
+        dropped
+            .filter(|(_, new)| self.nics.iter().any(|nic| *nic.name == **new))
+            .chain(self.written.nics.renamed(&self.nics))
+            .collect()
+    }
+
+    /// Returns the result of the last change, or `None` if the earlier result still applies. A
+    /// drain that ends before its completion has changed nothing.
+    pub(crate) fn result(&self) -> Option<NodeResult> {
+        match self.report {
+            _ if self.view().is_stale => Some(NodeResult::Settled),
+            // The config daemon keeps the error until its next result.
+            _ if self.error.is_some() => Some(NodeResult::Failed),
+            DaemonReport::Failed(_) => Some(NodeResult::Failed),
+            DaemonReport::Applied | DaemonReport::Differing(_) | DaemonReport::Missing => {
+                Some(NodeResult::Settled)
+            }
+            _ if self.is_in_progress && self.drain_progress() == Some(DRAIN_COMPLETE) => {
+                Some(NodeResult::Awaited)
+            }
+            _ => None,
+        }
     }
 
     /// Returns true if the node reports a VF.

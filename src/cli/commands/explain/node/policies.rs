@@ -78,6 +78,12 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             explanations.push(explain_nic(facts, state, nic, &matching));
         }
     }
+    selecting.retain(|policy| {
+        let renamed = explain_renamed(facts, policy, &nics);
+        let is_unexplained = renamed.is_none();
+        explanations.extend(renamed);
+        is_unexplained
+    });
     // A config daemon that starts reports no NICs.
     if !nics.is_empty() || facts.judged().is_some_and(NodeWithVerdict::is_settled) {
         let unmatched = selecting
@@ -264,6 +270,31 @@ fn is_change_pending(facts: &NodeFacts) -> bool {
         .and_then(|node| node.state.changed_at)
         .max(facts.policies_changed_at());
     facts.held.is_some() || changed.is_some_and(|changed| span(changed, facts.now) < SETTLING)
+}
+
+/// Explains that a policy selects a NIC only by a name that the NIC has lost.
+fn explain_renamed(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> Option<Explanation> {
+    let is_lost = |(old, new): &(&str, &str)| {
+        nics.iter().filter(|nic| *nic.name == **new).any(|nic| {
+            let before = Nic {
+                name: (*old).into(),
+                ..nic.clone()
+            };
+            policy.nics().is_match(&before) && !policy.nics().is_match(nic)
+        })
+    };
+    let (old, new) = facts
+        .judged()?
+        .state
+        .renamed_nics()
+        .into_iter()
+        .find(is_lost)?;
+    let name = policy.name();
+    Some(Explanation::problem(
+        &format!("The NIC {old} is now {new}. Add that name to pfNames of the policy {name}."),
+        vec![Evidence::new(&facts.state_name(), "status.interfaces", new)],
+        facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
+    ))
 }
 
 fn explain_unmatched(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> Explanation {
