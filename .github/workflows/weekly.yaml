@@ -110,6 +110,5 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install stable --profile minimal && rustup default stable
-      # The range is fixed, so that only a change of the code makes this job fail. Its gaps are
-      # seeds with known faults.
-      - run: make simulate SIM_SEEDS=830000..830318,830319..830498
+      # The range is fixed, so that only a change of the code makes this job fail.
+      - run: make simulate SIM_SEEDS=830000..830498

@@ -98,23 +98,10 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 #[test]
 #[ignore = "takes a minute: make test-all"]
 fn pinned_seeds_with_known_faults_fail_only_their_rules() {
-    let known: [(u64, &[(u8, &str)]); 5] = [
+    let known: [(u64, &[(u8, &str)]); 3] = [
         (
             820_013,
             &[(2, "a hold keeps a node from the spec that it last applied")],
-        ),
-        (
-            830_318,
-            &[
-                (
-                    2,
-                    "more nodes get an unproven change than the pool has canaries",
-                ),
-                (
-                    2,
-                    "more nodes test changes at one time than the pool has canaries",
-                ),
-            ],
         ),
         // Two unbound VFs count toward `DrainLoop`.
         (
@@ -127,14 +114,6 @@ fn pinned_seeds_with_known_faults_fail_only_their_rules() {
             &[(
                 6,
                 "a held node offers less than before, and is not Degraded",
-            )],
-        ),
-        // A canary that has become `Unselected` counts only for its own change, like a deleted one.
-        (
-            1_000_026,
-            &[(
-                2,
-                "more nodes test changes at one time than the pool has canaries",
             )],
         ),
     ];

@@ -19,11 +19,18 @@ use crate::{
         activity::{Activity, is_within},
         delays::GRACE,
         intent::{Intent, NodeGroup, Policy},
-        objects::{ALLOCATION_MOVE, CANARY_SINCE, CONFIGS, ObjectFields, TRIALS, interface},
+        objects::{
+            ALLOCATION_MOVE, CANARY_SINCE, CONFIGS, DAEMON_LABEL, ObjectFields, TRIALS, interface,
+        },
         server::Server,
         world::World,
     },
 };
+
+/// A Node stays `Ready` for this time after its server has stopped.
+const NOTICED_WITHIN: Duration = Duration::from_secs(50);
+/// A node is `Unselected` 30 minutes after it has lost its config daemon, in whole seconds.
+const UNSELECTED_AFTER: Duration = Duration::from_secs(30 * 60 - 1);
 
 #[derive(Clone, Debug, PartialEq)]
 enum Change {
@@ -153,6 +160,13 @@ impl TrialChecks {
                 .filter(|(name, it)| it.is_open() && trial.takes_part(name, &intent, activity));
             names.extend(testing.map(|(name, _)| name.clone()));
         }
+        // An `Unselected` canary counts only for its own change, like a deleted one.
+        names.retain(|name| {
+            let seen = &activity.nodes[name];
+            let lost_at = seen.lost_daemon_label_at;
+            seen.node.label(DAEMON_LABEL) == "true"
+                || lost_at.is_none_or(|at| at.elapsed() < UNSELECTED_AFTER)
+        });
         names
     }
 
@@ -234,7 +248,6 @@ impl Trial {
 
     /// Frees the place of a canary that has worked until its deletion, as far as a Node shows it.
     fn follow_node(&mut self, write: &ObjectChange) {
-        const NOTICED_WITHIN: Duration = Duration::from_secs(50);
         if write.path.plural() == "nodes"
             && let Some(recipient) = self.recipients.get_mut(&write.path.name)
         {
@@ -279,12 +292,19 @@ impl Trial {
         };
         let change = &self.change;
         for (name, recipient) in &mut self.recipients {
-            let works = change.works_on(world.server(name).unwrap());
+            let server = world.server(name).unwrap();
+            let works = change.works_on(server);
             if works {
                 recipient.works_since.get_or_insert_with(Instant::now);
             }
             // The operator stores whole seconds, and can see a failure late.
-            let tolerance = if works { Duration::from_secs(2) } else { GRACE };
+            let tolerance = if works {
+                Duration::from_secs(2)
+            } else if server.truth().is_down() {
+                NOTICED_WITHIN + GRACE
+            } else {
+                GRACE
+            };
             recipient.has_passed |= recipient
                 .works_since
                 .is_some_and(|since| since.elapsed() + tolerance >= ready_for);
