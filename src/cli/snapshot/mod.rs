@@ -18,13 +18,13 @@ mod preview;
 pub(crate) use self::{
     api_server::{
         checked_object, checker, cluster_state, definitions, deletions, kept_fields, kubectl_apply,
-        lost_networks, network_warnings, nic_list, operator_webhook, pod_check,
-        protection_warnings, resource_check, schema, skipped_pods, taken_names,
+        lost_networks, network_warnings, nic_list, operator_webhook, protection_warnings,
+        resource_check, schema, skipped_pods, taken_names,
     },
     cluster::{
         claims, client, daemon_log, installation, judged_node, listed_state, live, misplaced_pools,
-        node, operator_deployment, operator_image, operator_settings, part, platform, pod_networks,
-        polling, readable, reader, source,
+        node, operator_deployment, operator_image, operator_settings, part, pause_owners, platform,
+        pod_networks, polling, readable, reader, source,
     },
     files::{directory, file, images, input, workload},
     preview::{cluster_preview, held_nodes, lost_resources},

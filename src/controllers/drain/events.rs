@@ -94,8 +94,8 @@ impl DrainEvents {
             names.add(|| pod.clone());
         }
         let note = format!(
-            "these pods stay on the drained node or return to it, and can lose their VFs, so \
-             delete them after the drain has ended: {}",
+            "these pods stay on the drained node or return to it, and can lose their VFs: {}. After \
+             the drain, delete those that kubectl sriov explain node/{node} names",
             names.join(", ")
         );
         let about = self.reference(node, state);

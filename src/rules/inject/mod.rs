@@ -147,6 +147,37 @@ pub(crate) fn decide_with_claims(
     })
 }
 
+/// Returns the devices that the networks of a pod need, and that the pod neither requests nor
+/// claims, by resource. Returns `None` if a network is unknown.
+pub(crate) fn find_unrequested(
+    pod: &PodReview<'_>,
+    nads: KnownNads<'_>,
+    claims: KnownClaims<'_>,
+    multus_namespace: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Option<BTreeMap<String, u64>>, Vec<FieldError>> {
+    let mut find = || -> Result<BTreeMap<String, u64>, NoPatch> {
+        let Some(networks) = SelectedNetworks::read(|key| pod.annotation(key), warnings)? else {
+            return Ok(BTreeMap::new());
+        };
+        let attachments = networks.attach(&pod.namespace, multus_namespace, nads)?;
+        // A patch of a workload can lack its containers.
+        let Some(spec) = pod.spec()?.filter(|spec| spec.first_container().is_some()) else {
+            return Ok(BTreeMap::new());
+        };
+        let mut missing = resources::missing(&spec, &attachments.resources)?;
+        claims.subtract(&pod.namespace, &spec, &mut missing, &mut Vec::new())?;
+        Ok(missing
+            .into_iter()
+            .map(|(resource, count)| (resource.to_owned(), count))
+            .collect())
+    };
+    match find() {
+        Err(NoPatch::Denied(errors)) => Err(errors),
+        found => Ok(found.ok()),
+    }
+}
+
 /// Returns the text of the patch, if the pod needs one.
 fn inject(
     pod: &PodReview<'_>,

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus},
-    rules::model::{nic_selector::Nic, vf_range::VfRange},
+    rules::model::{
+        nic_selector::Nic,
+        vf_range::{VfRange, intersection, normalized},
+    },
 };
 
 /// Returns the number of existing VFs of a spec, by the name of the resource without its prefix.
@@ -47,13 +50,26 @@ pub(crate) fn resources_by_address(
     resources
 }
 
-/// Returns the resources that lose VFs to another resource, without their prefix.
+/// Returns the resources that lose VFs which still exist afterwards, without their prefix. Another
+/// resource can get these VFs in this change, or in a later one.
 pub(crate) fn moved_resources(
     before: &SriovNetworkNodeStateSpec,
     after: &SriovNetworkNodeStateSpec,
 ) -> BTreeSet<String> {
-    let moved = groups(before).filter(|(nic, resource, range)| {
-        groups(after).any(|new| new.0 == *nic && new.1 != *resource && new.2.has_overlap(*range))
+    let moved = groups(before).filter(|&(address, resource, range)| {
+        let [old, new] = [before, after].map(|spec| {
+            spec.interfaces
+                .iter()
+                .flatten()
+                .find(|nic| nic.pci_address == address)
+        });
+        // An externally managed NIC keeps its VFs without a policy.
+        let existing = new
+            .or(old.filter(|nic| nic.externally_managed == Some(true)))
+            .and_then(|nic| VfRange::whole(nic.num_vfs?.try_into().ok()?)?.common(range));
+        let own = groups(after).filter(|new| (new.0, new.1) == (address, resource));
+        let kept = normalized(own.map(|(.., range)| range).collect());
+        existing.is_some_and(|vfs| intersection(&[vfs], &kept) != [vfs])
     });
     moved.map(|(_, resource, _)| resource.to_owned()).collect()
 }

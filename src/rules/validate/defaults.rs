@@ -32,7 +32,7 @@ pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
 
 impl ValidationSubject<'_> {
     /// Returns true if the stored object has the same spec, after both have their defaults.
-    pub(super) fn is_unchanged(&self) -> bool {
+    pub(crate) fn is_unchanged(&self) -> bool {
         let complete = |spec: &Value| complete(self.kind, spec.clone());
         self.old_spec
             .is_some_and(|old| old == self.spec || complete(old) == complete(self.spec))

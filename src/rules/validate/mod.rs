@@ -11,6 +11,7 @@
 mod annotation_keys;
 mod decode;
 mod defaults;
+mod mtu;
 mod network;
 pub(crate) mod network_devices;
 mod node_groups;
@@ -41,7 +42,7 @@ pub use self::{
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     rules::{
-        model::{ClusterView, daemon_settings::DaemonSettings},
+        model::{Cluster, ClusterView, daemon_settings::DaemonSettings},
         network::NetworkKind,
     },
 };
@@ -50,6 +51,17 @@ use crate::{
 pub fn validate(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
+    settings: &ValidationSettings,
+) -> Validation {
+    validate_with_former(subject, view, None, settings)
+}
+
+/// Validates one of several objects that change together. `view` has all their changes, and
+/// `former` has none of them.
+pub(crate) fn validate_with_former(
+    subject: &ValidationSubject<'_>,
+    view: ClusterView<'_>,
+    former: Option<&Cluster>,
     settings: &ValidationSettings,
 ) -> Validation {
     let mut validation = Validation::default();
@@ -80,9 +92,10 @@ pub fn validate(
         }
     };
     let result = &mut validation;
+    mtu::check(subject, result);
     match subject.kind {
         ResourceKind::OperatorConfig => operator_config::validate(subject, view, settings, result),
-        ResourceKind::NodePolicy => node_policy::validate(subject, view, settings, result),
+        ResourceKind::NodePolicy => node_policy::validate(subject, view, former, settings, result),
         ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
         ResourceKind::Network => {
             network::validate::<SriovNetworkSpec>(

@@ -79,7 +79,7 @@ fn warn_about_missing_resource(name: &str, view: ClusterView<'_>, validation: &m
     let is_created = policies.any(|policy| policy.spec().resource_name == name);
     if !is_created && !name.is_empty() && !view.cluster.nodes().is_empty() {
         validation.add_warning_of(
-            WarningKind::MissingResource(name.to_owned()),
+            WarningKind::MissingResource,
             format!(
                 "spec.resourceName: no policy creates the resource {}, so that the pods of this \
              network stay Pending until one does",

@@ -13,10 +13,12 @@ use crate::{
 };
 
 /// Warns about the selected nodes on which a policy cannot work, or needs a manual step.
+/// `former` is the cluster before the files of a preview.
 pub(super) fn warn_about_policy(
     policy: &ParsedPolicy,
     groups: &[NodeGroup<'_>],
     cluster: &Cluster,
+    former: Option<&Cluster>,
     validation: &mut Validation,
 ) {
     let mut unusable: Vec<&Node> = Vec::new();
@@ -25,16 +27,25 @@ pub(super) fn warn_about_policy(
         let Some(nics) = group.nics else {
             continue;
         };
-        let is_only_user =
-            needs_iommu(policy, nics) && !group.others.iter().any(|other| needs_iommu(other, nics));
-        let stored_user = cluster
-            .policy(policy.name())
-            .filter(|stored| needs_iommu(stored, nics));
+        // Of several policies that get `vfio-pci` together, the first name gets the warning.
+        let precedes = |other: &&ParsedPolicy| {
+            (former.is_none() || other.name() < policy.name()) && needs_iommu(other, nics)
+        };
+        let is_first_user = needs_iommu(policy, nics) && !group.others.iter().any(precedes);
+        let had_user = |node: &Node| match former {
+            Some(former) => former
+                .policies_of(node)
+                .iter()
+                .any(|stored| needs_iommu(stored, nics)),
+            None => cluster.policy(policy.name()).is_some_and(|stored| {
+                needs_iommu(stored, nics) && node.has_labels(stored.node_selector())
+            }),
+        };
         for node in &group.nodes {
             if !host::can_run_daemon(node.operating_system()) {
                 unusable.push(node);
             }
-            if is_only_user && !stored_user.is_some_and(|it| node.has_labels(it.node_selector())) {
+            if is_first_user && !had_user(node) {
                 first_vfio.push(node);
             }
         }

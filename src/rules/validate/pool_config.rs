@@ -1,6 +1,6 @@
 //! Rules of `SriovNetworkPoolConfig`.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde::Deserialize;
@@ -94,10 +94,12 @@ pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: 
 /// Warns about the selected nodes on which a setting of the pool has no effect.
 fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validation) {
     let mut shared = ShortList::default();
+    let mut others = BTreeSet::new();
     let mut virtual_machines = ShortList::default();
     for node in view.cluster.members_of(pool).into_iter().take(MAX_COMPARED) {
         let pools = view.cluster.pools_of(node);
         if let Some(other) = pools.iter().find(|other| other.name() != pool.name()) {
+            others.insert(other.name().to_string());
             shared.add(|| format!("{} (pool {})", node.name(), other.name()));
         }
         if pool.rdma_mode().is_some() && is_virtual(node, view) {
@@ -111,7 +113,7 @@ fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validat
         };
         let nodes = shared.join(", ");
         let warning = format!("spec.nodeSelector: a node with two pools {effect}: {nodes}");
-        validation.add_warning_of(WarningKind::Nodes, warning);
+        validation.add_warning_of(WarningKind::Pair(others), warning);
     }
     if !virtual_machines.is_empty() {
         validation.add_warning_of(
@@ -236,7 +238,7 @@ fn check_max_unavailable(value: &IntOrString, drainer: Drainer, validation: &mut
                  apply",
                 max_unavailable::FIELD
             );
-            validation.add_warning_of(WarningKind::DrainLimit, warning);
+            validation.add_warning(warning);
         }
         Ok(_) => {}
         Err(error) => validation.add_error(error),

@@ -11,7 +11,9 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::{SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec},
+    api::{
+        SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec, node_policy::DEFAULT_POLICY_NAME,
+    },
     rules::{
         model::{
             Cluster, ClusterView, Node, ParsedPolicy, daemon_settings::DaemonSettings,
@@ -42,6 +44,8 @@ pub(crate) struct Rollout<'a> {
     settings: DaemonSettings,
     settings_before: DaemonSettings,
     cluster: &'a Cluster,
+    /// In a preview, the cluster before its files. Other policies can change in the same step.
+    pub(super) former: Option<&'a Cluster>,
     changes: Vec<GroupChange<'a>>,
 }
 
@@ -64,6 +68,7 @@ impl<'a> Rollout<'a> {
             settings: cluster.daemon_settings(),
             settings_before: cluster.daemon_settings(),
             cluster,
+            former: None,
             changes: Vec::new(),
         }
     }
@@ -166,7 +171,7 @@ impl<'a> Rollout<'a> {
             ..self.settings
         };
         for change in compared {
-            let specs = change.specs(self.settings_before, self.settings);
+            let specs = change.specs(self.former, self.settings_before, self.settings);
             // A change that leaves the nodes alone adds no risk.
             if specs.0 != specs.1 || self.settings.replaces_daemon(self.settings_before) {
                 risks.add(self.cluster, &change.group.nodes, &specs.1, self.settings);
@@ -209,7 +214,7 @@ impl<'a> Rollout<'a> {
     }
 }
 
-impl GroupChange<'_> {
+impl<'a> GroupChange<'a> {
     /// Estimates the time of [`Self::changes`]: each NIC is compared with the others and with the
     /// entries of each policy.
     fn steps(&self) -> usize {
@@ -229,18 +234,51 @@ impl GroupChange<'_> {
     /// Returns the spec of the nodes before and after the change.
     fn specs(
         &self,
+        former: Option<&'a Cluster>,
         settings_before: DaemonSettings,
         settings: DaemonSettings,
     ) -> (SriovNetworkNodeStateSpec, SriovNetworkNodeStateSpec) {
         let nics = self.group.nics.unwrap_or_default();
-        let others = &self.group.others;
-        let mut others = others.clone();
-        remove_refused(&mut others, nics, settings_before);
-        let spec = |own: Option<&ParsedPolicy>, settings: DaemonSettings| {
-            let policies: Vec<&ParsedPolicy> = others.iter().copied().chain(own).collect();
-            node_state::nic_settings(nics, &policies, settings)
+        let spec =
+            |mut policies: Vec<&'a ParsedPolicy>, own: Option<&'a ParsedPolicy>, settings| {
+                remove_refused(&mut policies, nics, settings_before);
+                policies.extend(own);
+                node_state::nic_settings(nics, &policies, settings)
+            };
+        (
+            spec(self.former_others(former), self.old, settings_before),
+            spec(self.group.others.clone(), self.new, settings),
+        )
+    }
+
+    /// Returns the other policies before the change. Those that share a NIC with this one have
+    /// their former versions. Otherwise, two policies that raise `numVfs` together would each find
+    /// that the other one has done it.
+    fn former_others(&self, former: Option<&'a Cluster>) -> Vec<&'a ParsedPolicy> {
+        let mut others = self.group.others.clone();
+        let Some((former, node)) = former.zip(self.group.nodes.first()) else {
+            return others;
         };
-        (spec(self.old, settings_before), spec(self.new, settings))
+        let nics = self.group.nics.unwrap_or_default();
+        let shares_nic = |other: &ParsedPolicy| {
+            self.old.iter().chain(&self.new).any(|own| {
+                own.name() != other.name()
+                    && nics
+                        .iter()
+                        .any(|nic| own.nics().is_match(nic) && other.nics().is_match(nic))
+            })
+        };
+        let mut neighbors: Vec<&ParsedPolicy> = former
+            .policies_of(node)
+            .into_iter()
+            .map(AsRef::as_ref)
+            .collect();
+        neighbors.retain(|other| shares_nic(other) && other.name() != DEFAULT_POLICY_NAME);
+        others.retain(|other| {
+            !shares_nic(other) && neighbors.iter().all(|it| it.name() != other.name())
+        });
+        others.extend(neighbors);
+        others
     }
 
     fn has_vfs(&self) -> bool {

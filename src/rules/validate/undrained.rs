@@ -20,7 +20,7 @@ use crate::{
 pub(super) struct UndrainedNodes {
     /// The nodes that would drain without `disableDrain`.
     losing: usize,
-    /// The nodes whose VFs move to another resource.
+    /// The nodes whose VFs leave their resource.
     moving: usize,
     former_resources: BTreeSet<String>,
 }
@@ -60,7 +60,7 @@ impl UndrainedNodes {
         if self.moving > 0 {
             let resources: ShortList = self.former_resources.iter().collect();
             warn(format!(
-                "VFs move to another resource on {} without a drain, so delete the pods of {} after the change",
+                "VFs leave their resource on {} without a drain, so delete the pods of {} after the change",
                 node_count(self.moving),
                 resources.join(", ")
             ));

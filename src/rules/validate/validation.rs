@@ -1,7 +1,7 @@
 //! The result of a validation: errors and warnings, and their text within the limits of the API
 //! server.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use crate::{
     base::{
@@ -37,16 +37,23 @@ pub(crate) enum WarningKind {
     Nodes,
     /// The nodes that drain or reboot.
     Rollout,
-    /// No policy creates this resource.
-    MissingResource(String),
+    /// The nodes that the object shares with these objects of its kind. Each of them would get a
+    /// warning about the same mistake.
+    Pair(BTreeSet<String>),
+    /// No policy creates the resource of a network.
+    MissingResource,
     /// The devices that the policies give to the resource of a network.
     Devices,
     /// The feature gate for bridges is off.
     BridgeGate,
-    /// The operator drains the nodes, so that `maxUnavailable` applies.
-    DrainLimit,
     /// The pools, the config and the nodes, which decide whom a protection covers.
     Protection,
+}
+
+impl WarningKind {
+    pub(crate) fn pair_with(other: &str) -> Self {
+        Self::Pair(BTreeSet::from([other.to_owned()]))
+    }
 }
 
 /// One item of `status.details.causes`.

@@ -211,6 +211,33 @@ async fn plan_and_check_name_lost_resources_and_networks() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test]
+async fn without_the_webhook_plan_and_diff_print_the_error_and_their_result() -> Result<()> {
+    let scene = Scene::installed().await?;
+    scene.configure(&json!({})).await?;
+    let nics = json!({"pfNames": ["ens1f0"]});
+    let spec = json!({"resourceName": "a", "numVfs": 4, "mtu": 90_000, "nicSelector": nics, "nodeSelector": {}});
+    let file = scene
+        .cluster
+        .directory()
+        .join("policy.json")
+        .display()
+        .to_string();
+    std::fs::write(&file, world::custom(POLICY, "a", &spec).to_string())?;
+    for (command, code) in [("plan", 1), ("diff", 2)] {
+        let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &[command, &file]).await?;
+        ensure!(
+            outcome.code == Some(code) && outcome.out.contains("90000"),
+            "{outcome:?}"
+        );
+        ensure!(
+            outcome.err.matches("nothing stops").count() == 1,
+            "{outcome:?}"
+        );
+    }
+    Ok(())
+}
+
 fn is_restarted(plan: &Value) -> Result<()> {
     let node = &plan["nodes"][0];
     let is_restarted = node["name"] == "worker-0" && node["effect"] == "restart";

@@ -281,8 +281,9 @@ async fn one_warning_names_the_pods_that_return_to_the_cordoned_node() -> Result
         let_go(admin, old).await?;
     }
     has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
-    let says = "delete them after the drain has ended: default/web-3, \
-        the successor of default/db-0, the successor of default/job";
+    let says = "can lose their VFs: default/web-3, \
+        the successor of default/db-0, the successor of default/job. After the drain, delete \
+        those that kubectl sriov explain node/one names";
     has_event(admin, "one", "Warning", "PodsNotDrained", says).await?;
     let events = events(admin, "one").await?;
     ensure!(

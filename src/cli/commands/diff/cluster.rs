@@ -12,10 +12,18 @@ use crate::{
     api::SriovOperatorConfig,
     cli::output::print_warning,
     cli::snapshot::{
-        checker::Checker, client::ConnectedCluster, cluster_state::ClusterState,
-        deletions::DeletionArgs, input::Document, kubectl_apply::ApplyArgs, live,
-        nic_list::NicListEffects, operator_webhook::toggle_warning, part::Part,
-        platform::read_platform, reader::FactReader,
+        checker::{Checker, FileFindings},
+        client::ConnectedCluster,
+        cluster_state::ClusterState,
+        deletions::DeletionArgs,
+        input::Document,
+        kubectl_apply::ApplyArgs,
+        live,
+        nic_list::NicListEffects,
+        operator_webhook::toggle_warning,
+        part::Part,
+        platform::read_platform,
+        reader::FactReader,
     },
     rules::{model::platform::Platform, validate::ResourceKind},
     settings::{ClusterType, Settings},
@@ -38,6 +46,7 @@ pub(super) struct DiffCluster {
     pub(super) platform: Platform,
     pub(super) stored_fields: StoredFields,
     pub(super) nic_list: NicListEffects,
+    pub(super) findings: FileFindings,
     /// The live nodes, node states, `NetworkAttachmentDefinition`s, `ConfigMap`s and namespaces,
     /// without their status.
     live: BTreeMap<LiveKey, Value>,
@@ -63,6 +72,7 @@ impl DiffCluster {
             platform: Platform::default(),
             stored_fields: StoredFields::default(),
             nic_list: NicListEffects::default(),
+            findings: FileFindings::default(),
             live: BTreeMap::new(),
         };
         cluster.state.plugin_volume = live::read_plugin_volume(connected).await;
@@ -84,7 +94,8 @@ impl DiffCluster {
         cluster.state.knows_config = true;
         deletions.apply(&mut cluster.state)?;
         let mut checker = Checker::new(cluster.state).applying(apply);
-        checker.accept_all(documents)?;
+        cluster.findings = checker.accept_all(documents)?;
+        cluster.findings.print_warnings();
         if let Some(warning) = toggle_warning(&checker.after_toggle) {
             print_warning(warning);
         }

@@ -31,6 +31,7 @@ use crate::{
     cli::{
         output::{self, ColorArgs},
         snapshot::{
+            checker::FileFindings,
             client::ClusterArgs,
             deletions::DeletionArgs,
             directory::DirectoryArgs,
@@ -60,7 +61,7 @@ use crate::{
 /// version.
 ///
 /// The exit code is 0 without a difference, 1 if the operator would change or lose something, and 2
-/// if the command fails.
+/// if the command fails or an object is invalid.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator diff
@@ -105,7 +106,7 @@ impl DiffCommand {
         let documents = self
             .directories
             .read_all(&[&*self.filename, &self.files].concat())?;
-        let report = process::runtime()?.block_on(self.report(documents))?;
+        let (report, findings) = process::runtime()?.block_on(self.report(documents))?;
         let losses = report.print_losses(self.color.is_enabled());
         if self.output == DiffFormat::Diff {
             output::print(&mut output::stdout(), &losses)?;
@@ -124,10 +125,11 @@ impl DiffCommand {
             // A long diff moves the losses off the screen.
             output::print_warning("read the breaking changes at the beginning of the output");
         }
+        findings.require_valid()?;
         Ok(report.changes.is_empty() && report.losses.is_empty())
     }
 
-    async fn report(&self, mut documents: Vec<Document>) -> Result<DiffReport> {
+    async fn report(&self, mut documents: Vec<Document>) -> Result<(DiffReport, FileFindings)> {
         let connected = self.cluster.connect().await?;
         use_context(&connected, &mut documents);
         let (settings, added) =
@@ -157,6 +159,6 @@ impl DiffCommand {
         nodes::compare(&cluster, &mut report);
         networks::compare(&cluster, &mut report)?;
         pools::compare(&cluster, &mut report).await?;
-        Ok(report)
+        Ok((report, cluster.findings))
     }
 }

@@ -60,8 +60,8 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
 ///
-/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as a
-/// denied object.
+/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as an
+/// invalid object. If no webhook denies that object, the command also prints the plan.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator plan
@@ -127,7 +127,9 @@ impl PlanCommand {
             Some(state) => self.plan(state, documents)?,
             None => process::runtime()?.block_on(self.live_report(documents))?,
         };
-        self.report.print(&report).map(drop)
+        report.findings.print_warnings();
+        self.report.print(&report)?;
+        report.findings.require_valid()
     }
 
     async fn live_report(&self, documents: &mut [Document]) -> Result<PlanReport> {
@@ -176,23 +178,28 @@ impl PlanCommand {
     /// the objects.
     fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
         let mut before = Baseline::new(&state);
-        // If the cluster denies the files without the deletions, the user must delete first. The
-        // config daemon then acts on the state between both steps, so the plan includes that state.
-        let needs_deletions = !self.deletions.is_empty() && self.is_denied(&state, documents);
-        let needs_pruning = self.prune && self.is_denied(&state, documents);
+        let deletes = self.prune || !self.deletions.is_empty();
+        let invalid = if deletes {
+            self.count_invalid(&state, documents)
+        } else {
+            0
+        };
         self.deletions.apply(&mut state)?;
-        if needs_deletions {
-            before.add_step(&state);
-        }
         let pruned = if self.prune {
             prune(&mut state, documents)
         } else {
             Vec::new()
         };
+        // If the cluster denies the files without the deletions, the user must delete first. The
+        // config daemon then acts on the state between both steps, so the plan includes that state.
+        let needs_deletions = invalid > 0 && self.count_invalid(&state, documents) < invalid;
+        if needs_deletions && !self.prune {
+            before.add_step(&state);
+        }
         let mut checker = Checker::new(state)
             .applying(&self.apply)
             .omitting_protections();
-        checker.accept_all(documents)?;
+        let findings = checker.accept_all(documents)?;
         checker.nic_list.print();
         let mut report = alternatives::plan(&checker, before);
         let gaps = protections::find(&checker.state, documents, &report.nodes);
@@ -212,18 +219,23 @@ impl PlanCommand {
                 .extend(lost_networks::describe_unpruned(&checker.state, documents));
         }
         report.pruned = pruned;
-        if needs_pruning {
+        report.findings = findings;
+        if needs_deletions && self.prune {
             report.notes.insert(0, ONE_STEP.to_owned());
         }
         Ok(report)
     }
 
-    /// Returns true if the cluster would deny one of the objects.
-    fn is_denied(&self, state: &ClusterState, documents: &[Document]) -> bool {
-        !documents.is_empty() && {
-            let mut checker = Checker::new(state.clone()).applying(&self.apply);
-            checker.check_all(documents).iter().any(|it| !it.allowed)
+    fn count_invalid(&self, state: &ClusterState, documents: &[Document]) -> usize {
+        if documents.is_empty() {
+            return 0;
         }
+        let mut checker = Checker::new(state.clone()).applying(&self.apply);
+        checker
+            .check_all(documents)
+            .iter()
+            .filter(|it| !it.allowed)
+            .count()
     }
 }
 

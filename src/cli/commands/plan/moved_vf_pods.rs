@@ -1,5 +1,5 @@
-//! The pods whose VFs move to another resource without a drain. They keep the VFs, and the kubelet
-//! gives them to new pods too.
+//! The pods whose VFs leave their resource without a drain. They keep the VFs, and the kubelet
+//! gives them to the pods of their next resource too.
 
 use std::collections::{BTreeMap, BTreeSet};
 

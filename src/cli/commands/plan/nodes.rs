@@ -115,7 +115,7 @@ pub(super) struct PlannedNode {
     /// True if the operator cancels the drain that the config daemon has requested.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     cancels_request: bool,
-    /// The resources whose VFs move to another resource without a drain.
+    /// The resources that lose VFs without a drain.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) moved_resources: BTreeSet<String>,
     /// True if the pods of the node can lose their VFs. With `disableDrain`, the effect does not

@@ -17,8 +17,8 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::snapshot::{
-        cluster_preview::ClusterPreview, cluster_state::ClusterState, deletions::PrunedObject,
-        held_nodes::HeldGroup, lost_resources,
+        checker::FileFindings, cluster_preview::ClusterPreview, cluster_state::ClusterState,
+        deletions::PrunedObject, held_nodes::HeldGroup, lost_resources,
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained},
@@ -57,11 +57,14 @@ pub(crate) struct PlanReport {
     pub(crate) protected_pods: Vec<ProtectedPod>,
     /// The pods that keep running while their VFs change. Empty without a running cluster.
     pub(crate) daemon_set_pods: Vec<DaemonSetPod>,
-    /// The pods that keep VFs of another resource, so that the user must delete them. Empty without
-    /// a running cluster.
+    /// The pods that keep VFs which leave their resource, so that the user must delete them. Empty
+    /// without a running cluster.
     pub(crate) moved_vf_pods: Vec<MovedVfPod>,
     /// The parts that the plan does not contain, with the reasons.
     pub(crate) notes: Vec<String>,
+    /// The command prints these to standard error.
+    #[serde(skip)]
+    pub(super) findings: FileFindings,
 }
 
 /// The number of nodes with each effect.
@@ -111,8 +114,8 @@ impl PlanReport {
         let moved = nodes.iter().flat_map(|node| &node.moved_resources);
         for resource in moved.collect::<BTreeSet<_>>() {
             notes.push(format!(
-                "VFs move from the resource {resource} to another one. Delete the pods of \
-                 {resource} after the change, or a new pod gets a used VF and does not start"
+                "VFs leave the resource {resource} without a drain. Delete the pods of {resource} \
+                 after the change, or a pod of another resource can get a used VF and not start"
             ));
         }
         notes.append(&mut effects.notes);
@@ -150,6 +153,7 @@ impl PlanReport {
             daemon_set_pods: Vec::new(),
             moved_vf_pods: Vec::new(),
             notes,
+            findings: FileFindings::default(),
         }
     }
 
@@ -161,7 +165,7 @@ impl PlanReport {
             .collect()
     }
 
-    /// Returns the resources whose VFs move to another resource, by node.
+    /// Returns the resources that lose VFs without a drain, by node.
     pub(crate) fn moved_resources(&self) -> BTreeMap<&str, &BTreeSet<String>> {
         let nodes = self
             .nodes

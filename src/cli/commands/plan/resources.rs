@@ -14,7 +14,10 @@ use crate::{
     },
     rules::{
         model::vf_range::VfRange,
-        node::device_plugin::{DeviceFilter, selection::Selectors},
+        node::device_plugin::{
+            DeviceFilter,
+            selection::{ConfiguredNic, ParsedSelectors, Selectors},
+        },
         node_state::NodePlan,
     },
 };
@@ -71,6 +74,7 @@ pub(super) fn find_shrinking(
                     &planned.plan,
                     &mut counts,
                 );
+                add_spare_vfs(state, &node.name, &planned.plan, &mut counts);
                 add_omitted_vfs(state, &node.name, &mut counts);
             }
             _ => counts.values_mut().for_each(|it| it.after = it.before),
@@ -181,6 +185,42 @@ fn add_planned_vfs<'a>(
             counts.after += size(group);
             if selectors.is_rdma == Some(true) && !had_rdma {
                 counts.unproven += size(group);
+            }
+        }
+    }
+}
+
+/// Adds the VFs of externally managed NICs beyond `numVfs`. They stay, and a selector without a
+/// range selects them too.
+fn add_spare_vfs(
+    state: &ClusterState,
+    node: &str,
+    plan: &NodePlan,
+    counts: &mut CountsByResource<'_>,
+) {
+    let reported = state.cluster.nics(node).unwrap_or_default();
+    let planned = plan.spec.interfaces.iter().flatten();
+    for settings in planned.filter(|nic| nic.externally_managed == Some(true)) {
+        let Some(nic) = reported
+            .iter()
+            .find(|nic| *nic.pci_address == settings.pci_address)
+        else {
+            continue;
+        };
+        let whole = ConfiguredNic {
+            nic,
+            num_vfs: nic.num_vfs,
+            link_type: &nic.link_type,
+        };
+        let first_spare = settings.num_vfs.unwrap_or_default().unsigned_abs();
+        for resource in plan.resources.iter().flatten() {
+            let selectors = ParsedSelectors::new(&resource.selectors);
+            let selected = whole.selected_vfs(&selectors, state.cluster.nic_ids());
+            let spare = selected.iter().map(|range| {
+                (u64::from(range.end()) + 1).saturating_sub(first_spare.max(range.start().into()))
+            });
+            if let Some(counts) = counts.get_mut(&*resource.resource_name) {
+                counts.after += spare.sum::<u64>();
             }
         }
     }

@@ -1,7 +1,6 @@
 //! `sriov-operator rollout`: follows, pauses and resumes the rollout of policies.
 
 mod coverage;
-mod owners;
 mod pause;
 mod status;
 

@@ -11,10 +11,7 @@ use kube::{
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 
-use super::{
-    coverage::PauseCoverage,
-    owners::{FIELD_MANAGER, PauseOwners},
-};
+use super::coverage::PauseCoverage;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
     base::text::{escape_control, node_count, quote},
@@ -23,6 +20,7 @@ use crate::{
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             installation::ensure_owns_nodes,
+            pause_owners::{FIELD_MANAGER, PauseOwners},
             reader::FactReader,
         },
     },

@@ -41,7 +41,6 @@ use crate::{
         snapshot::{
             client::{ClusterArgs, ConnectedCluster},
             operator_image::OperatorImage,
-            pod_check::INJECTOR_OFF,
             readable::Readable,
             reader::FactReader,
         },
@@ -54,6 +53,11 @@ use crate::{
     rules::render::Component,
     settings::{dns_label, dns_subdomain, duration},
 };
+
+/// The warning about a pod that would get its VFs from the injector.
+const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its \
+    containers request the resource. To turn it on, set spec.enableInjector of the \
+    SriovOperatorConfig";
 
 /// Exit code if the command cannot run the test.
 const NOT_TESTED: u8 = 2;

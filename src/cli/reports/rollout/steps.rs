@@ -1,4 +1,4 @@
-//! Describes the current step of a rollout in short lines, such as `fast: 7/10 ready, draining a`.
+//! Describes the current step of a rollout in short lines, such as `fast: 7/10 ready, changing a`.
 
 use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
@@ -52,7 +52,7 @@ impl RolloutReport {
         if object.state == RolloutPhase::Failed {
             format!(", failing ({})", object.reason)
         } else if !names.is_empty() {
-            format!(", draining {}", names.join(" "))
+            format!(", changing {}", names.join(" "))
         } else if WaitReason::parse(&object.reason).is_some() {
             format!(", {hold}")
         } else {

@@ -194,7 +194,7 @@ fn each_step_has_one_short_line() {
     let running = report_of(&nodes);
     assert_eq!(
         running.step_lines(&draining),
-        ["fast: 7/10 ready, draining worker-8"]
+        ["fast: 7/10 ready, changing worker-8"]
     );
     assert_eq!(running.unexplained_wait(&draining), None);
 

@@ -41,9 +41,13 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         .deciding()
         .next()
         .map(|it| match it.state {
-            // The rows about the waiting nodes have the whole text.
+            // The rows about the waiting nodes have the whole text. The change can be that of
+            // another object, such as a deleted policy.
             RolloutPhase::Waiting if WaitReason::parse(&it.reason).is_some() => {
-                format!("the change of {} waits ({})", it.object, it.reason)
+                format!(
+                    "a change for the nodes of {} waits ({})",
+                    it.object, it.reason
+                )
             }
             _ => short(&it.line()),
         })

@@ -9,7 +9,7 @@ use crate::{
     base::field_error::FieldError,
     rules::{
         network::NetworkRef,
-        validate::{NicClaim, StatusCause, Validation},
+        validate::{NicClaim, ResourceKind, StatusCause},
     },
 };
 
@@ -35,11 +35,23 @@ pub(crate) struct CheckedObject {
     /// The JSON patch of a pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) patch: Option<Vec<Value>>,
+    /// `None` unless the object is a custom resource.
     #[serde(skip)]
-    pub(super) validation: Validation,
+    pub(super) request: Option<Box<ResourceRequest>>,
+    /// True if the object counts for the documents after it.
+    #[serde(skip)]
+    pub(super) is_stored: bool,
     /// The reason why the cluster can store this object despite its errors.
     #[serde(skip)]
     pub(super) gap: Option<&'static str>,
+}
+
+/// A custom resource and its stored version, as the validating webhook gets them.
+#[derive(Debug)]
+pub(super) struct ResourceRequest {
+    pub(super) kind: ResourceKind,
+    pub(super) object: Value,
+    pub(super) stored: Option<Value>,
 }
 
 impl CheckedObject {

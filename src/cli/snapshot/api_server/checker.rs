@@ -1,20 +1,18 @@
 //! Applies documents to a cluster state one after the other, and checks each resulting object.
 
-use std::collections::HashSet;
-
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 use serde_json::Value;
 
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
-    definitions::network_of,
+    final_warnings::AppliedFiles,
     kept_fields::{self, KeptField},
     kubectl_apply::ApplyArgs,
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
     operator_webhook::OperatorWebhook,
-    pod_check::check_pod,
+    pod_check::{check_pod, warnings_without_injector},
     protection_warnings,
     resource_check::ResourceCheck,
     schema::Schema,
@@ -25,15 +23,40 @@ use crate::{
     api,
     base::field_error::FieldError,
     cli::{
-        output::print_warning,
+        output::{print_error, print_warning},
         snapshot::{input::Document, workload},
     },
     rules::{
-        model::{ClusterView, drainer::Drainer},
+        model::Cluster,
         network::NetworkSettings,
-        validate::{ResourceKind, ValidationSettings, WarningKind},
+        validate::{ResourceKind, ValidationSettings},
     },
 };
+
+/// The findings about files that the cluster stores.
+#[derive(Debug, Default)]
+pub(crate) struct FileFindings {
+    pub(crate) warnings: Vec<String>,
+    /// One text for each invalid object that no webhook denies.
+    pub(crate) errors: Vec<String>,
+}
+
+impl FileFindings {
+    pub(crate) fn print_warnings(&self) {
+        self.warnings.iter().for_each(print_warning);
+    }
+
+    /// Fails if an object is invalid. A command prints its result first.
+    pub(crate) fn require_valid(&self) -> Result<()> {
+        let Some((last, others)) = self.errors.split_last() else {
+            return Ok(());
+        };
+        for error in others {
+            print_error(&anyhow!("{error}"));
+        }
+        bail!("{last}")
+    }
+}
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
@@ -41,6 +64,9 @@ pub(crate) struct Checker {
     networks: NetworkSettings,
     apply: ApplyArgs,
     omits_protections: bool,
+    /// True if the caller shows the effects on the cluster. Then the state also gets the invalid
+    /// objects that the cluster stores, and no warning names a drain.
+    shows_effects: bool,
     webhook: OperatorWebhook,
     pub(crate) state: ClusterState,
     /// The effects of a list of supported NICs among the checked documents.
@@ -61,6 +87,7 @@ impl Checker {
             networks: NetworkSettings::new(&state.settings, &state.namespace),
             apply: ApplyArgs::default(),
             omits_protections: false,
+            shows_effects: false,
             webhook: OperatorWebhook::new(state.stored_config(), None, state.knows_config),
             nic_list: NicListEffects::default(),
             after_toggle: Vec::new(),
@@ -114,9 +141,27 @@ impl Checker {
         let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
         self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
         self.webhook = self.find_webhook(&reviewed);
-        let check = |document| self.apply(document);
-        let mut checked: Vec<CheckedObject> = reviewed.into_iter().map(check).collect();
-        self.add_warnings(&mut checked);
+        let former = self.state.cluster.clone();
+        let mut checked: Vec<CheckedObject> = reviewed
+            .iter()
+            .map(|document| self.apply(document))
+            .collect();
+        self.add_warnings(&former, &mut checked);
+        for (document, object) in reviewed.iter().zip(&mut checked) {
+            // Without the injector, nothing denies a pod whose network comes later.
+            if object.kind == "Pod"
+                && object.allowed
+                && object.patch.is_none()
+                && let Some(warnings) = warnings_without_injector(
+                    &self.state,
+                    &self.with_namespace(&document.object),
+                    &object.namespace,
+                )
+            {
+                object.warnings = warnings;
+            }
+            object.warnings.extend_from_slice(&document.warnings);
+        }
         if has_nic_list {
             self.nic_list = NicListEffects::new(&former_nics, &self.state);
         }
@@ -144,29 +189,23 @@ impl Checker {
         OperatorWebhook::new(stored, applied.as_ref(), self.state.knows_config)
     }
 
-    /// Adds the warnings that still apply after the last file. A later document can resolve a
-    /// warning, for example by adding the policy of a network.
-    fn add_warnings(&self, checked: &mut [CheckedObject]) {
+    /// Adds the warnings that apply after the last document. `former` is the cluster before the
+    /// first one.
+    fn add_warnings(&self, former: &Cluster, checked: &mut [CheckedObject]) {
         let state = &self.state;
-        let policies = ClusterView::from(&state.cluster).policies_except("");
-        let resources: HashSet<&String> = policies.map(|it| &it.spec().resource_name).collect();
-        let is_fact = |kind: &WarningKind| match kind {
-            WarningKind::Object => true,
-            // A later object can change these facts, so they are compared again below.
-            WarningKind::Devices | WarningKind::Protection => false,
-            WarningKind::DrainLimit => state.cluster.drainer() == Drainer::Operator,
-            WarningKind::Nodes | WarningKind::Rollout => state.has_nodes,
-            WarningKind::MissingResource(name) => state.is_complete && !resources.contains(name),
-            WarningKind::BridgeGate => {
-                (state.is_complete || state.stored_config().is_some())
-                    && !state.cluster.daemon_settings().manages_bridges
-            }
+        let files = AppliedFiles {
+            former,
+            state,
+            rules: &self.rules,
+            names_drains: !self.shows_effects,
         };
+        let mut warnings = files.warnings(checked);
         let of_networks = network_warnings::find(state);
-        for object in checked {
+        for (index, object) in checked.iter_mut().enumerate() {
+            object.request = None;
             object
                 .warnings
-                .splice(..0, object.validation.warnings_of(is_fact));
+                .splice(..0, warnings.remove(&index).unwrap_or_default());
             if self.omits_protections {
                 protection_warnings::remove(state, object);
             } else {
@@ -180,35 +219,41 @@ impl Checker {
         }
     }
 
-    /// Checks the documents like [`Self::check_all`]. Fails if admission would deny one of the
-    /// objects.
-    pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<()> {
+    /// Applies the documents as the cluster does. Fails if the cluster denies one of the objects.
+    pub(crate) fn accept_all(&mut self, documents: &[Document]) -> Result<FileFindings> {
+        self.shows_effects = true;
         let former_warnings = network_warnings::find(&self.state);
         let checked = self.check_all(documents);
-        let Some(denied) = checked.iter().find(|object| !object.allowed) else {
-            for warning in network_warnings::describe_new(&self.state, &former_warnings, &checked) {
-                print_warning(warning);
-            }
-            for object in &checked {
-                // The caller shows the drains and the reboots itself.
-                let rollout = object
-                    .validation
-                    .warnings_of(|it| *it == WarningKind::Rollout);
-                for warning in object.warnings.iter().filter(|it| !rollout.contains(it)) {
-                    let CheckedObject {
-                        source, kind, name, ..
-                    } = object;
-                    print_warning(format_args!("{source}: {kind} {name}: {warning}"));
-                }
-            }
-            return Ok(());
-        };
-        // An ignored object or an unlisted NIC can be the cause of the denial.
-        self.nic_list.print();
-        for ignored in &self.state.ignored {
-            print_warning(ignored);
+        let describe = |object| describe_denial(object, documents.len() > 1);
+        let invalid = || checked.iter().filter(|object| !object.allowed);
+        if let Some(denied) = invalid().find(|object| !object.is_stored) {
+            // An ignored object or an unlisted NIC can be the cause of the denial.
+            self.nic_list.print();
+            self.state.ignored.iter().for_each(print_warning);
+            bail!(describe(denied));
         }
-        bail!(describe_denial(denied, documents.len() > 1));
+        let mut warnings = network_warnings::describe_new(&self.state, &former_warnings, &checked);
+        for object in &checked {
+            let CheckedObject {
+                source,
+                kind,
+                name,
+                gap,
+                ..
+            } = object;
+            // The error of the object begins with its gap.
+            for warning in object
+                .warnings
+                .iter()
+                .filter(|it| Some(it.as_str()) != *gap)
+            {
+                warnings.push(format!("{source}: {kind} {name}: {warning}"));
+            }
+        }
+        Ok(FileFindings {
+            warnings,
+            errors: invalid().map(describe).collect(),
+        })
     }
 
     /// Checks the object that results from a `kubectl apply` of a document.
@@ -227,7 +272,7 @@ impl Checker {
         };
         let is_update = self.state.stored(&file).is_some();
         let mut checked = self.check(&document.source, object, &errors);
-        if is_update && checked.allowed {
+        if is_update && checked.is_stored {
             let kept = kept_fields::find(&self.state, &file, self.webhook);
             self.kept_fields.extend(kept);
         }
@@ -237,7 +282,6 @@ impl Checker {
                 error.advise_quotes(text);
             }
         }
-        checked.warnings.extend_from_slice(&document.warnings);
         checked
     }
 
@@ -278,8 +322,9 @@ impl Checker {
     /// Checks an object that replaces the stored one.
     #[cfg(test)]
     pub(crate) fn replace(&mut self, object: &Value) -> CheckedObject {
+        let former = self.state.cluster.clone();
         let mut checked = self.check("test", self.with_namespace(object), &[]);
-        self.add_warnings(std::slice::from_mut(&mut checked));
+        self.add_warnings(&former, std::slice::from_mut(&mut checked));
         checked
     }
 
@@ -320,15 +365,12 @@ impl Checker {
             }
         }
         checked.allowed = checked.errors.is_empty();
-        if checked.allowed && custom.is_some() {
-            self.state.insert(&object);
+        checked.is_stored = checked.allowed || self.shows_effects && checked.gap.is_some();
+        if checked.is_stored && custom.is_some() {
             if let Some(nad) = &checked.nad {
-                // The network can have moved to another namespace.
-                if let Some(network) = network_of(&object, &self.state.namespace) {
-                    self.state.definitions.abandon(&network);
-                }
-                self.state.insert(nad);
+                self.state.replace_definition(&object, nad);
             }
+            self.state.insert(&object);
         }
         checked
     }

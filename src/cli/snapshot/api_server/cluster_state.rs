@@ -6,7 +6,7 @@ use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::definitions::{Definitions, NETWORK_KINDS, network_of};
+use super::definitions::{Definitions, NETWORK_KINDS, network_of, target_namespace};
 use crate::{
     api::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
@@ -276,6 +276,19 @@ impl ClusterState {
         self.stored.remove(&id).is_some()
     }
 
+    /// Gives a network the definition for its new version, which can be in another namespace.
+    pub(super) fn replace_definition(&mut self, object: &Value, nad: &Value) {
+        if let Some(network) = network_of(object, &self.namespace) {
+            // A dump can have a network without its definition.
+            let stored = self.stored(object).filter(|stored| !is_unready(stored));
+            if let Some(namespace) = stored.and_then(target_namespace).map(str::to_owned) {
+                self.definitions.assume(namespace, &network);
+            }
+            self.definitions.abandon(&network);
+        }
+        self.insert(nad);
+    }
+
     /// Removes a network. The operator then deletes its definition.
     pub(super) fn remove_network(&mut self, network: &NetworkRef) {
         self.definitions.abandon(network);
@@ -377,6 +390,14 @@ fn has_unanswered_spec(status: &SriovNetworkNodeStateStatus, generation: Option<
         let is_outdated = observed.is_some() && observed < generation;
         condition.type_ == "Progressing" && (condition.status == "True" || is_outdated)
     })
+}
+
+fn is_unready(object: &Value) -> bool {
+    let mut conditions = object["status"]["conditions"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    conditions.any(|condition| condition["type"] == "Ready" && condition["status"] != "True")
 }
 
 /// Returns kind, namespace and name of an object that admission reads but does not review.

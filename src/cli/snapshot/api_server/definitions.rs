@@ -42,6 +42,16 @@ impl Definitions {
             .insert((name.to_owned(), namespace.to_owned()), definition);
     }
 
+    /// Records the definition of a stored network, unless another one has its name.
+    pub(super) fn assume(&mut self, namespace: String, network: &NetworkRef) {
+        self.0
+            .entry((network.name.clone(), namespace))
+            .or_insert_with(|| Definition {
+                network: Some(network.clone()),
+                is_lost: false,
+            });
+    }
+
     /// Marks the definitions of a network as lost, until they are inserted again.
     pub(super) fn abandon(&mut self, network: &NetworkRef) {
         let rest = self.0.range_mut((network.name.clone(), String::new())..);
@@ -73,6 +83,16 @@ pub(crate) fn network_of(object: &Value, namespace: &str) -> Option<NetworkRef> 
         namespace: text("namespace").unwrap_or(namespace).to_owned(),
         name: text("name")?.to_owned(),
     })
+}
+
+/// Returns the namespace of the definition of a network.
+pub(super) fn target_namespace(network: &Value) -> Option<&str> {
+    let given = [
+        &network["spec"]["networkNamespace"],
+        &network["metadata"]["namespace"],
+    ];
+    let mut given = given.into_iter().filter_map(Value::as_str);
+    given.find(|it| !it.is_empty())
 }
 
 /// Returns the kind, the namespace and the name of a network for a message.

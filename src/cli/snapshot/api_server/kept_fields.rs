@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use kube::api::ObjectMeta;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::{
@@ -9,7 +11,8 @@ use super::{
     schema::Schema,
 };
 use crate::{
-    api::{API_VERSION, GROUP},
+    api::{API_VERSION, GROUP, annotations::PAUSED},
+    cli::snapshot::pause_owners::PauseOwners,
     rules::validate::ResourceKind,
 };
 
@@ -36,7 +39,12 @@ impl fmt::Display for KeptField {
             [first, _, key] if first == "metadata" => write!(f, "the annotation {key}")?,
             path => f.write_str(&path.join("."))?,
         }
-        write!(f, " of {} {}", self.kind, self.name)
+        write!(f, " of {} {}", self.kind, self.name)?;
+        // A dump can lack the field managers, which show who has set the pause.
+        if self.path.last().is_some_and(|key| key == PAUSED) {
+            f.write_str(" (only a pause of kubectl sriov is safe from Helm and Flux)")?;
+        }
+        Ok(())
     }
 }
 
@@ -59,8 +67,9 @@ pub(super) fn find(state: &ClusterState, file: &Value, webhook: OperatorWebhook)
     let mut found = Vec::new();
     compare(&["spec"], &stored["spec"], &alone["spec"], &mut found);
     let annotations = stored["metadata"]["annotations"].as_object();
+    let metadata = ObjectMeta::deserialize(&stored["metadata"]).unwrap_or_default();
     for (key, value) in annotations.into_iter().flatten() {
-        if key.starts_with(GROUP) {
+        if key.starts_with(GROUP) && !(key == PAUSED && PauseOwners::of(&metadata).is_of_plugin()) {
             let given = &alone["metadata"]["annotations"][key];
             compare(&["metadata", "annotations", key], value, given, &mut found);
         }

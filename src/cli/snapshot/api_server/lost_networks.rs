@@ -1,4 +1,4 @@
-//! Finds the pods and workloads in the files whose networks go away.
+//! Finds the namespaces that lose a network, and the workloads in the files that use it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,15 +17,19 @@ use crate::{
     rules::network::NetworkRef,
 };
 
-/// Returns a warning for each used definition that the operator deletes.
+/// Returns a warning for each definition that the operator deletes. The plan lists the pruned
+/// networks anyway, so those get one only if the files use them.
 pub(crate) fn warnings(state: &ClusterState, documents: &[Document]) -> Vec<String> {
-    let users = find_users(state, documents, |it| it.is_lost).into_iter();
-    let warnings = users.map(|((namespace, network), users)| {
-        format!(
-            "the namespace {namespace} loses the network {}, so new pods of {} do not start",
-            network.name,
-            users.join(", ")
-        )
+    let users = find_users(state, documents, |it| it.is_lost);
+    let in_files = in_files(state, documents);
+    let warnings = state.definitions.iter().filter_map(|(namespace, name, definition)| {
+        let network = definition.network.as_ref().filter(|_| definition.is_lost)?;
+        let pods = match users.get(&(namespace.to_owned(), network)) {
+            Some(users) => format!("of {}", users.join(", ")),
+            None if in_files.contains(network) => "that use it".to_owned(),
+            None => return None,
+        };
+        Some(format!("the namespace {namespace} loses the network {name}, so new pods {pods} do not start"))
     });
     warnings.collect()
 }

@@ -5,6 +5,7 @@ pub(crate) mod checker;
 pub(crate) mod cluster_state;
 pub(crate) mod definitions;
 pub(crate) mod deletions;
+mod final_warnings;
 pub(crate) mod kept_fields;
 pub(crate) mod kubectl_apply;
 pub(crate) mod lost_networks;

@@ -16,49 +16,26 @@ use crate::{
     },
 };
 
-/// The warning about a pod that would get its VFs from the injector.
-pub(crate) const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its \
-    containers request the resource. To turn it on, set spec.enableInjector of the \
-    SriovOperatorConfig";
-
 /// Adds the patch, the warnings and the errors of the injector to `checked`.
 pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut CheckedObject) {
-    let ClusterState {
-        nads,
-        control_switches,
-        ..
-    } = state;
-    let nads = if state.is_complete {
-        KnownNads::listed(nads, nads)
-    } else {
-        KnownNads::watched(nads)
-    };
+    if let Some(warnings) = warnings_without_injector(state, object, &checked.namespace) {
+        checked.warnings = warnings;
+        return;
+    }
     let text = object.to_string();
     let multus_namespace = &state.settings.admission.injector.multus_namespace;
     let claims = KnownClaims::Read(&state.claims);
     let injection = PodReview::new(&checked.namespace, &text).map(|pod| {
-        inject::decide_with_claims(&pod, nads, claims, control_switches, multus_namespace)
-            .unwrap_or_else(Injection::from)
+        inject::decide_with_claims(
+            &pod,
+            known_nads(state),
+            claims,
+            &state.control_switches,
+            multus_namespace,
+        )
+        .unwrap_or_else(Injection::from)
     });
-    let is_off =
-        state.stored_config().is_some() && !Component::Injector.is_enabled(&state.config().spec);
-    let not_injected = if skipped_pods::is_skipped(state, &checked.namespace) {
-        Some(skipped_pods::warning(&checked.namespace))
-    } else {
-        let is_unknown = matches!(injection, Ok(Injection::UnknownNetwork));
-        (is_off && !is_unknown).then(|| INJECTOR_OFF.to_owned())
-    };
     match injection {
-        Ok(Injection::Patched { .. } | Injection::UnknownNetwork) if not_injected.is_some() => {
-            checked.warnings.extend(not_injected);
-        }
-        // Nothing denies this pod, but Multus fails with the same mistakes.
-        Ok(Injection::Denied { errors, .. }) if not_injected.is_some() => {
-            checked.warnings.extend(not_injected);
-            checked
-                .warnings
-                .extend(errors.iter().map(ToString::to_string));
-        }
         Ok(Injection::Unchanged { warnings }) => checked.warnings = warnings,
         Ok(Injection::Patched { patch, warnings }) => {
             checked.patch = serde_json::from_slice(&patch).ok();
@@ -78,6 +55,53 @@ pub(super) fn check_pod(state: &ClusterState, object: &Value, checked: &mut Chec
             message,
         }),
         Err(error) => checked.errors.push((&error).into()),
+    }
+}
+
+/// Returns the reasons why a pod cannot start by itself, or `None` if the injector receives it.
+pub(super) fn warnings_without_injector(
+    state: &ClusterState,
+    object: &Value,
+    namespace: &str,
+) -> Option<Vec<String>> {
+    let cause = if skipped_pods::is_skipped(state, namespace) {
+        format!("the injector skips the namespace {namespace}")
+    } else if state.stored_config().is_some()
+        && !Component::Injector.is_enabled(&state.config().spec)
+    {
+        "the injector is off (spec.enableInjector of the SriovOperatorConfig)".to_owned()
+    } else {
+        return None;
+    };
+    let text = object.to_string();
+    let pod = PodReview::new(namespace, &text).ok()?;
+    let multus_namespace = &state.settings.admission.injector.multus_namespace;
+    let claims = KnownClaims::Read(&state.claims);
+    let mut warnings = Vec::new();
+    match inject::find_unrequested(
+        &pod,
+        known_nads(state),
+        claims,
+        multus_namespace,
+        &mut warnings,
+    ) {
+        Ok(Some(missing)) => warnings.extend(missing.iter().map(|(resource, count)| {
+            format!(
+                "the pod must request {count} more of {resource} for its networks, because {cause}"
+            )
+        })),
+        Ok(None) => warnings.push(unknown_networks(state, object)),
+        // Nothing denies this pod, but Multus fails with the same mistakes.
+        Err(errors) => warnings.extend(errors.iter().map(ToString::to_string)),
+    }
+    Some(warnings)
+}
+
+fn known_nads(state: &ClusterState) -> KnownNads<'_> {
+    if state.is_complete {
+        KnownNads::listed(&state.nads, &state.nads)
+    } else {
+        KnownNads::watched(&state.nads)
     }
 }
 

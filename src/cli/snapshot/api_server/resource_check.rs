@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{
-    checked_object::{CheckedObject, ObjectError},
+    checked_object::{CheckedObject, ObjectError, ResourceRequest},
     cluster_state::ClusterState,
     metadata,
     operator_webhook::OperatorWebhook,
@@ -64,9 +64,13 @@ impl ResourceCheck<'_> {
         let causes = validation
             .causes()
             .into_iter()
-            .filter(|cause| !known.contains(&cause.field));
+            .filter(|cause| !known.iter().any(|field| is_within(field, &cause.field)));
         checked.errors.extend(causes.map(ObjectError::from));
-        checked.validation = validation;
+        checked.request = Some(Box::new(ResourceRequest {
+            kind,
+            object: object.clone(),
+            stored,
+        }));
         if checked.errors.is_empty() {
             checked.nad = self.derive_nad(kind, object, checked);
         } else if known.is_empty() {
@@ -144,6 +148,13 @@ impl ResourceCheck<'_> {
             }
         }
     }
+}
+
+/// Returns true if a field is `parent` or a part of it. The schema writes the key of a map in
+/// brackets, and the decoder writes it after a dot.
+fn is_within(field: &str, parent: &str) -> bool {
+    let [field, parent] = [field, parent].map(|path| path.replace('[', ".").replace(']', "") + ".");
+    field.starts_with(&parent)
 }
 
 /// Returns a custom resource with the defaults of the API server and of the webhook. Other objects

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::cluster_state::ClusterState;
+use super::{cluster_state::ClusterState, definitions::target_namespace};
 use crate::{
     api::API_VERSION,
     cli::snapshot::input::Document,
@@ -24,16 +24,6 @@ pub(crate) fn expecting(state: ClusterState, documents: &[Document]) -> ClusterS
     });
     let nads: Vec<Document> = nads.collect();
     state.expecting(documents).expecting(&nads)
-}
-
-/// Returns the namespace of the definition of a network.
-fn target_namespace(network: &Value) -> Option<&str> {
-    let given = [
-        &network["spec"]["networkNamespace"],
-        &network["metadata"]["namespace"],
-    ];
-    let mut given = given.into_iter().filter_map(Value::as_str);
-    given.find(|it| !it.is_empty())
 }
 
 fn reference(namespace: &str, name: &str) -> Value {

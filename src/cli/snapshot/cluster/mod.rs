@@ -13,6 +13,7 @@ pub(crate) mod operator_deployment;
 pub(crate) mod operator_image;
 pub(crate) mod operator_settings;
 pub(crate) mod part;
+pub(crate) mod pause_owners;
 pub(crate) mod platform;
 pub(crate) mod pod_networks;
 pub(crate) mod polling;

@@ -18,6 +18,7 @@
 //! | `nics` | any, if an externally managed NIC has virtual functions with a kernel driver, or more than the spec | drain |
 //! | `nics` | the MTU of virtual functions whose MTU is unknown | maybe drain |
 //! | `nics` | a new spec before the config daemon has finished the last one | maybe drain |
+//! | `nics` | a removed MTU, or a lower one for the PF | none until the next reboot |
 //! | `nics` | a setting beyond the `limits` of the NIC | fail |
 //! | `firmware` | the number of virtual functions, or the link type, of a Mellanox NIC | restart |
 //! | `node` | the RDMA mode, except in a virtual machine | restart |
@@ -89,6 +90,9 @@ pub(crate) fn predict_changes_on(
         }
     }
     changes.extend(node::systemd(view, system, &changes));
+    if certain_effect(&changes) < NodeEffect::Restart {
+        changes.extend(nics::kept_mtus(view));
+    }
     if is_replaced && certain_effect(&changes) == NodeEffect::Nothing {
         let text = "the config daemon restarts with its new settings";
         changes.push(NodeChange::of_node(NodeEffect::Configure, text));

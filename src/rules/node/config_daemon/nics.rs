@@ -21,6 +21,8 @@ use crate::{
     },
 };
 
+/// The MTU of an Ethernet NIC after a boot.
+const DEFAULT_MTU: i64 = 1500;
 /// The drivers for user space.
 const DPDK_DRIVERS: [&str; 3] = ["igb_uio", "vfio-pci", "uio_pci_generic"];
 
@@ -92,6 +94,40 @@ fn selected_nic_changes(
         changes.extend(possible.map(|text| NodeChange::of_nic(pf, Drain, text).uncertain()));
     }
     changes
+}
+
+/// Names each MTU that outlasts its setting. The config daemon ignores a missing MTU, and never
+/// lowers that of a PF.
+pub(super) fn kept_mtus<'a>(view: &'a RolloutView<'_>) -> impl Iterator<Item = NodeChange> + 'a {
+    let pfs = view.reported.pfs.iter().filter(|pf| !pf.is_virtual);
+    pfs.filter_map(|pf| {
+        let before = settings_of(view.before, pf)?;
+        let after = settings_of(view.after, pf)?;
+        let loses_setting = |old: &&VfGroup| {
+            let is_unset = |new: &VfGroup| {
+                new.policy_name == old.policy_name && new.mtu.is_none() && is_netdevice(new)
+            };
+            is_netdevice(old) && after.groups().any(is_unset)
+        };
+        // An MTU above that of the PF was never applied, and new VFs get the default.
+        let of_vfs = before.groups().filter(loses_setting).find_map(|group| {
+            group.mtu.filter(|mtu| {
+                *mtu != DEFAULT_MTU && *mtu <= pf.mtu && after.num_vfs == Some(pf.num_vfs)
+            })
+        });
+        let text = if let Some(mtu) = of_vfs {
+            format!("mtu stays {mtu} until the node reboots: set mtu to change the VFs now")
+        } else if before.mtu == Some(pf.mtu)
+            && pf.mtu > DEFAULT_MTU
+            && after.mtu < before.mtu
+            && !is_external(after)
+        {
+            format!("mtu of the PF stays {} until the node reboots", pf.mtu)
+        } else {
+            return None;
+        };
+        Some(NodeChange::of_nic(pf, Configure, text))
+    })
 }
 
 /// Returns the settings that a NIC cannot get.

@@ -28,14 +28,14 @@ use crate::{
 /// change the decision. In a large cluster, a hostile policy can have millions.
 const MAX_OVERLAPS: usize = 20_000;
 
-/// A setting that applies to a whole NIC, so that policies that share the NIC should agree.
+/// A setting that applies to a whole NIC, so that policies that share the NIC should agree. They
+/// need not agree on `numVfs`, because the larger number applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum SharedSetting {
     Mtu,
     LinkType,
     ESwitchMode,
     ExternallyManaged,
-    NumVfs,
     Bridge,
 }
 
@@ -170,7 +170,6 @@ impl<'a> Conflicts<'a> {
         let link_types = own.link_type().zip(other.link_type());
         for (setting, differs) in [
             (SharedSetting::Mtu, mtus.is_some_and(|(a, b)| a != b)),
-            (SharedSetting::NumVfs, own.vf_count() != other.vf_count()),
             (
                 SharedSetting::Bridge,
                 (has_bridge(own.spec()) || has_bridge(other.spec()))
@@ -245,6 +244,7 @@ impl<'a> Conflicts<'a> {
             validation.add_error(AgreedSetting::ExcludeTopology.error(self.policy, other, &shared));
         }
         for ((other, wins), places) in &self.overruled {
+            let kind = WarningKind::pair_with(other);
             let own = quote(self.policy.name());
             let other = quote(other);
             let (winner, loser) = if *wins { (other, own) } else { (own, other) };
@@ -253,7 +253,7 @@ impl<'a> Conflicts<'a> {
                  gets none of them: {}",
                 places.join("; ")
             );
-            validation.add_warning_of(WarningKind::Nodes, warning);
+            validation.add_warning_of(kind, warning);
         }
         for ((other, setting), places) in &self.settings {
             let field = match setting {
@@ -261,11 +261,10 @@ impl<'a> Conflicts<'a> {
                 SharedSetting::LinkType => "spec.linkType",
                 SharedSetting::ESwitchMode => "spec.eSwitchMode",
                 SharedSetting::ExternallyManaged => "spec.externallyManaged",
-                SharedSetting::NumVfs => "spec.numVfs",
                 SharedSetting::Bridge => "spec.bridge",
             };
             validation.add_warning_of(
-                WarningKind::Nodes,
+                WarningKind::pair_with(other),
                 format!(
                     "{field}: policy {} has another value for the same NIC: {}",
                     quote(other),

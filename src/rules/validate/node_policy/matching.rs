@@ -55,7 +55,13 @@ pub(crate) fn check<'a>(
     }
 
     let groups = NodeGroups::new(policy.name(), view, &nodes);
-    operating_systems::warn_about_policy(policy, &groups.groups, cluster, validation);
+    operating_systems::warn_about_policy(
+        policy,
+        &groups.groups,
+        cluster,
+        rollout.former,
+        validation,
+    );
     let mut conflicts = Conflicts::new(policy);
     let mut resource = SharedResource::new(policy);
     let mut limits = NicLimits::default();

@@ -28,7 +28,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
     rules::model::{
-        ClusterView, ParsedPolicy,
+        Cluster, ClusterView, ParsedPolicy,
         node_policy::{WAIT_FOR_NODES, parse_wait_for_nodes},
     },
 };
@@ -47,6 +47,7 @@ const REQUIRED: [(&str, &str); 4] = [
 pub(crate) fn validate(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
+    former: Option<&Cluster>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
@@ -66,6 +67,7 @@ pub(crate) fn validate(
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
+    rollout.former = former;
     if let Some(cause) = without_nodes::find_wait(&policy, view.cluster) {
         without_nodes::check(&policy, &cause, view, validation);
         rollout.add_released(subject.name, view);

@@ -85,7 +85,7 @@ impl<'a> SharedResource<'a> {
                 } else {
                     "the value of this policy applies"
                 };
-                validation.add_warning_of(WarningKind::Nodes, format!(
+                validation.add_warning_of(WarningKind::pair_with(other.name()), format!(
                     "spec.{field}: policy {name} has another value for the same resourceName, and {effect}: {nodes}"
                 ));
             }

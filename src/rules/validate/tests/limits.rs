@@ -117,11 +117,34 @@ fn only_the_nodes_with_dash_that_get_systemd_mode_are_named() {
     ] {
         let config = TestObject::update(ResourceKind::OperatorConfig, "default", old, on("a"));
         let validation = config.validation(&cluster(os_image, &json!({}), &[]), &rules());
-        let warning = validation
-            .warnings()
-            .iter()
-            .find(|it| it.contains("kargs.sh"));
+        let warnings = validation.warnings();
+        let warning = warnings.iter().find(|it| it.contains("kargs.sh"));
         assert_eq!(warning.and_then(|it| it.rsplit(": ").next()), named);
+    }
+}
+
+#[test]
+fn an_mtu_is_checked_if_a_request_sets_or_changes_it() {
+    let cluster = cluster(COREOS, &json!({}), &[]);
+    let spec =
+        |mtu: u32, num_vfs: u8| policy_spec("ens1f0", &json!({"mtu": mtu, "numVfs": num_vfs}));
+    let update = |old, new| TestObject::update(NodePolicy, "fast", spec(old, 2), spec(new, 4));
+    for denied in [
+        policy(&json!({"mtu": 90_000})),
+        update(9000, 65_536),
+        update(90_000, 80_000),
+        network(OvsNetwork, &json!({"mtu": 90_000})),
+    ] {
+        let message = denied.validation(&cluster, &rules()).status_message();
+        assert!(message.starts_with("spec.mtu: ") && message.contains("must be at most 65535"));
+    }
+    for (old, new, warning) in [
+        (9000, 65_535, ""),
+        (90_000, 90_000, ""),
+        (9000, 68, ""),
+        (9000, 67, "at least 68"),
+    ] {
+        assert_warning(&update(old, new), &cluster, warning);
     }
 }
 

@@ -75,7 +75,7 @@ fn a_policy_counts_the_nodes_that_it_drains_and_restarts() {
         (
             json!({"resourceName": "s"}),
             &[
-                "VFs move to another resource on 12 nodes without a drain, so delete the pods of r after the change",
+                "VFs leave their resource on 12 nodes without a drain, so delete the pods of r after the change",
             ],
         ),
         // The stored version selects the other nodes.

@@ -1,7 +1,7 @@
 //! Tests the warnings about objects that the cluster accepts, although their pods cannot start.
 
 use super::*;
-use crate::{cli::snapshot::skipped_pods, testing::pod_with_networks};
+use crate::testing::pod_with_networks;
 
 fn network(namespace: &str) -> Value {
     custom_resource_in(
@@ -41,7 +41,7 @@ fn a_pod_that_the_injector_never_receives_gets_a_warning_and_no_patch() {
         assert!(result.allowed);
         assert_eq!(result.patch.is_none(), is_skipped, "{result:?}");
         assert_eq!(
-            result.warnings == [skipped_pods::warning(namespace)],
+            matches!(&result.warnings[..], [only] if only.ends_with(&format!("skips the namespace {namespace}"))),
             is_skipped
         );
 

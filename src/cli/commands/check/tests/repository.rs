@@ -1,10 +1,7 @@
 //! Tests the files of a whole repository: those of other programs, and partial manifests.
 
 use super::*;
-use crate::{
-    cli::snapshot::pod_check::INJECTOR_OFF,
-    testing::{node, pod_with_networks},
-};
+use crate::testing::{node, pod_with_networks};
 
 #[test]
 fn a_file_of_another_program_hides_no_verdict() {
@@ -75,6 +72,7 @@ fn an_injector_that_is_off_injects_nothing() {
         let report = with_seed(&[config, pod.clone()], &[]).unwrap();
         let pod = &report.objects[1];
         assert_eq!(pod.patch.is_some(), is_on, "{pod:?}");
-        assert_eq!(pod.warnings == [INJECTOR_OFF], !is_on, "{pod:?}");
+        let is_named = matches!(&pod.warnings[..], [only] if only.contains("the injector is off"));
+        assert_eq!(is_named, !is_on, "{pod:?}");
     }
 }

@@ -3,6 +3,19 @@
 use super::*;
 
 #[test]
+fn one_mistake_gives_one_error() {
+    for change in [
+        json!({"nodeSelector": {"example.com/sriov": true}}),
+        json!({"nicSelector": {"pfNames": [1]}}),
+        json!({"nicSelector": {"pfNames": null, "pfName": ["ens1f0"]}}),
+    ] {
+        let policy = crate::testing::merged(policy("a", "ens1f0"), &json!({"spec": change}));
+        let errors = report(&[policy]).objects.remove(0).errors;
+        assert_eq!(errors.len(), 1, "{errors:#?}");
+    }
+}
+
+#[test]
 fn a_text_without_quotes_is_shown_as_the_user_wrote_it() {
     let text = "apiVersion: sriovnetwork.openshift.io/v1
 kind: SriovNetworkNodePolicy

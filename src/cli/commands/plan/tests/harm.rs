@@ -248,3 +248,104 @@ fn a_smaller_resource_may_keep_only_the_vfs_that_the_device_plugin_omits() {
         "{text}"
     );
 }
+
+#[test]
+fn an_invalid_object_that_the_cluster_stores_gets_its_error_and_its_plan() {
+    let off = json!({"spec": {"enableOperatorWebhook": false}});
+    let idle = merged(
+        policy(&json!({"nodeSelector": {"kind": "other"}})),
+        &json!({"metadata": {"name": "idle"}}),
+    );
+    let typo = policy(&json!({"nicSelector": {"pfNames": ["ens1fO"]}}));
+    for (files, said) in [
+        (vec![idle, policy(&json!({"numVfs": 8}))], "numVfs: 4 -> 8"),
+        (vec![typo], "fast_nics: 8 -> 0 VFs"),
+    ] {
+        for flags in [&[][..], &["--prune"]] {
+            let report = report(|it| each(it, "SriovOperatorConfig", &off), flags, &files);
+            let text = words(&report);
+            assert!(
+                text.contains(said) && !text.contains("valid only"),
+                "{text}"
+            );
+            assert_eq!(
+                (report.findings.errors.len(), report.findings.warnings.len()),
+                (1, 0)
+            );
+        }
+    }
+}
+
+/// Lets the policy and the first two nodes have a setting already.
+fn apply_setting(items: &mut [Value], field: &str, value: &Value) {
+    each(
+        items,
+        "SriovNetworkNodePolicy",
+        &json!({"spec": {field: value}}),
+    );
+    for state in items
+        .iter_mut()
+        .filter(|it| it["spec"]["interfaces"].is_array())
+    {
+        state["spec"]["interfaces"][0][field] = value.clone();
+        state["spec"]["interfaces"][0]["vfGroups"][0][field] = value.clone();
+        state["status"]["interfaces"][0][field] = value.clone();
+    }
+}
+
+#[test]
+fn the_spare_vfs_of_an_externally_managed_nic_stay_unless_a_range_omits_them() {
+    for (name, after) in [("ens1f0", None), ("ens1f0#0-1", Some(4))] {
+        let fewer =
+            json!({"externallyManaged": true, "numVfs": 2, "nicSelector": {"pfNames": [name]}});
+        let report = report(
+            |it| apply_setting(it, "externallyManaged", &json!(true)),
+            &[],
+            &[policy(&fewer)],
+        );
+        assert_eq!(report.shrinking_resources.first().map(|it| it.after), after);
+    }
+}
+
+#[test]
+fn an_mtu_that_stays_until_the_next_reboot_is_named() {
+    for (mtu, said) in [
+        (Value::Null, Some("mtu stays 9000 until the node reboots")),
+        (
+            json!(1500),
+            Some("mtu of the PF stays 9000 until the node reboots"),
+        ),
+        (json!(9000), None),
+        (json!(9100), None),
+    ] {
+        let mut file = policy(&json!({}));
+        file["spec"]["mtu"] = mtu;
+        let text = words(&report(
+            |it| apply_setting(it, "mtu", &json!(9000)),
+            &[],
+            &[file],
+        ));
+        assert_eq!(
+            text.contains(said.unwrap_or(" stays ")),
+            said.is_some(),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn vfs_that_leave_their_resource_without_a_drain_are_named() {
+    for (names, num_vfs, is_named) in [
+        (&["ens1f0#0-1"][..], 4, true),
+        (&["ens1f0#0-1", "ens1f0#2-3"], 4, false),
+        (&["ens1f0#0-1"], 2, false),
+    ] {
+        let file = policy(&json!({"numVfs": num_vfs, "nicSelector": {"pfNames": names}}));
+        let text = words(&report(|_| {}, &[], &[file]));
+        assert_eq!(
+            text.contains("VFs leave the resource fast_nics"),
+            is_named,
+            "{text}"
+        );
+    }
+}

@@ -64,6 +64,23 @@ fn a_hold_is_named_only_if_a_node_waits_for_it() {
 }
 
 #[test]
+fn the_pause_of_the_plugin_is_not_named() {
+    let files = [pruning::pool(), policy(&json!({"numVfs": 8}))];
+    for (manager, is_named) in [
+        ("sriov-rollout", false),
+        ("kubectl-annotate", true),
+        ("helm", true),
+    ] {
+        let fields = json!({"f:metadata": {"f:annotations": {format!("f:{PAUSED}"): {}}}});
+        let managers = json!([{"manager": manager, "fieldsV1": fields}]);
+        let paused =
+            json!({"metadata": {"annotations": {PAUSED: "true"}, "managedFields": managers}});
+        let said = warnings("SriovNetworkPoolConfig", &paused, &files);
+        assert_eq!(said.contains(PAUSED), is_named, "{said}");
+    }
+}
+
+#[test]
 fn a_hold_behind_another_one_is_named_too() {
     let holds = json!({"metadata": {"annotations": {PAUSED: "true", CANARY_NODES: "1"}}});
     let files = [pruning::pool(), policy(&json!({"numVfs": 8}))];

@@ -11,6 +11,7 @@ mod recordings;
 mod settings;
 mod version;
 mod waiting;
+mod warnings;
 mod webhook;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +57,7 @@ fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Res
         .collect();
     let report = command.plan(state, &documents)?;
     assert!(report.text(false)?.contains("nodes: "));
+    report.findings.require_valid()?;
     Ok(serde_json::to_value(&report)?)
 }
 

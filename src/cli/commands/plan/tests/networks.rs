@@ -142,3 +142,17 @@ fn a_kept_namespace_of_a_network_is_named() {
         "{said}"
     );
 }
+
+#[test]
+fn a_moved_network_is_named_without_its_workloads_unless_it_had_no_definition() {
+    let moved = [network("net", &json!({"networkNamespace": "other"}))];
+    let unready = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
+    let said = "the namespace default loses the network net, so new pods that use it do not start";
+    for (stored, warnings) in [
+        (definition(), json!([said])),
+        (network("net", &json!({})), json!([said])),
+        (merged(network("net", &json!({})), &unready), json!([])),
+    ] {
+        assert_eq!(plan_beside(&stored, &[], &moved)["warnings"], warnings);
+    }
+}

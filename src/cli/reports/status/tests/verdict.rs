@@ -109,6 +109,6 @@ fn the_first_line_of_a_pause_is_short_and_counts_no_ready_nodes() {
     assert_verdict(
         &world,
         "Progressing",
-        ": the change of policy/fast waits (Paused)",
+        ": a change for the nodes of policy/fast waits (Paused)",
     );
 }

@@ -266,13 +266,17 @@ fn different_settings_for_a_shared_nic_cause_a_warning() {
             json!({"mtu": 1500}),
             "spec.mtu: policy \"old\" has another value for the same NIC: node bm-0, interface ens1f0",
         ),
-        (json!({"numVfs": 8}), "spec.numVfs: policy"),
         (json!({"bridge": {"ovs": {}}}), "spec.bridge: policy"),
         (json!({"eSwitchMode": null}), "spec.eSwitchMode: policy"),
     ] {
         assert_allowed(&new(change), &[warning]);
     }
-    for same in [json!({}), json!({"mtu": 9000}), json!({"linkType": "ETH"})] {
+    for same in [
+        json!({}),
+        json!({"numVfs": 8}),
+        json!({"mtu": 9000}),
+        json!({"linkType": "ETH"}),
+    ] {
         let validation = new(same);
         assert_allowed(&validation, &[]);
         assert_no_warnings(&validation);

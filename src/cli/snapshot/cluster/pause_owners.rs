@@ -9,7 +9,7 @@ use crate::rules::model::rollout_settings::PAUSED;
 
 /// The field manager of `rollout pause`. With a name that begins with `kubectl`, Flux would remove
 /// the pause.
-pub(super) const FIELD_MANAGER: &str = "sriov-rollout";
+pub(crate) const FIELD_MANAGER: &str = "sriov-rollout";
 /// The manager to which the API server gives the fields without an owner, for example after a
 /// restore. Flux removes its fields too.
 const UNKNOWN_MANAGER: &str = "before-first-apply";
@@ -19,13 +19,13 @@ const CLIENT_SIDE_APPLY: &str = "kubectl-client-side-apply";
 const FLUX_LABEL: &str = "kustomize.toolkit.fluxcd.io/name";
 
 /// The managers that own the annotation of one object.
-pub(super) struct PauseOwners<'a> {
+pub(crate) struct PauseOwners<'a> {
     entries: Vec<&'a ManagedFieldsEntry>,
     is_applied_by_flux: bool,
 }
 
 impl<'a> PauseOwners<'a> {
-    pub(super) fn of(metadata: &'a ObjectMeta) -> Self {
+    pub(crate) fn of(metadata: &'a ObjectMeta) -> Self {
         let key = format!("f:{PAUSED}");
         let owns = |entry: &&ManagedFieldsEntry| {
             let fields = entry.fields_v1.as_ref();
@@ -45,12 +45,21 @@ impl<'a> PauseOwners<'a> {
 
     /// Returns true if the pause needs another owner to survive Flux. A pause from git must get
     /// none, because it would then outlast the commit that removes it.
-    pub(super) fn are_all_removed_by_flux(&self) -> bool {
+    pub(crate) fn are_all_removed_by_flux(&self) -> bool {
         self.entries.iter().all(|entry| self.is_manual(entry))
     }
 
+    /// Returns true if `rollout pause` has set the pause, so that Helm and Flux keep it.
+    pub(crate) fn is_of_plugin(&self) -> bool {
+        self.program().is_none()
+            && self
+                .entries
+                .iter()
+                .any(|entry| manager_of(entry) == FIELD_MANAGER)
+    }
+
     /// Returns a manager that applies the annotation from a file, and so can restore its value.
-    pub(super) fn program(&self) -> Option<&'a str> {
+    pub(crate) fn program(&self) -> Option<&'a str> {
         let is_from_file = |entry| !self.is_manual(entry) || manager_of(entry) == CLIENT_SIDE_APPLY;
         self.entries
             .iter()
