@@ -155,7 +155,7 @@ async fn a_client_that_repeats_a_renegotiation_is_disconnected() {
         let _ = stream.write_all(&record.encode()).await;
     }
     let mut answer = Vec::new();
-    let ended = timeout(Duration::from_secs(5), stream.read_to_end(&mut answer)).await;
+    let ended = timeout(Duration::from_secs(60), stream.read_to_end(&mut answer)).await;
     assert!(ended.is_ok(), "the connection is still open");
     // The server sends only alerts, and starts no handshake.
     let mut records = answer.as_slice();

@@ -59,6 +59,7 @@ async fn an_error_before_the_end_of_the_body_announces_the_end_of_the_connection
 
 #[tokio::test]
 async fn a_handshake_has_a_time_limit() {
+    count_only_idle_time();
     let server = start(ServerOptions {
         handshake_timeout: Duration::from_millis(450),
         ..ServerOptions::default()
@@ -70,6 +71,7 @@ async fn a_handshake_has_a_time_limit() {
 
 #[tokio::test]
 async fn a_header_has_a_shorter_time_limit_than_an_idle_connection() {
+    count_only_idle_time();
     let server = start(short_timeouts());
     let mut idle = server.connect().await;
     let mut used = server.connect().await;
@@ -88,6 +90,7 @@ async fn a_header_has_a_shorter_time_limit_than_an_idle_connection() {
 
 #[tokio::test]
 async fn a_header_that_arrives_byte_by_byte_has_the_same_time_limit() {
+    count_only_idle_time();
     let server = start(short_timeouts());
     let mut client = server.connect().await;
     assert_eq!(client.post("/echo", "1").await.unwrap(), ok("1"));
@@ -113,6 +116,7 @@ async fn the_size_of_a_header_is_limited() {
 
 #[tokio::test]
 async fn a_request_has_a_time_limit() {
+    count_only_idle_time();
     let server = start(short_timeouts());
     let mut client = server.connect().await;
     assert_eq!(client.post("/slow", "").await.unwrap(), ok("slow"));
@@ -128,6 +132,7 @@ async fn a_request_has_a_time_limit() {
 
 #[tokio::test]
 async fn idle_connections_are_closed() {
+    count_only_idle_time();
     let server = start(short_timeouts());
     let mut client = server.connect().await;
     assert_eq!(client.post("/echo", "1").await.unwrap(), ok("1"));
@@ -149,6 +154,7 @@ async fn request_last_response(server: SocketAddr, body: &str) -> Client<TcpStre
 
 #[tokio::test]
 async fn the_kernel_keeps_no_response_after_the_end_of_its_connection() {
+    count_only_idle_time();
     let (address, metrics) = start_without_tls(ServerOptions::default());
     let mut client = request_last_response(address, &"x".repeat(30_000)).await;
     has_ended(&metrics, "done", 1).await;
@@ -158,6 +164,7 @@ async fn the_kernel_keeps_no_response_after_the_end_of_its_connection() {
 
 #[tokio::test]
 async fn a_slow_client_gets_the_last_response() {
+    count_only_idle_time();
     let (address, _) = start_without_tls(ServerOptions::default());
     let body = "x".repeat(30_000);
     let mut client = request_last_response(address, &body).await;
@@ -207,6 +214,7 @@ fn at_most(connections: usize) -> ServerOptions {
 
 #[tokio::test]
 async fn silent_connections_are_evicted_first() {
+    count_only_idle_time();
     let server = start(at_most(8));
     let mut caller = server.connect().await;
     assert_eq!(caller.post("/echo", "1").await.unwrap(), ok("1"));
@@ -224,6 +232,7 @@ async fn silent_connections_are_evicted_first() {
 
 #[tokio::test]
 async fn the_least_recently_used_connection_is_evicted() {
+    count_only_idle_time();
     let server = start(at_most(4));
     let mut clients = Vec::new();
     for _ in 0..4 {
@@ -239,6 +248,7 @@ async fn the_least_recently_used_connection_is_evicted() {
 
 #[tokio::test]
 async fn a_request_in_progress_is_answered_after_the_eviction_of_its_connection() {
+    count_only_idle_time();
     let server = start(at_most(4));
     let mut client = server.connect().await;
     client.write(&request("/slow", "")).await.unwrap();
@@ -262,6 +272,7 @@ async fn a_request_in_progress_is_answered_after_the_eviction_of_its_connection(
 
 #[tokio::test]
 async fn a_client_with_a_valid_certificate_counts_as_served() {
+    count_only_idle_time();
     let ca = TestCa::new();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("ca.crt");

@@ -16,6 +16,7 @@ use crate::server::ServerOptions;
 
 #[tokio::test]
 async fn requests_in_progress_are_answered() {
+    count_only_idle_time();
     let server = start(ServerOptions::default());
     let mut client = server.connect().await;
     client.write(&request("/slow", "")).await.unwrap();
@@ -29,6 +30,7 @@ async fn requests_in_progress_are_answered() {
 
 #[tokio::test]
 async fn in_the_first_step_every_response_closes_its_connection() {
+    count_only_idle_time();
     let server = start(ServerOptions::default());
     let mut known = server.connect().await;
     assert_eq!(known.post("/echo", "1").await.unwrap(), ok("1"));
@@ -44,6 +46,7 @@ async fn in_the_first_step_every_response_closes_its_connection() {
 
 #[tokio::test]
 async fn idle_connections_do_not_delay_the_shutdown() {
+    count_only_idle_time();
     let server = start(ServerOptions::default());
     let mut idle = server.connect().await;
     let mut used = server.connect().await;
@@ -61,6 +64,7 @@ async fn idle_connections_do_not_delay_the_shutdown() {
 
 #[tokio::test]
 async fn a_client_that_has_just_connected_gets_a_response() {
+    count_only_idle_time();
     let server = start(ServerOptions::default());
     let mut client = server.connect().await;
     server.shutdown.stop.cancel();
@@ -71,6 +75,7 @@ async fn a_client_that_has_just_connected_gets_a_response() {
 
 #[tokio::test]
 async fn the_server_waits_for_the_rest_of_a_header() {
+    count_only_idle_time();
     let server = start(ServerOptions::default());
     let mut client = server.connect().await;
     assert_eq!(client.post("/echo", "1").await.unwrap(), ok("1"));
@@ -87,6 +92,7 @@ async fn the_server_waits_for_the_rest_of_a_header() {
 
 #[tokio::test]
 async fn after_the_shutdown_timeout_handlers_must_respond() {
+    count_only_idle_time();
     let options = ServerOptions {
         shutdown_timeout: Duration::from_millis(100),
         ..ServerOptions::default()
@@ -102,6 +108,7 @@ async fn after_the_shutdown_timeout_handlers_must_respond() {
 
 #[tokio::test]
 async fn requests_without_a_response_are_dropped_at_the_end() {
+    count_only_idle_time();
     let options = ServerOptions {
         shutdown_timeout: Duration::from_millis(100),
         ..ServerOptions::default()
@@ -127,6 +134,7 @@ async fn requests_without_a_response_are_dropped_at_the_end() {
 /// after `Connection: close`.
 #[tokio::test]
 async fn a_shutdown_under_load_loses_no_request() {
+    count_only_idle_time();
     let servers = Arc::new([
         start(ServerOptions::default()),
         start(ServerOptions::default()),
@@ -162,7 +170,7 @@ async fn a_shutdown_under_load_loses_no_request() {
     tokio::time::sleep(Duration::from_millis(200)).await;
     first_leaves.store(true, Ordering::Relaxed);
     servers[0].shutdown.leaving.cancel();
-    // On a busy machine, clients that have chosen the first server need some time to connect.
+    // Clients that have chosen the first server need some time to connect.
     tokio::time::sleep(Duration::from_millis(1500)).await;
     servers[0].shutdown.stop.cancel();
     while !servers[0].task.is_finished() {

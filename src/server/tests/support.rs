@@ -147,6 +147,21 @@ fn routes(give_up: CancellationToken) -> Router {
         )
 }
 
+/// Lets the clock run only while the test and its server have nothing to do, so that a busy machine
+/// exceeds no time limit. The clock is never faster than the real one, which the kernel uses.
+pub(super) fn count_only_idle_time() {
+    const TICK: Duration = Duration::from_millis(1);
+    tokio::time::pause();
+    // A paused clock jumps to the next timer, even if a socket is about to get data.
+    tokio::spawn(async {
+        loop {
+            let before = tokio::time::Instant::now();
+            tokio::time::sleep(TICK).await;
+            std::thread::sleep(before.elapsed());
+        }
+    });
+}
+
 /// Returns the default settings of rustls, with TLS 1.2 and 1.3.
 pub(super) fn usual() -> TlsSettings {
     TlsSettings {

@@ -339,16 +339,13 @@ async fn cert_manager_writes_secrets_and_bundles() -> Result<()> {
     );
 
     // A new process changes nothing, and never writes the fields of cert-manager.
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    scene.is_quiet("with the bundles of cert-manager,").await?;
     let before = everything(&scene).await?;
     scene.operator.stop().await?;
     scene.operator.start()?;
-    throughout(Duration::from_secs(3), "nothing changed", async || {
-        ensure!(everything(&scene).await? == before, "something changed");
-        Ok(())
-    })
-    .await?;
     scene.operator.ready().await?;
+    scene.is_quiet("after its restart,").await?;
+    ensure!(everything(&scene).await? == before, "something changed");
     both_answer(&scene).await?;
 
     // If a renewed Secret is incomplete or has another CA, the operator continues to serve the old

@@ -147,7 +147,8 @@ async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
     let canaries = json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" });
     rollout.use_canaries(&canaries).await?;
     rollout.change(64).await?;
-    let others = &NODES[1..3];
+    let trial = rollout.trial(1).await?;
+    let others = &trial.others();
     rollout
         .is_shown(others, "CanaryFailed", "has failed")
         .await?;
@@ -157,21 +158,30 @@ async fn a_trial_outlasts_the_leader_and_its_failed_canary() -> Result<()> {
     rollout
         .is_shown(others, "CanaryFailed", "has failed")
         .await?;
-    rollout.keeps(&[64, 4, 4]).await?;
+    rollout.keeps(&trial.counts(&[64])).await?;
     ensure!(rollout.generations().await? == before);
-    let canary = rollout.admin.must_get(NODE_STATE, "w-0").await?;
+    let canary = rollout
+        .admin
+        .must_get(NODE_STATE, &trial.canaries[0])
+        .await?;
     ensure!(annotation(&canary, CURRENT) == COMPLETE, "{canary}");
 
-    rollout.admin.delete(NODE, "w-0").await?;
+    rollout.admin.delete(NODE, &trial.canaries[0]).await?;
     let advice = "remove the key workers from the ConfigMap sriov-operator-trials";
     rollout.is_shown(others, "CanaryFailed", advice).await?;
-    ensure!(rollout.specs().await? == [64, 4, 4]);
+    ensure!(rollout.specs().await? == trial.counts(&[64]));
     let removal = json!({ "data": { "workers": null } });
     rollout
         .admin
         .merge(CONFIG_MAP, "sriov-operator-trials", &removal)
         .await?;
-    rollout.until_specs(&[64, 64, 4]).await?;
+    rollout
+        .run_until("one more node must change", async |rollout| {
+            let mut specs = rollout.specs().await?;
+            specs.sort_unstable();
+            Ok(specs == [4, 64, 64])
+        })
+        .await?;
     rollout.scene.was_allowed_everything()
 }
 
@@ -183,16 +193,21 @@ async fn a_healthy_trial_and_its_drain_outlast_the_leader() -> Result<()> {
     rollout.admin.merge(POOL, "workers", &limit).await?;
     let canaries = json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1h" });
     rollout.use_canaries(&canaries).await?;
-    let slow = DaemonBehavior::HangWith(8);
-    rollout.daemons.set_behavior(NODES[1], slow);
     rollout.change(8).await?;
-    rollout.until(&[8, 4, 4]).await?;
-    rollout.until_drained(&NODES[1..2]).await?;
+    let trial = rollout.trial(2).await?;
+    let slow = DaemonBehavior::HangWith(8);
+    rollout.daemons.set_behavior(&trial.canaries[1], slow);
+    rollout.until(&trial.counts(&[8, 4])).await?;
+    rollout.until_drained(&[&trial.canaries[1]]).await?;
     let before = rollout.generations().await?;
 
     rollout.restart().await?;
     rollout
-        .is_shown(&NODES[2..3], "WaitingForCanary", "w-0, w-1")
+        .is_shown(
+            &trial.others(),
+            "WaitingForCanary",
+            &trial.canaries.join(", "),
+        )
         .await?;
     rollout.until_origins_contain("policy/fast").await?;
     rollout
@@ -204,14 +219,18 @@ async fn a_healthy_trial_and_its_drain_outlast_the_leader() -> Result<()> {
                     "{state}"
                 );
             }
-            Ok(condition(&states[0], "Offered").is_ok())
+            let ready = rollout
+                .admin
+                .must_get(NODE_STATE, &trial.canaries[0])
+                .await?;
+            Ok(condition(&ready, "Offered").is_ok())
         })
         .await?;
-    rollout.keeps(&[8, 8, 4]).await?;
+    rollout.keeps(&trial.counts(&[8, 8])).await?;
     ensure!(rollout.generations().await? == before);
     let usual = DaemonBehavior::Configure;
-    rollout.daemons.set_behavior(NODES[1], usual);
-    rollout.until(&[8, 8, 4]).await?;
+    rollout.daemons.set_behavior(&trial.canaries[1], usual);
+    rollout.until(&trial.counts(&[8, 8])).await?;
     rollout.scene.was_allowed_everything()
 }
 

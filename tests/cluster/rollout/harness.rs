@@ -10,7 +10,7 @@ use crate::support::config_daemons::{COMPLETE, CURRENT, ConfigDaemons, annotatio
 use crate::support::kinds::{EVENT, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
-use crate::support::wait::Wait;
+use crate::support::wait::{Wait, eventually};
 use crate::support::world::{condition, custom};
 
 pub(super) const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
@@ -28,6 +28,30 @@ pub(super) struct Rollout {
     pub(super) scene: Scene,
     pub(super) admin: User,
     pub(super) daemons: ConfigDaemons,
+}
+
+/// The nodes of a pool during the trial of a change.
+pub(super) struct Trial {
+    pub(super) canaries: Vec<String>,
+    nodes: Vec<String>,
+}
+
+impl Trial {
+    /// Returns the nodes that wait for the canaries.
+    pub(super) fn others(&self) -> Vec<&str> {
+        let others = self.nodes.iter().filter(|it| !self.canaries.contains(it));
+        others.map(String::as_str).collect()
+    }
+
+    /// Returns the number of virtual functions of each node, if only the canaries have changed to
+    /// these numbers.
+    pub(super) fn counts(&self, of_canaries: &[i64]) -> Vec<i64> {
+        let count = |node| {
+            let canary = self.canaries.iter().position(|it| it == node);
+            canary.map_or(4, |index| of_canaries[index])
+        };
+        self.nodes.iter().map(count).collect()
+    }
 }
 
 impl Rollout {
@@ -81,13 +105,25 @@ impl Rollout {
         self.admin.merge(POOL, "workers", &patch).await.map(drop)
     }
 
-    /// Gives the pool canaries, and waits for the decisions that this edit causes. Such a decision
-    /// could see the next change on only some nodes, and choose its canaries among them.
+    /// Gives the pool canaries, and waits until its nodes are ready for a trial.
     pub(super) async fn use_canaries(&mut self, annotations: &Value) -> Result<()> {
         self.annotate(annotations).await?;
-        self.until_ready().await?;
-        let specs = self.specs().await?;
-        self.keeps(&specs).await
+        self.until_ready().await
+    }
+
+    /// Waits until the operator has chosen this number of canaries. The config daemons do not run
+    /// meanwhile, so a test can still choose their behavior.
+    pub(super) async fn trial(&self, count: usize) -> Result<Trial> {
+        let canaries = eventually(PATIENCE, "the canaries must be marked", async || {
+            let canaries = self.canaries().await?;
+            ensure!(canaries.len() == count, "the canaries are {canaries:?}");
+            Ok(canaries)
+        })
+        .await?;
+        let states = self.admin.list(NODE_STATE).await?;
+        let name = |state| text(state, "/metadata/name").to_owned();
+        let nodes = states.iter().map(name).collect();
+        Ok(Trial { canaries, nodes })
     }
 
     /// Returns the number of virtual functions in the spec of each node state.

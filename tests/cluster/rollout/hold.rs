@@ -127,11 +127,12 @@ async fn status_shows_the_nodes_that_wait_for_a_canary() -> Result<()> {
         .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1h" }))
         .await?;
     rollout.change(8).await?;
-    rollout.until(&[8, 4, 4, 4, 4]).await?;
+    let trial = rollout.trial(1).await?;
+    rollout.until(&trial.counts(&[8])).await?;
     rollout
-        .is_shown(&NODES[1..], "WaitingForCanary", "1h")
+        .is_shown(&trial.others(), "WaitingForCanary", "1h")
         .await?;
-    ensure!(rollout.canaries().await? == ["w-0"]);
+    ensure!(rollout.canaries().await? == trial.canaries);
     rollout.scene.was_allowed_everything()
 }
 
@@ -143,23 +144,25 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
         .use_canaries(&json!({ CANARY_NODES: "2", CANARY_READY_FOR: "1s" }))
         .await?;
     rollout.change(64).await?;
+    let trial = rollout.trial(2).await?;
+    let failed = trial.counts(&[64, 64]);
     rollout.has_event("RolloutHeld", "has failed").await?;
     rollout
         .is_shown(
-            &NODES[2..],
+            &trial.others(),
             "CanaryFailed",
             "of pool workers changed first and has failed: the config daemon keeps failing",
         )
         .await?;
-    rollout.keeps(&[64, 64, 4, 4, 4]).await?;
+    rollout.keeps(&failed).await?;
 
     rollout.scene.operator.kill();
     rollout.scene.operator.start()?;
     rollout.scene.operator.ready().await?;
     rollout
-        .is_shown(&NODES[2..], "CanaryFailed", "has failed")
+        .is_shown(&trial.others(), "CanaryFailed", "has failed")
         .await?;
-    rollout.keeps(&[64, 64, 4, 4, 4]).await?;
+    rollout.keeps(&failed).await?;
 
     // The same nodes change first again.
     rollout.change(8).await?;
@@ -167,20 +170,22 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
     rollout
         .run_until("the first nodes must change", async |rollout| {
             first = rollout.specs().await?;
-            Ok(first != [64, 64, 4, 4, 4])
+            Ok(first != failed)
         })
         .await?;
-    ensure!(first[2..] == [4; 3], "{first:?}");
+    let possible = [[8, 64], [64, 8], [8, 8]].map(|it| trial.counts(&it));
+    ensure!(possible.contains(&first), "{first:?}");
 
     // A deleted node does not block the others.
     rollout
         .admin
-        .delete(NODE, "w-0")
+        .delete(NODE, &trial.canaries[0])
         .await
         .context("failed to delete the node")?;
     rollout
         .run_until("the others must change", async |rollout| {
-            Ok(rollout.daemons.reported()[1..] == [8; 4])
+            let mut nodes = NODES.iter().zip(rollout.daemons.reported());
+            Ok(nodes.all(|(node, vfs)| vfs == 8 || *node == trial.canaries[0]))
         })
         .await
 }
@@ -249,17 +254,18 @@ async fn no_further_node_begins_a_change_with_which_one_reboots_in_a_loop() -> R
 #[tokio::test]
 async fn a_revert_after_the_canary_drains_only_the_nodes_that_have_changed() -> Result<()> {
     let mut rollout = Rollout::start().await?;
-    for node in &NODES[1..] {
-        rollout
-            .daemons
-            .set_behavior(node, DaemonBehavior::HangWith(8));
-    }
     rollout
         .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
         .await?;
     rollout.change(8).await?;
+    let trial = rollout.trial(1).await?;
+    for node in trial.others() {
+        rollout
+            .daemons
+            .set_behavior(node, DaemonBehavior::HangWith(8));
+    }
     // The second node hangs, and has the only place of the pool. The others have requested a drain.
-    rollout.until_drained(&NODES[1..]).await?;
+    rollout.until_drained(&trial.others()).await?;
     rollout
         .run_until("all nodes must have the spec", async |rollout| {
             Ok(rollout.canaries().await?.is_empty())
@@ -280,35 +286,33 @@ async fn a_revert_after_the_canary_drains_only_the_nodes_that_have_changed() -> 
 #[tokio::test]
 async fn twenty_nodes_reboot_after_failed_canaries_a_pause_and_a_kill() -> Result<()> {
     let mut rollout = Rollout::with_nodes(20, &["--node-progress-timeout=5s"]).await?;
-    let mut names: Vec<String> = (1..20).map(|number| format!("w-{number}")).collect();
-    names.sort();
-    let others: Vec<&str> = names.iter().map(String::as_str).collect();
-    for node in &others {
-        rollout.daemons.set_behavior(node, DaemonBehavior::Reboot);
-    }
-    rollout
-        .daemons
-        .set_behavior("w-0", DaemonBehavior::HangWith(64));
     let limit = json!({ "spec": { "maxUnavailable": 3 } });
     rollout.admin.merge(POOL, "workers", &limit).await?;
     rollout
         .use_canaries(&json!({ CANARY_NODES: "1", CANARY_READY_FOR: "1s" }))
         .await?;
     rollout.change(64).await?;
+    let trial = rollout.trial(1).await?;
+    let canary = &trial.canaries[0];
+    let others = trial.others();
+    for node in &others {
+        rollout.daemons.set_behavior(node, DaemonBehavior::Reboot);
+    }
+    rollout
+        .daemons
+        .set_behavior(canary, DaemonBehavior::HangWith(64));
     rollout
         .is_shown(&others, "CanaryFailed", "no progress")
         .await?;
 
     // The canary reports success, but its node is down.
-    set_ready(&rollout.admin, "w-0", false).await?;
+    set_ready(&rollout.admin, canary, false).await?;
     rollout.change(8).await?;
     rollout
         .is_shown(&others, "CanaryFailed", "the Node is not ready")
         .await?;
-    let mut expected = [4; 20];
-    expected[0] = 8;
-    rollout.keeps(&expected).await?;
-    set_ready(&rollout.admin, "w-0", true).await?;
+    rollout.keeps(&trial.counts(&[8])).await?;
+    set_ready(&rollout.admin, canary, true).await?;
 
     rollout.until_drained(&others).await?;
     rollout.annotate(&json!({ PAUSED: "true" })).await?;
@@ -347,7 +351,8 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     const MAX_ANNOTATIONS: usize = 256 * 1024;
     const READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
     let mut rollout = Rollout::start().await?;
-    rollout.use_canaries(&json!({ CANARY_NODES: "2" })).await?;
+    // Each node is a canary, so the choice of the operator does not matter.
+    rollout.use_canaries(&json!({ CANARY_NODES: "5" })).await?;
     let admin = rollout.admin.clone();
     let state = admin.must_get(NODE_STATE, "w-0").await?;
     let annotations = state["metadata"]["annotations"]
@@ -365,6 +370,7 @@ async fn a_canary_that_cannot_be_marked_does_not_stop_the_marks_of_others() -> R
     admin
         .merge(POLICY, "fast", &json!({ "spec": { "mtu": 1500 } }))
         .await?;
+    rollout.trial(5).await?;
     rollout
         .run_until("the second canary must be marked", async |rollout| {
             let state = rollout.admin.must_get(NODE_STATE, "w-1").await?;
