@@ -32,7 +32,7 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 	$(call set_up,$$programs,build --bins --example demo); \
 	exec $(CARGO) run --quiet --example demo
 
-test: tools ## run the unit, offline and core cluster tests; TIER=unit, offline, cluster or timed for a whole tier, SUBJECT=drain for all tests with this text in their name
+test: tools ## run the quick tests; TIER=unit, offline, cluster or timed for a whole tier, SUBJECT=drain for all tests with this text in their name
 	@exec tests/run.sh core
 
 test-all: tools ## run all tests of the four tiers

@@ -3,9 +3,10 @@
 # stop the others.
 #
 #   run.sh [all]   runs all tests.
-#   run.sh core    runs the unit tests without the pinned seeds of the simulation, the offline tests
-#                  and the cluster tests of core.txt.
+#   run.sh core    runs the quick unit and offline tests, and the cluster tests of core.txt.
 #   run.sh rest    runs the tests that core leaves out.
+#
+# A slow unit or offline test is ignored, so that only all and rest run it.
 #
 # A test that needs root is ignored, and its name ends with _as_root. Only all and rest run it, and
 # only for root. Otherwise, the script names it.
@@ -49,20 +50,16 @@ suite() {
 # Runs the tests of a tier of the suite. The harness joins several filters with "or", so the other tiers are skipped instead.
 suite_tier() {
   local tier=$1 threads=$2 other skipped=()
+  shift 2
   for other in offline cluster timed; do
     [[ $other == "$tier" ]] || skipped+=(--skip "$other::")
   done
-  suite "$threads" "${skipped[@]}" "$subject"
+  suite "$threads" "${skipped[@]}" "$subject" "$@"
 }
 
-# The pinned seeds are ignored tests, because they take minutes.
+# The search for new seeds belongs to `make simulate`.
 unit_tier() {
-  local arguments=("$subject" --include-ignored --skip simulation::new_seeds)
-  case $part in
-    core) arguments=() ;;
-    rest) arguments=(--ignored simulation::pinned_seeds) ;;
-  esac
-  counted "$cargo" test --lib -- "${arguments[@]}"
+  counted "$cargo" test --lib -- "$subject" --skip simulation::new_seeds "${slow[@]}"
 }
 
 cluster_tier() {
@@ -135,10 +132,11 @@ set_up() {
 if [[ -n ${TIER:-} || -n $subject ]]; then
   part=all
 fi
+read -ra tiers <<<"${TIER:-unit offline cluster timed}"
 case $part in
-  all) read -ra tiers <<<"${TIER:-unit offline cluster timed}" ;;
-  core) tiers=(unit offline cluster) ;;
-  rest) tiers=(unit cluster timed) ;;
+  all) slow=(--include-ignored) ;;
+  core) slow=() tiers=(unit offline cluster) ;;
+  rest) slow=(--ignored) ;;
   *)
     echo "the argument is $part, but must be all, core or rest" >&2
     exit 2
@@ -161,8 +159,8 @@ for tier in "${tiers[@]}"; do
   case $tier in
     unit) step unit unit_tier ;;
     offline)
-      step fuzz counted "$cargo" test --test fuzz -- "$subject"
-      step offline suite_tier offline "$(nproc)"
+      step fuzz counted "$cargo" test --test fuzz -- "$subject" "${slow[@]}"
+      step offline suite_tier offline "$(nproc)" --skip _as_root "${slow[@]}"
       ;;
     cluster) step cluster cluster_tier ;;
     timed) step timed suite_tier timed 1 ;;
@@ -174,7 +172,7 @@ if ! grep -qE '^test result: .* [1-9][0-9]* (passed|failed);' "$results"; then
 fi
 printf 'time of %s\n' "${times[@]}"
 if [[ $part == core ]]; then
-  echo "left to make test-all: the pinned seeds, ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
+  echo "left to make test-all: the slow unit and offline tests, ${#other_cluster_tests[@]} cluster tests and ${#timed_tests[@]} timed tests"
 fi
 for name in "${failed[@]}"; do echo "failed: $name"; done
 awk '/^test result: / { passed += $4; failed += $6 } END { printf "%d passed, %d failed\n", passed, failed }' "$results"

@@ -144,6 +144,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    #[ignore = "slow: make test-all"]
     async fn many_reviews_cause_few_lists() {
         let api = api();
         let lister = lister(&api);

@@ -82,6 +82,7 @@ async fn hold_requests(world: &World, change: impl FnOnce(&mut NicSettings)) {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_node_reboots_while_a_window_holds_its_drain() {
     run(
         |_| {},

@@ -55,6 +55,7 @@ async fn time_until_counted(world: &World, nodes: usize) -> Duration {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn only_a_stored_count_begins_the_pause_of_a_large_pool() {
     in_virtual_time(async {
         let mut intent = Intent::default();

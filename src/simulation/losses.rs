@@ -75,6 +75,7 @@ fn a_renamed_nic_stays_visible_through_accidents_and_edits_that_the_node_does_no
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn each_way_out_ends_a_loss() {
     let ways_out: [fn(&World, &Server); 5] = [
         |_, server| rename_nic(server, "ens1"),

@@ -60,6 +60,7 @@ fn a_rebooted_node_gets_the_vfs_for_which_the_drain_of_another_node_waits() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_boot_allows_another_cancellation_for_the_same_spec() {
     for has_new_leader in [false, true] {
         run(protect_all, async |world, _| {
@@ -77,6 +78,7 @@ fn a_boot_allows_another_cancellation_for_the_same_spec() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_pause_and_a_limit_of_zero_hold_a_node_that_has_lost_its_vfs() {
     let holds: [fn(&mut Intent); 2] = [|it| it.holds.is_paused = true, |it| set_limit(it, 0)];
     for hold in holds {

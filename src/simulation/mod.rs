@@ -77,16 +77,21 @@ use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 use self::{journal::Detail, situations::SITUATIONS, summary::Summary};
 use crate::base::time;
 
-/// The seeds of `make test`.
 const FIXED_SEEDS: Range<u64> = 0..8;
 
 #[test]
-fn fixed_seeds_pass_all_checks() {
-    Summary::of_seeds(FIXED_SEEDS, Duration::MAX).assert_passed();
+fn the_first_seed_passes_all_checks() {
+    Summary::of_seeds(FIXED_SEEDS.take(1), Duration::MAX).assert_passed();
 }
 
 #[test]
-#[ignore = "takes minutes: make test-all"]
+#[ignore = "slow: make test-all"]
+fn fixed_seeds_pass_all_checks() {
+    Summary::of_seeds(FIXED_SEEDS.skip(1), Duration::MAX).assert_passed();
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);
@@ -96,7 +101,7 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 
 /// If a seed passes, make sure that its fault is gone, and remove it here.
 #[test]
-#[ignore = "takes a minute: make test-all"]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_with_known_faults_fail_only_their_rules() {
     let known: [(u64, &[(u8, &str)]); 3] = [
         (
@@ -124,6 +129,7 @@ fn pinned_seeds_with_known_faults_fail_only_their_rules() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_seed_gives_the_same_writes_each_time() {
     for seed in FIXED_SEEDS.skip(1).take(2) {
         let [first, second] = [(); 2].map(|()| seed::run(seed, Detail::Writes).lines);

@@ -54,6 +54,7 @@ fn lists(world: &World, plural: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn no_edit_overtakes_a_hold() {
     let holds: [(&str, Edit, usize); 5] = [
         (CONFIG_WATCH, pause, 0),

@@ -130,6 +130,7 @@ async fn replay(recording: &Value, fault: Option<ServerFault>) -> (Vec<String>, 
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_server_makes_the_recorded_steps() {
     for (name, fault) in [
         ("01-first-policy", None),

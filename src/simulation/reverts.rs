@@ -77,6 +77,7 @@ async fn wait_until_settled(world: &World) {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_revert_costs_only_the_node_whose_drain_has_begun() {
     for mistake in [WRONG_SELECTOR, MORE_VFS, VFIO] {
         in_virtual_time(async {
@@ -127,6 +128,7 @@ fn a_node_with_a_newer_spec_does_not_count_as_drained_without_its_cordon() {
 /// The writes are the spec, the start of the cancellation, the deletion of the pod, the two resets
 /// and some Events.
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_cancellation_survives_each_fault_of_each_write() {
     use WriteFault::{Fails, LosesAnswer, StopsLeader};
     for daemons in [DaemonVersion::V1_6, DaemonVersion::Latest] {

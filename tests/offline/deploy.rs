@@ -161,6 +161,7 @@ fn a_missing_buildx_is_named_before_the_build() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn other_builders_need_no_buildx() -> Result<()> {
     for (engine, version, buildkit) in [
         ("podman", "podman version 3.4.4", ""),
@@ -254,6 +255,7 @@ fn other_installations_stay_untouched() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_failed_step_ends_the_installation_with_advice() -> Result<()> {
     let tools = tools()?;
     for (variable, said, is_early) in [

@@ -35,6 +35,7 @@ fn daemons(desired: u8, pods: &[(&str, u8, &str)]) -> String {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_node_program_that_does_not_run_fails_although_the_config_is_ready() -> Result<()> {
     for (pods, said) in [
         (
@@ -124,6 +125,7 @@ fn one_look_at_a_pod_does_not_decide() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_condition_names_the_cause_unless_it_is_about_a_node_that_is_down() -> Result<()> {
     let pods = "config-daemon: 1 of 1 pods are not ready: no such Secret";
     let with_pod_on = |node| {
@@ -144,6 +146,7 @@ fn the_condition_names_the_cause_unless_it_is_about_a_node_that_is_down() -> Res
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_node_that_is_down_does_not_end_the_wait_for_a_daemon_set_with_a_surge() -> Result<()> {
     let pods = [("a", 1, READY), ("b", 2, READY), ("down", 1, STARTING)];
     let with_surge = |surge: &str| {

@@ -132,6 +132,7 @@ fn the_build_stage_gets_every_file_that_the_program_contains() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_licenses_of_the_libraries_are_complete() -> Result<()> {
     let output = Command::new(root().join("deploy/licenses.sh")).output()?;
     let licenses = String::from_utf8(output.stdout)?;

@@ -162,6 +162,7 @@ fn impure_code_is_found() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn no_files_import_each_other() -> Result<()> {
     let wrong = find_cycles(&sources()?);
     ensure!(

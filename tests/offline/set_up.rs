@@ -274,6 +274,33 @@ fn a_tier_builds_only_its_own_targets_and_fails_without_a_test() -> Result<()> {
 }
 
 #[test]
+fn the_rest_has_the_slow_tests_that_the_core_leaves_out() -> Result<()> {
+    let tools = tools()?;
+    tools.add("nproc", "echo 1")?;
+    tools.add("comm", r#"command -p comm "$@""#)?;
+    let harness = r#"case $* in
+          *--list) awk '/^cluster/ { print $1 ": test" }' tests/core.txt ;;
+          *--format*) echo 'test result: ok. 1 passed; 0 failed;' ;;
+        esac"#;
+    tools.add("cargo", harness)?;
+    for (part, expected) in [
+        ("core", None),
+        ("rest", Some("--ignored")),
+        ("all", Some("--include-ignored")),
+    ] {
+        let line = format!("THREADS=1 tests/run.sh {part}");
+        tools.run(&line, &[])?.succeeded()?;
+        let calls = tools.take_calls()?;
+        for tier in ["--lib -- ", "fuzz -- ", "--skip cluster:: --skip timed::"] {
+            let call = calls.lines().find(|it| it.contains(tier)).context(tier)?;
+            let flag = call.split(' ').find(|it| it.ends_with("-ignored"));
+            ensure!(flag == expected, "{part}: {call}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [

@@ -351,6 +351,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: make test-all"]
     fn no_call_fails_while_secrets_and_bundles_are_damaged_by_hand(seed: u64) {
         run(seed, 53, 500);
     }

@@ -271,6 +271,7 @@ fn transitions(api: &FakeApi) -> serde_json::Value {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn a_leader_with_a_fault_passes_the_lease_only_to_a_higher_rank() {
     for rank in [0, 2] {
         let api = FakeApi::default();

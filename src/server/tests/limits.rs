@@ -322,6 +322,7 @@ async fn idle_crowd(server: std::net::SocketAddr, size: usize) -> Vec<Client<Tcp
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
 async fn thousands_of_idle_connections_do_not_block_probes() {
     raise_descriptor_limit();
     let (server, metrics) = start_without_tls(ServerOptions::for_probes());
@@ -351,6 +352,7 @@ async fn thousands_of_idle_connections_do_not_block_probes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
 async fn thousands_of_idle_connections_do_not_block_an_api_server() {
     raise_descriptor_limit();
     let server = start(long_timeouts());
@@ -398,6 +400,7 @@ fn for_busy_machine(options: ServerOptions) -> ServerOptions {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
 async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
     // No silent connection ends by itself, so a probe that waits for one fails on each machine.
@@ -423,6 +426,7 @@ async fn probes_are_answered_during_a_connection_flood_from_the_same_address() {
 /// All clients have the same address, as behind a NAT. One of them replaces each connection that it
 /// loses.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
 async fn an_api_server_is_answered_during_a_connection_flood_from_the_same_address() {
     raise_descriptor_limit();
     let server = start(for_busy_machine(at_most(2000)));

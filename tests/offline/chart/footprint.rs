@@ -45,6 +45,7 @@ fn no_admission_policy_has_parameters() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_manual_has_each_admission_policy_and_webhook_entry() -> Result<()> {
     let page = Page::read("docs/reference/footprint.md")?.text;
     let installations = installations()?;

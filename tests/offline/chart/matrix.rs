@@ -94,6 +94,7 @@ fn cases() -> Result<Vec<(&'static str, Value, &'static str)>> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn both_versions_of_helm_render_the_same_objects() -> Result<()> {
     for (name, values, _) in cases()? {
         let file = values_file(&values)?;
@@ -116,6 +117,7 @@ fn sorted(mut objects: Objects) -> Objects {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_operator_accepts_the_environment_of_the_chart() -> Result<()> {
     let command = Settings::command();
     let settings = command.get_arguments();
@@ -143,6 +145,7 @@ fn the_operator_accepts_the_environment_of_the_chart() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn helm_explains_invalid_values() -> Result<()> {
     let certificates = |certificates: Value| json!({ "operator": { "admissionControllers": { "certificates": certificates } } });
     for (values, words) in [

@@ -52,6 +52,7 @@ fn network_policies_have_only_port_numbers() -> Result<()> {
 /// Without a cluster, Helm finds no Deployment. So a template in `extraDeploy` passes one to the
 /// rule.
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_port_of_the_old_pods_stays_open_while_an_upgrade_changes_it() -> Result<()> {
     let probe = "{ apiVersion: v1, kind: ConfigMap, metadata: { name: ports }, data: { \
         open: '{{ include \"sriov-operator.openWebhookPorts\" (list . .Values.live) }}' } }";

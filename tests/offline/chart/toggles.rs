@@ -19,6 +19,7 @@ fn toggles(common: bool, own: [Option<bool>; 2]) -> Value {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_config_the_notes_and_the_certificates_follow_each_toggle() -> Result<()> {
     let texts = [
         "injector is off",

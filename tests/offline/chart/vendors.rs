@@ -7,6 +7,7 @@ use crate::support::helm::render;
 use crate::support::kinds::text;
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_gate_is_off_if_the_tag_shows_a_config_daemon_without_its_command() -> Result<()> {
     for (image, is_off) in [
         ("example.com/daemon:network-operator-24.7.0", true),

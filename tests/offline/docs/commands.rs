@@ -155,6 +155,7 @@ fn documented_commands_tell_helm_the_version_of_kubernetes() -> Result<()> {
 /// As with `env -i`: there are no variables and no kubeconfig. A command that needs a cluster says
 /// how to name one.
 #[test]
+#[ignore = "slow: make test-all"]
 fn documented_commands_need_no_variables() -> Result<()> {
     let home = tempfile::tempdir()?;
     let home = home.path();

@@ -302,6 +302,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: make test-all"]
     fn a_dense_file_is_an_error_with_the_limit() {
         let items = vec![r#"{"a":1}"#; 200_000].join(",");
         let aliases = format!(
@@ -320,6 +321,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: make test-all"]
     fn ordinary_objects_can_need_more_memory_than_dense_ones() {
         // Each object counts for 66 KiB, so all of them exceed the reserve.
         let object = |text: &str| {

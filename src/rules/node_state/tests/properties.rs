@@ -104,6 +104,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: make test-all"]
     fn the_order_of_the_objects_does_not_matter(policies in some_policies(), turn in 0usize..20) {
         let learnt = |turn: usize, reversed: bool| {
             let mut objects = world_objects();

@@ -63,6 +63,7 @@ fn copy(version: &str) -> Renderer {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_copy_gets_the_values_of_the_built_in_templates() {
     for version in ["early", "0.1.0"] {
         let renderer = copy(version);

@@ -182,6 +182,7 @@ fn expected(harmless: &[Value], text: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn unusual_texts_are_rendered_without_changes() {
     let renderer = Renderer::embedded().unwrap();
     let contexts = contexts();
@@ -206,6 +207,7 @@ fn unusual_texts_are_rendered_without_changes() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn any_text_is_rendered_without_changes() {
     let renderer = Renderer::embedded().unwrap();
     let contexts = contexts();

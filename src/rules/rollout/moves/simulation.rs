@@ -212,6 +212,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 500, rng_seed: RngSeed::Fixed(36), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow: make test-all"]
     fn no_vf_has_two_owners_and_each_move_ends(actions in prop::collection::vec(action(), 100..600)) {
         let mut world = World::new();
         world.run(Action::Want(AllocationMode::Dra));

@@ -124,6 +124,7 @@ fn two_resources_on_each_of_five_thousand_nodes_fit() {
 
 /// Each node here stands for 33 real ones, so this is 10,000 nodes that grow to 12 resources.
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_growing_cluster_has_each_key_after_each_write() {
     let nodes: Vec<String> = (0..300).map(|number| format!("node-{number}")).collect();
     let mut objects = BTreeMap::new();

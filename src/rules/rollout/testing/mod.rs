@@ -113,6 +113,7 @@ fn condition<'a>(object: &'a Value, type_: &str) -> &'a Value {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_policy_is_ready_only_while_pods_can_get_its_vfs() {
     for recording in Recording::all() {
         for moment in &recording.moments {
@@ -161,6 +162,7 @@ fn a_policy_is_ready_only_while_pods_can_get_its_vfs() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_conditions_name_each_fault_and_no_other() {
     for recording in Recording::all() {
         for moment in &recording.moments {

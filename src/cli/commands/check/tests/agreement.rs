@@ -3,6 +3,7 @@
 use super::*;
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn check_and_server_agree_on_every_recorded_case() {
     let mut wrong = Vec::new();
     let mut count = 0;

@@ -178,6 +178,7 @@ fn what_cannot_be_read_is_not_explained() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn each_moment_of_the_recordings_is_explained() {
     for recording in Recording::all() {
         recording.check(|moment| {

@@ -155,6 +155,7 @@ fn restore_addresses(state: &mut Value, recorded: &Value) {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_recorded_pod_has_a_problem_only_after_its_vf_has_changed() {
     let recordings = Recording::all();
     for (number, resource, address, healthy_until, fault) in RECORDED_PODS {

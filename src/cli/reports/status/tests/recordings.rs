@@ -33,6 +33,7 @@ fn daemon_set_of(moment: &Moment, app: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn the_status_has_a_problem_only_while_the_node_has_one() {
     let mut world = world();
     // The certificates and the Lease are not valid at the times of a recording.
