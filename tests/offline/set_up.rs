@@ -301,6 +301,18 @@ fn the_rest_has_the_slow_tests_that_the_core_leaves_out() -> Result<()> {
 }
 
 #[test]
+fn only_the_loop_with_a_subject_compiles_incrementally() -> Result<()> {
+    let tools = tools()?;
+    tools.add("cargo", "echo incremental=$CARGO_INCREMENTAL; exit 1")?;
+    for (goal, expected) in [("demo", 0), ("test", 0), ("test SUBJECT=drain", 1)] {
+        let line = format!("make --assume-old=tools {goal} THREADS=1");
+        let said = tools.run(&line, &[])?.failed()?;
+        ensure!(said.contains(&format!("incremental={expected}")), "{said}");
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
