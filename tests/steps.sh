@@ -4,6 +4,7 @@
 # shellcheck source=tests/linux.sh
 source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 
+set -o pipefail
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/sriov-operator
 
 has_terminal() { [[ -t 2 && ${TERM:-dumb} != dumb ]]; }
@@ -14,36 +15,37 @@ say() {
   echo "set-up: $*" >&2
 }
 
-# Shows the time of a step and the last line of its log, until the script ends.
+# show_progress ACTION LOG: shows the time of a step and the last line of its log, until the input
+# ends. A terminal gets this each second, in place. Any other output gets one line a minute.
 show_progress() {
-  local log=$1 started=$SECONDS columns line
-  # Steps run side by side, and a terminal has room for the progress of one.
-  exec 8>"$cache/.progress-$(tty <&2 | tr -dc 0-9)"
-  flock 8
-  while sleep 1 8>&- && kill -0 $$ 2>/dev/null; do
-    columns=$(stty size <&2 | cut -d' ' -f2)
+  local action=$1 log=$2 started=$SECONDS interval=60 columns line
+  if has_terminal; then
+    interval=1
+    exec 8>"$cache/.progress-$(tty <&2 | tr -dc 0-9)"
+  fi
+  # A status above 128 means that the time is over.
+  while read -rt "$interval" || (($? > 128)); do
     line="  $((SECONDS - started)) s: $(tail -n 1 "$log" | tr -dc '[:print:]' | sed 's/^ *//')"
-    printf '\r\033[K%s' "${line:0:(columns > 0 ? columns : 80) - 1}"
+    if ! has_terminal; then
+      say "${action% (*}:${line:1:100}"
+    # Steps run side by side, and a terminal has room for the progress of one.
+    elif flock -n 8; then
+      columns=$(stty size <&2 | cut -d' ' -f2)
+      printf '\r\033[K%s' "${line:0:(columns > 0 ? columns : 80) - 1}"
+    fi
   done
+  erase_progress
 }
 
 # run_step LINES ACTION COMMAND...: runs the command. If it fails, prints the last lines of its log and the path.
 run_step() {
-  local lines=$1 action=$2 log progress status=0
+  local lines=$1 action=$2 log status=0
   shift 2
   say "$action ..."
   mkdir -p "$cache"
   log=$(mktemp "${TMPDIR:-/tmp}/sriov-operator-set-up.XXXXXX")
-  if has_terminal; then
-    show_progress "$log" >&2 9>&- &
-    progress=$!
-  fi
-  "$@" </dev/null >"$log" 2>&1 || status=$?
-  if [[ -n ${progress:-} ]]; then
-    kill "$progress" 2>/dev/null || true
-    wait "$progress" 2>/dev/null || true
-    erase_progress
-  fi
+  # The shell on the left keeps the pipe open until the command ends.
+  { "$@" </dev/null >"$log" 2>&1 || exit; } | show_progress "$action" "$log" >&2 9>&- || status=$?
   if ((status == 0)); then
     rm "$log"
     return

@@ -313,6 +313,23 @@ fn only_the_loop_with_a_subject_compiles_incrementally() -> Result<()> {
 }
 
 #[test]
+fn without_a_terminal_a_long_step_prints_its_progress() -> Result<()> {
+    let tools = tools()?;
+    let until_shown = "echo '  Compiling kube'
+        timeout 60 bash -c 'until grep -q kube ~/said; do sleep 0.1; done'";
+    tools.add("cargo", until_shown)?;
+    // Here, a minute lasts 60 ms.
+    let line = r#"source tests/steps.sh; read() { builtin read "$1" "0.0$2"; }
+        step "compile (slow)" cargo 2>~/said && tail -n 1 ~/said"#;
+    let said = tools.run(line, &[])?.succeeded()?;
+    ensure!(
+        said.starts_with("set-up: compile: ") && said.ends_with(" s: Compiling kube\n"),
+        "{said}"
+    );
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
