@@ -55,6 +55,8 @@ COPY deploy/licenses.sh deploy/licenses.sh
 
 # `sriov-operator version` prints this commit.
 ARG SRIOV_OPERATOR_COMMIT=
+# The profile of Cargo. `make deploy` takes release, because the last step of dist uses one core.
+ARG PROFILE=dist
 
 # Builds the same bytes from the same sources: without paths and times, and with the locked dependencies.
 # The next build reuses the compiled dependencies. Cargo compares only the times of our own files, so without `touch`, it could take
@@ -71,8 +73,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     export CFLAGS="-ffile-prefix-map=/usr/local/cargo=/cargo -ffile-prefix-map=/src=."; \
     export RUSTFLAGS="--remap-path-prefix=/usr/local/cargo=/cargo --remap-path-prefix=/src=. -C link-arg=-Wl,--build-id=none"; \
     features=; [ "$FIPS" = 0 ] || features=fips; \
-    cargo auditable build --profile dist --locked --bin sriov-operator --target "$target" --features "$features"; \
-    install -D -m 0755 "target/$target/dist/sriov-operator" /out/sriov-operator; \
+    cargo auditable build --profile "$PROFILE" --locked --bin sriov-operator --target "$target" --features "$features"; \
+    install -D -m 0755 "target/$target/$PROFILE/sriov-operator" /out/sriov-operator; \
     deploy/licenses.sh "$target" "$features" > /out/THIRD-PARTY-LICENSES
 
 FROM base

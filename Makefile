@@ -122,7 +122,7 @@ images: ## update the images of the chart and the base images of the Dockerfile;
 image: ## build the container image for this machine or for IMAGE_PLATFORM=linux/arm64, with docker, podman or buildah, or with what CONTAINER_ENGINE names; FIPS=1 for the FIPS mode
 	native=$$($(CONTAINER_ENGINE) version 2>/dev/null | sed -n 's|^OS/Arch: *linux/|linux/|p' | tail -n 1) || true; \
 	platform=$(or $(IMAGE_PLATFORM),$$native); \
-	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $${native:+--build-arg BUILDPLATFORM=$$native} $${platform:+--platform $$platform} --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
+	BUILDAH_LAYERS=$${BUILDAH_LAYERS:-true} $(CONTAINER_ENGINE) build --build-arg $(commit) $(if $(FIPS),--build-arg FIPS=$(FIPS)) $(if $(image_profile),--build-arg PROFILE=$(image_profile)) $${native:+--build-arg BUILDPLATFORM=$$native} $${platform:+--platform $$platform} --tag sriov-operator:$$(awk -F '"' '/^version = / { print $$2; exit }' Cargo.toml) .
 
 bundle: tools ## make the bundle for the Operator Lifecycle Manager in target/olm-bundle, and validate it
 	@deploy/olm/bundle.sh target/olm-bundle

@@ -98,7 +98,7 @@ build_and_push() {
   check_buildx "${engine[@]}"
   image=$image:$version-$(date -u +%Y%m%d-%H%M%S)
   say "building and pushing $image for $platform"
-  make --no-print-directory image IMAGE_PLATFORM="$platform"
+  make --no-print-directory image IMAGE_PLATFORM="$platform" image_profile=release
   "${engine[@]}" tag "sriov-operator:$version" "$image"
   "${engine[@]}" push "$image" || fail "failed to push $image. Log in to the registry, and run make deploy again"
 }

@@ -115,6 +115,19 @@ fn the_image_is_built_for_the_nodes() -> Result<()> {
 }
 
 #[test]
+fn only_make_deploy_builds_with_the_release_profile() -> Result<()> {
+    let tools = tools()?;
+    for (line, expected) in [("make deploy", Some("release")), ("make image", None)] {
+        tools.run(line, &[("IMAGE", REPOSITORY)])?.succeeded()?;
+        let calls = tools.take_calls()?;
+        let (_, build) = call(&calls, "docker build ")?;
+        let profile = build.split(' ').find_map(|it| it.strip_prefix("PROFILE="));
+        ensure!(profile == expected, "{build}");
+    }
+    Ok(())
+}
+
+#[test]
 fn nothing_is_built_without_one_supported_architecture() -> Result<()> {
     let tools = tools()?;
     for (variable, said) in [
