@@ -8,7 +8,7 @@ CARGO ?= cargo
 # The first of these programs that is installed.
 CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(shell command -v $(engine)))),docker)
 # $(call set_up,PROGRAMS,ARGUMENTS) runs cargo with the arguments, and provides the programs at the same time.
-set_up = CONTROL_PLANE_ASSETS=$$(tests/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
+set_up = CONTROL_PLANE_ASSETS=$$(tests/tools/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
 all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
 # `sriov-operator version` prints the commit. Only install, image and release set it, because a new value compiles the crate again.
 commit = SRIOV_OPERATOR_COMMIT=$(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=8 --exclude '*'))
@@ -35,31 +35,31 @@ demo: tools ## show the operator on a real API server; KEEP=1 waits before the e
 	exec $(CARGO) run --quiet --example demo
 
 test: tools ## run the quick tests; TIER=unit, offline, cluster or timed for a whole tier, SUBJECT=drain for all tests with this text in their name
-	@exec tests/run.sh core
+	@exec tests/tools/run.sh core
 
 test-all: tools ## run all tests of the four tiers
-	@exec tests/run.sh all
+	@exec tests/tools/run.sh all
 
 # The default is the tests in which older API servers differ. They accept fewer CEL expressions,
 # lack ResourceClaims, report a missing CRD in plain text, and treat malformed metadata differently.
 TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims \
 	networks::without_multus deletion_time too_deep_for_a_list a_node_that_ends_each_watch
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
-	@threads=$$(tests/threads.sh); \
-	KUBEBUILDER_ASSETS=$$(tests/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
+	@threads=$$(tests/tools/threads.sh); \
+	KUBEBUILDER_ASSETS=$$(tests/tools/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
 	exec $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
 
 test-alerts: ## test the alerts of the chart with promtool, which comes from PATH or from the packages of Debian or Ubuntu
-	@tests/prometheus/test-alerts.sh
+	@tests/tools/prometheus/test-alerts.sh
 
 test-argocd: tools ## test renames, a revert and a pause with the real Argo CD (needs micromamba or conda)
-	@tests/argocd/provide.sh >/dev/null; \
+	@tests/tools/argocd/provide.sh >/dev/null; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
 	exec $(CARGO) test --test suite -- --ignored procedures::gitops::commits
 
 test-cert-manager: tools ## count the lost calls through renewals, toggles and changes of the mode with the real cert-manager (needs Go)
-	@tests/cert-manager/build.sh >/dev/null; \
+	@tests/tools/cert-manager/build.sh >/dev/null; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
 	exec $(CARGO) test --test suite -- --ignored --test-threads 2 procedures::cert_manager
 
@@ -72,7 +72,7 @@ else
 endif
 
 bench: tools ## measure speed and memory and compare them with the limits (50 minutes after the build); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
-	@CONTROL_PLANE_ASSETS=$$(tests/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
+	@CONTROL_PLANE_ASSETS=$$(tests/tools/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
 	$(CARGO) bench --profile dist --bench bench --no-run; \
 	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/images}; fi; \
 	exec $(CARGO) bench --profile dist --quiet --bench bench
@@ -131,10 +131,10 @@ release: tools ## make the files of a release in target/release-files, without a
 	@$(commit) deploy/release.sh
 
 helm: tools ## build Helm 3 and 4 for the tests of the chart (cached)
-	@tests/helm/build.sh
+	@tests/tools/helm/build.sh
 
 control-plane: tools ## build the newest supported Kubernetes, which the demo and the tests then use (cached; KUBEBUILDER_ASSETS first)
-	@tests/control-plane/build.sh
+	@tests/tools/control-plane/build.sh
 
 tools:
-	@tests/tools.sh
+	@tests/tools/tools.sh

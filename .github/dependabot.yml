@@ -17,7 +17,7 @@ updates:
     directories: [/tests/e2e/node]
     schedule: { interval: weekly }
   - package-ecosystem: gomod
-    directories: [/tests/cert-manager, /tests/control-plane, /tests/helm]
+    directories: [/tests/tools/cert-manager, /tests/tools/control-plane, /tests/tools/helm]
     schedule: { interval: monthly }
     groups:
       tools: { patterns: ["*"] }

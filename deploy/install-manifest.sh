@@ -7,7 +7,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-helm=$("$here/../tests/helm/build.sh" --download)/helm4
+helm=$("$here/../tests/tools/helm/build.sh" --download)/helm4
 
 # Renders the chart without the blank lines at the end of each object, because they differ between versions of Helm.
 render() {

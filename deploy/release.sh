@@ -107,7 +107,7 @@ binary() {
 
 manifests() {
   local helm sbom
-  helm=$(tests/helm/build.sh)/helm4
+  helm=$(tests/tools/helm/build.sh)/helm4
   mkdir -p "$files"
   "$helm" package deploy/chart --destination "$files"
   deploy/install-manifest.sh operator >"$files/install.yaml"

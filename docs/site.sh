@@ -3,8 +3,8 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# shellcheck source=tests/programs.sh
-source tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
+source tests/tools/programs.sh
 
 version=0.5.4
 conda_version=0.5.2

@@ -184,7 +184,7 @@ jobs:
       - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
       - name: Push and sign the chart
         run: |
-          helm=$(tests/helm/build.sh)/helm4
+          helm=$(tests/tools/helm/build.sh)/helm4
           "$helm" registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           "$helm" push "target/release-files/sriov-operator-$VERSION.tgz" "oci://$CHARTS" 2>&1 | tee pushed
           cosign sign --yes "$CHARTS/sriov-operator@$(sed -n 's/^Digest: //p' pushed)"

@@ -64,7 +64,7 @@ jobs:
           ./kube-apiserver --version
           echo "KUBEBUILDER_ASSETS=$PWD" >>"$GITHUB_ENV"
       # Without this build, the tests would download an old etcd.
-      - run: tests/control-plane/build.sh etcd
+      - run: tests/tools/control-plane/build.sh etcd
       - run: make test
 
   # Users build with the Go that they have. This job has no cache, so it compiles each program.
@@ -83,7 +83,7 @@ jobs:
           check-latest: true
           cache: false
       - run: make control-plane helm bundle --keep-going
-      - run: tests/cert-manager/build.sh
+      - run: tests/tools/cert-manager/build.sh
         if: ${{ !cancelled() }}
 
   instructions:

@@ -7,7 +7,7 @@ set -euo pipefail
 verify_version=v0.47.1
 directory=${1:?the directory is missing}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-helm=$("$here/../../tests/helm/build.sh" --download)/helm4
+helm=$("$here/../../tests/tools/helm/build.sh" --download)/helm4
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 

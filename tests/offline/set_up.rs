@@ -18,7 +18,7 @@ const GO: &str = r#"[[ $1 != version ]] || { echo "go version go1.22.2 linux/amd
     [[ $1 == build ]] || exit 1
     while [[ $1 != -o ]]; do shift; done
     echo "echo built" >"$2"; chmod +x "$2""#;
-const CONTROL_PLANE: &str = "tests/control-plane/build.sh";
+const CONTROL_PLANE: &str = "tests/tools/control-plane/build.sh";
 
 fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
@@ -63,7 +63,7 @@ fn a_program_comes_from_the_first_source_that_has_it() -> Result<()> {
 #[test]
 fn without_arguments_the_scripts_build_although_a_download_exists() -> Result<()> {
     let tools = tools()?;
-    for (script, count) in [(CONTROL_PLANE, 4), ("tests/helm/build.sh", 2)] {
+    for (script, count) in [(CONTROL_PLANE, 4), ("tests/tools/helm/build.sh", 2)] {
         let downloaded = provided(&tools, &format!("{script} --download"))?;
         ensure!(downloaded.matches('=').count() == count, "{downloaded}");
         let built = provided(&tools, script)?;
@@ -77,7 +77,7 @@ fn without_arguments_the_scripts_build_although_a_download_exists() -> Result<()
 fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
     let tools = tools()?;
     tools.add("micromamba", "exit 1")?;
-    let line = "tests/set-up.sh etcd kube-apiserver -- echo noise";
+    let line = "tests/tools/set-up.sh etcd kube-apiserver -- echo noise";
     let first = tools.run(line, &[])?;
     ensure!(first.err.lines().count() < 20 && !first.err.contains("noise"));
     let programs = provided(&tools, line)?;
@@ -109,7 +109,7 @@ fn the_download_runs_while_cargo_compiles() -> Result<()> {
     };
     tools.add("cargo", &meet("compiles", "downloads"))?;
     tools.add("micromamba", &(meet("downloads", "compiles") + MICROMAMBA))?;
-    let programs = provided(&tools, "tests/set-up.sh etcd -- cargo build")?;
+    let programs = provided(&tools, "tests/tools/set-up.sh etcd -- cargo build")?;
     ensure!(programs == "etcd etcd=3.4.16\n", "{programs}");
     Ok(())
 }
@@ -128,19 +128,21 @@ fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
         }
         ensure!(
             tools
-                .run("tests/tools.sh", &[])?
+                .run("tests/tools/tools.sh", &[])?
                 .failed()?
                 .contains("missing: go")
         );
         tools.add("micromamba", "exit 1")?;
         for program in ["etcd", "helm"] {
-            let line = format!("tests/set-up.sh {program} -- cargo build");
+            let line = format!("tests/tools/set-up.sh {program} -- cargo build");
             let error = tools.run(&line, &[])?.failed()?;
             ensure!(error.contains("install Go 1.21"), "{error}");
             ensure!(!tools.take_calls()?.contains("cargo"));
         }
         tools.add("micromamba", MICROMAMBA)?;
-        ensure!(provided(&tools, "tests/set-up.sh etcd -- cargo build")? == "etcd etcd=3.4.16\n");
+        ensure!(
+            provided(&tools, "tests/tools/set-up.sh etcd -- cargo build")? == "etcd etcd=3.4.16\n"
+        );
         ensure!(tools.take_calls()?.contains("cargo build"));
     }
     Ok(())
@@ -157,7 +159,7 @@ fn an_old_go_downloads_a_newer_one_or_fails_before_the_compilation() -> Result<(
         let tools = StandIns::new()?;
         tools.add("cargo", "")?;
         tools.add("go", &format!("{old}\n{GO}"))?;
-        let line = format!("{setting} tests/set-up.sh {program} -- cargo build");
+        let line = format!("{setting} tests/tools/set-up.sh {program} -- cargo build");
         let error = tools.run(&line, &[])?.failed()?;
         ensure!(
             error.contains("install Go") && !error.contains("Go 1.21"),
@@ -197,7 +199,7 @@ fn an_old_go_does_not_prevent_the_download_of_envtest() -> Result<()> {
 fn a_failed_step_prints_the_end_of_its_log_and_the_path() -> Result<()> {
     let tools = tools()?;
     tools.add("cargo", "printf 'line %s.\\n' {1..100}; exit 101")?;
-    let failed = tools.run("tests/set-up.sh etcd -- cargo build", &[])?;
+    let failed = tools.run("tests/tools/set-up.sh etcd -- cargo build", &[])?;
     ensure!(failed.code == Some(101), "{failed:?}");
     ensure!(failed.err.contains("line 100.") && !failed.err.contains("line 1."));
     let mut lines = failed.err.lines();
@@ -220,7 +222,7 @@ fn the_number_of_cluster_tests_follows_the_cores() -> Result<()> {
     let tools = StandIns::new()?;
     for (cores, given, threads) in [(1, "", "2"), (2, "", "4"), (64, "", "8"), (1, "12", "12")] {
         tools.add("nproc", &format!("echo {cores}"))?;
-        let printed = tools.run("tests/threads.sh", &[("THREADS", given)])?;
+        let printed = tools.run("tests/tools/threads.sh", &[("THREADS", given)])?;
         ensure!(printed.out.trim() == threads, "{cores} cores: {printed:?}");
     }
     Ok(())
@@ -237,7 +239,7 @@ fn a_run_of_the_tests_ends_with_the_total() -> Result<()> {
             exit {failed}"
         );
         tools.add("cargo", &harness)?;
-        let run = tools.run("TIER=unit THREADS=1 tests/run.sh", &[])?;
+        let run = tools.run("TIER=unit THREADS=1 tests/tools/run.sh", &[])?;
         ensure!(
             run.code == Some(code) && run.out.lines().last() == Some(total),
             "{run:?}"
@@ -257,7 +259,7 @@ fn a_tier_builds_only_its_own_targets_and_fails_without_a_test() -> Result<()> {
         ("cluster", "--test suite", "--lib"),
     ] {
         let run = tools.run(
-            &format!("TIER={tier} SUBJECT=typo THREADS=1 tests/run.sh"),
+            &format!("TIER={tier} SUBJECT=typo THREADS=1 tests/tools/run.sh"),
             &[],
         )?;
         ensure!(
@@ -279,7 +281,7 @@ fn the_rest_has_the_slow_tests_that_the_core_leaves_out() -> Result<()> {
     tools.add("nproc", "echo 1")?;
     tools.add("comm", r#"command -p comm "$@""#)?;
     let harness = r#"case $* in
-          *--list) awk '/^cluster/ { print $1 ": test" }' tests/core.txt ;;
+          *--list) awk '/^cluster/ { print $1 ": test" }' tests/tools/core.txt ;;
           *--format*) echo 'test result: ok. 1 passed; 0 failed;' ;;
         esac"#;
     tools.add("cargo", harness)?;
@@ -288,7 +290,7 @@ fn the_rest_has_the_slow_tests_that_the_core_leaves_out() -> Result<()> {
         ("rest", Some("--ignored")),
         ("all", Some("--include-ignored")),
     ] {
-        let line = format!("THREADS=1 tests/run.sh {part}");
+        let line = format!("THREADS=1 tests/tools/run.sh {part}");
         tools.run(&line, &[])?.succeeded()?;
         let calls = tools.take_calls()?;
         for tier in ["--lib -- ", "fuzz -- ", "--skip cluster:: --skip timed::"] {
@@ -319,7 +321,7 @@ fn without_a_terminal_a_long_step_prints_its_progress() -> Result<()> {
         timeout 60 bash -c 'until grep -q kube ~/said; do sleep 0.1; done'";
     tools.add("cargo", until_shown)?;
     // Here, a minute lasts 60 ms.
-    let line = r#"source tests/steps.sh; read() { builtin read "$1" "0.0$2"; }
+    let line = r#"source tests/tools/steps.sh; read() { builtin read "$1" "0.0$2"; }
         step "compile (slow)" cargo 2>~/said && tail -n 1 ~/said"#;
     let said = tools.run(line, &[])?.succeeded()?;
     ensure!(
@@ -333,17 +335,17 @@ fn without_a_terminal_a_long_step_prints_its_progress() -> Result<()> {
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
-        ("THREADS=0 tests/run.sh", "THREADS is 0"),
-        ("tests/run.sh some", "argument is some"),
-        ("OSTYPE=darwin24 tests/tools.sh", "needs Linux"),
-        ("OSTYPE=darwin24 tests/helm/build.sh", "needs Linux"),
+        ("THREADS=0 tests/tools/run.sh", "THREADS is 0"),
+        ("tests/tools/run.sh some", "argument is some"),
+        ("OSTYPE=darwin24 tests/tools/tools.sh", "needs Linux"),
+        ("OSTYPE=darwin24 tests/tools/helm/build.sh", "needs Linux"),
         (
-            "tests/control-plane/build.sh kubelet",
+            "tests/tools/control-plane/build.sh kubelet",
             "argument is kubelet",
         ),
-        ("tests/helm/build.sh helm5", "argument is helm5"),
+        ("tests/tools/helm/build.sh helm5", "argument is helm5"),
         (
-            "KUBEBUILDER_ASSETS=/missing tests/set-up.sh etcd -- true",
+            "KUBEBUILDER_ASSETS=/missing tests/tools/set-up.sh etcd -- true",
             "KUBEBUILDER_ASSETS=/missing",
         ),
     ] {

@@ -1,5 +1,5 @@
 //! The binaries of the control plane. They are in `CONTROL_PLANE_ASSETS`, which the Makefile sets,
-//! or in the directory of `tests/control-plane/build.sh`.
+//! or in the directory of `tests/tools/control-plane/build.sh`.
 
 use std::io::Write as _;
 use std::ops::RangeBounds;
@@ -79,7 +79,7 @@ fn directory() -> Result<PathBuf> {
     if let Some(set) = std::env::var_os("CONTROL_PLANE_ASSETS") {
         return Ok(set.into());
     }
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/control-plane/build.sh");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tools/control-plane/build.sh");
     let output = Command::new(&script)
         .arg("--download")
         .stdin(Stdio::null())

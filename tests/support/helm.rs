@@ -122,7 +122,7 @@ fn directory() -> Result<&'static PathBuf> {
 }
 
 fn built() -> Result<PathBuf> {
-    let script = root().join("tests/helm/build.sh");
+    let script = root().join("tests/tools/helm/build.sh");
     let output = Command::new(&script)
         .arg("--download")
         .stdin(Stdio::null())

@@ -35,7 +35,7 @@ impl ArgoCd {
     /// The controller reads its settings before it watches them, so it can miss a change during its
     /// start. It then does not notice when the health of an object changes.
     pub(super) async fn start(cluster: &Cluster, shell: &Shell) -> Result<Self> {
-        let provided = Command::new(root().join("tests/argocd/provide.sh"))
+        let provided = Command::new(root().join("tests/tools/argocd/provide.sh"))
             .stderr(Stdio::inherit())
             .output()?;
         ensure!(provided.status.success(), "failed to find Argo CD");

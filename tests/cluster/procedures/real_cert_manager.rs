@@ -65,7 +65,7 @@ impl Drop for CertManager {
 
 /// Returns the directory with the program and the CRDs.
 fn provide() -> Result<PathBuf> {
-    let script = root().join("tests/cert-manager/build.sh");
+    let script = root().join("tests/tools/cert-manager/build.sh");
     let output = Command::new(&script).stderr(Stdio::inherit()).output()?;
     ensure!(output.status.success(), "{} failed", script.display());
     Ok(String::from_utf8(output.stdout)?.trim_end().into())

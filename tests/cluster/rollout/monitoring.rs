@@ -34,7 +34,7 @@ struct Prometheus {
 
 impl Prometheus {
     fn start(api: Probe, replicas: [&Operator; 2]) -> Result<Self> {
-        let provided = Command::new(root().join("tests/prometheus/provide.sh"))
+        let provided = Command::new(root().join("tests/tools/prometheus/provide.sh"))
             .arg("prometheus")
             .stderr(Stdio::inherit())
             .output()?;

@@ -245,7 +245,7 @@ fn alerts_and_dashboard_use_existing_metrics() -> Result<()> {
 
 #[test]
 fn every_alert_has_a_description_and_a_test() -> Result<()> {
-    let tests = std::fs::read_to_string(root().join("tests/prometheus/alerts.yaml"))?;
+    let tests = std::fs::read_to_string(root().join("tests/tools/prometheus/alerts.yaml"))?;
     let objects = render(&everything())?;
     let rules = objects.get("PrometheusRule", "sriov-network-operator")?;
     let alerts = rules["spec"]["groups"][0]["rules"]
@@ -266,7 +266,7 @@ fn every_alert_has_a_description_and_a_test() -> Result<()> {
         let name = text(alert, "/alert");
         ensure!(
             tests.contains(&format!("alertname=\"{name}\"")),
-            "no test in tests/prometheus/alerts.yaml makes {name} fire"
+            "no test in tests/tools/prometheus/alerts.yaml makes {name} fire"
         );
     }
     Ok(())

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Names the missing tools that the build needs, and how to get them.
 set -euo pipefail
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$(dirname "${BASH_SOURCE[0]}")/programs.sh"
 
 declare -A how=(

@@ -13,7 +13,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$here/../programs.sh"
 
 conda_kubernetes=1.34.3

@@ -12,7 +12,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$here/../programs.sh"
 
 declare -A conda_version=([helm4]=4.2.0 [helm3]=3.19.0)

@@ -3,7 +3,7 @@
 # first time. Progress goes to stderr.
 set -euo pipefail
 
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../programs.sh"
 
 version=3.4

@@ -7,7 +7,7 @@
 # conda-forge lacks promtool. The script only unpacks them into the cache, so it does not need root.
 set -euo pipefail
 
-# shellcheck source=tests/steps.sh
+# shellcheck source=tests/tools/steps.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../steps.sh"
 
 program=${1:-}

@@ -5,7 +5,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$here/../programs.sh"
 
 built=$cache/cert-manager-$(cat "$here/go.mod" "$here/go.sum" "$here/main.go" | sha256sum | cut -c1-12)

@@ -17,9 +17,9 @@
 #   SUBJECT   runs only the tests whose names contain this text, such as drain.
 #   THREADS   the number of cluster tests that run side by side. The default is two for each core, and at most 8.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
-# shellcheck source=tests/linux.sh
-source tests/linux.sh
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# shellcheck source=tests/tools/linux.sh
+source tests/tools/linux.sh
 
 cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}
@@ -82,15 +82,15 @@ split_suite() {
   ignored=$(list_suite --ignored)
   runnable=$(comm -23 <(echo "$listed") <(echo "$ignored"))
   cluster=$(grep '^cluster::' <<<"$runnable")
-  core=$(awk 'NF > 0 && !/^#/ { print $1 }' tests/core.txt | sort -u)
+  core=$(awk 'NF > 0 && !/^#/ { print $1 }' tests/tools/core.txt | sort -u)
   if [[ -z $core ]]; then
-    echo "tests/core.txt names no test" >&2
+    echo "tests/tools/core.txt names no test" >&2
     exit 2
   fi
   unknown=$(comm -13 <(echo "$cluster") <(echo "$core"))
   if [[ -n $unknown ]]; then
     while read -r name; do
-      echo "tests/core.txt names $name, but this cluster test does not exist or is ignored" >&2
+      echo "tests/tools/core.txt names $name, but this cluster test does not exist or is ignored" >&2
     done <<<"$unknown"
     exit 2
   fi
@@ -125,7 +125,7 @@ set_up() {
     *cluster* | *timed*) programs=(etcd kube-apiserver kube-controller-manager kubectl helm) ;;
     *offline*) programs=(kubectl helm) ;;
   esac
-  CONTROL_PLANE_ASSETS=$(tests/set-up.sh "${programs[@]}" -- "$cargo" test --no-run "${targets[@]}") &&
+  CONTROL_PLANE_ASSETS=$(tests/tools/set-up.sh "${programs[@]}" -- "$cargo" test --no-run "${targets[@]}") &&
     export CONTROL_PLANE_ASSETS
 }
 
@@ -148,7 +148,7 @@ for tier in "${tiers[@]}"; do
     exit 2
   fi
 done
-cluster_threads=$(tests/threads.sh)
+cluster_threads=$(tests/tools/threads.sh)
 
 step set-up set_up
 ((${#failed[@]} == 0)) || exit 1

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Functions that run the steps of the set-up. A step prints one line to stderr, and its own output goes to a log.
 
-# shellcheck source=tests/linux.sh
+# shellcheck source=tests/tools/linux.sh
 source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 
 set -o pipefail

@@ -2,7 +2,7 @@
 # Functions that find, download and build the programs of the tests. The caller sets `missing` to the names that it needs, and tries one
 # source after the other. A program appears in the cache only when it is complete, so that an interrupted set-up continues where it stopped.
 
-# shellcheck source=tests/steps.sh
+# shellcheck source=tests/tools/steps.sh
 source "$(dirname "${BASH_SOURCE[0]}")/steps.sh"
 
 missing=()

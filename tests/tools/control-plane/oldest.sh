@@ -6,10 +6,10 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$here/../programs.sh"
 
-version=$(sed -n 's/^kubeVersion: ">=\([0-9]*\.[0-9]*\)\..*/\1/p' "$here/../../deploy/chart/Chart.yaml")
+version=$(sed -n 's/^kubeVersion: ">=\([0-9]*\.[0-9]*\)\..*/\1/p' "$here/../../../deploy/chart/Chart.yaml")
 if ! conda_forge "kubernetes-server=$version" kube-apiserver kube-controller-manager; then
   conda_installer >/dev/null || say "failed to download Kubernetes $version: install micromamba or conda"
   exit 2

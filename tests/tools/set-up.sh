@@ -3,11 +3,11 @@
 #
 #   set-up.sh [PROGRAM...] -- COMMAND...
 #
-# PROGRAM is helm, or a program of tests/control-plane/build.sh. COMMAND is the call of cargo.
+# PROGRAM is helm, or a program of tests/tools/control-plane/build.sh. COMMAND is the call of cargo.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/programs.sh
+# shellcheck source=tests/tools/programs.sh
 source "$here/programs.sh"
 
 programs=()

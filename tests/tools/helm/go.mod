@@ -124,7 +124,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-// As tests/control-plane/go.mod has them: what is compiled for the one is not compiled again for the other.
+// As tests/tools/control-plane/go.mod has them: what is compiled for the one is not compiled again for the other.
 replace (
 	github.com/Azure/go-ansiterm => github.com/Azure/go-ansiterm v0.0.0-20230124172434-306776ec8161
 	github.com/cyphar/filepath-securejoin => github.com/cyphar/filepath-securejoin v0.6.1
