@@ -220,7 +220,7 @@ fn complete(arguments: &[OsString]) -> Result<ExitCode> {
 #[doc(hidden)]
 pub mod check {
     pub mod schema {
-        pub use crate::cli::snapshot::schema::Schema;
+        pub use crate::cli::snapshot::api_server::schema::Schema;
     }
 }
 
@@ -231,5 +231,5 @@ pub mod config_daemon {
 
 #[doc(hidden)]
 pub mod images {
-    pub use crate::cli::snapshot::images::DeployedImage;
+    pub use crate::cli::snapshot::files::images::DeployedImage;
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{
     commands::{explain, plan::PlanCommand, rollout},
     reports::status::StatusReport,
-    snapshot::{client::ConnectedCluster, input::Document},
+    snapshot::{cluster::client::ConnectedCluster, files::input::Document},
 };
 use crate::settings::SecretNames;
 

@@ -5,7 +5,7 @@ use anyhow::Result;
 
 use crate::cli::{
     output::{self, ReportFormat},
-    snapshot::images::DeployedImage,
+    snapshot::files::images::DeployedImage,
 };
 
 /// Print the images that this version deploys.

@@ -3,7 +3,9 @@
 use serde::Serialize;
 
 use crate::{
-    cli::snapshot::{client::ConnectedCluster, operator_image::OperatorImage, readable::Readable},
+    cli::snapshot::cluster::{
+        client::ConnectedCluster, operator_image::OperatorImage, readable::Readable,
+    },
     k8s::call::call,
 };
 

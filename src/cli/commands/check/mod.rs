@@ -24,13 +24,12 @@ use crate::{
     cli::{
         output::{self, ReportArgs},
         snapshot::{
-            checker::Checker,
-            cluster_state::ClusterState,
-            directory::DirectoryArgs,
-            input::Document,
-            kubectl_apply::ApplyArgs,
-            source::{SourceArgs, check_dump_has_nodes, kinds},
-            taken_names,
+            api_server::{
+                checker::Checker, cluster_state::ClusterState, kubectl_apply::ApplyArgs,
+                taken_names,
+            },
+            cluster::source::{SourceArgs, check_dump_has_nodes, kinds},
+            files::{directory::DirectoryArgs, input::Document},
         },
     },
     process,

@@ -9,10 +9,11 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     base::time,
     cli::snapshot::{
-        checked_object::CheckedObject,
-        cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
-        cluster_state::ClusterState,
-        lost_resources,
+        api_server::{checked_object::CheckedObject, cluster_state::ClusterState},
+        preview::{
+            cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
+            lost_resources,
+        },
     },
     rules::{
         model::Node,

@@ -4,12 +4,14 @@ use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
 use crate::cli::snapshot::{
-    checked_object::CheckedObject,
-    checker::Checker,
-    directory::{IgnoredFile, InputFiles},
-    input::Document,
-    lost_networks, network_warnings,
-    operator_webhook::toggle_warning,
+    api_server::{
+        checked_object::CheckedObject, checker::Checker, lost_networks, network_warnings,
+        operator_webhook::toggle_warning,
+    },
+    files::{
+        directory::{IgnoredFile, InputFiles},
+        input::Document,
+    },
 };
 
 /// The results for all files.

@@ -11,7 +11,7 @@ use crate::{
     base::text::non_empty,
     cli::{
         output::{ColoredText, Report, Shortened},
-        snapshot::{checked_object::CheckedObject, directory::IgnoredFile},
+        snapshot::{api_server::checked_object::CheckedObject, files::directory::IgnoredFile},
     },
     rules::{network::RESOURCE_ANNOTATION, validate::NicClaim},
 };

@@ -34,7 +34,7 @@ use crate::{
     cli::{
         output,
         reports::kept_states::KeptStates,
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
             operator_settings::find_variable,

@@ -7,7 +7,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cli::{
         output,
-        snapshot::{
+        snapshot::cluster::{
             client::ConnectedCluster, operator_settings::OPENSHIFT, readable::Readable,
             reader::FactReader,
         },

@@ -10,20 +10,23 @@ use serde_json::Value;
 use super::stored_fields::StoredFields;
 use crate::{
     api::SriovOperatorConfig,
-    cli::output::print_warning,
-    cli::snapshot::{
-        checker::{Checker, FileFindings},
-        client::ConnectedCluster,
-        cluster_state::ClusterState,
-        deletions::DeletionArgs,
-        input::Document,
-        kubectl_apply::ApplyArgs,
-        live,
-        nic_list::NicListEffects,
-        operator_webhook::toggle_warning,
-        part::Part,
-        platform::read_platform,
-        reader::FactReader,
+    cli::{
+        output::print_warning,
+        snapshot::{
+            api_server::{
+                checker::{Checker, FileFindings},
+                cluster_state::ClusterState,
+                deletions::DeletionArgs,
+                kubectl_apply::ApplyArgs,
+                nic_list::NicListEffects,
+                operator_webhook::toggle_warning,
+            },
+            cluster::{
+                client::ConnectedCluster, live, part::Part, platform::read_platform,
+                reader::FactReader,
+            },
+            files::input::Document,
+        },
     },
     rules::{model::platform::Platform, validate::ResourceKind},
     settings::{ClusterType, Settings},

@@ -31,14 +31,15 @@ use crate::{
     cli::{
         output::{self, ColorArgs},
         snapshot::{
-            checker::FileFindings,
-            client::ClusterArgs,
-            deletions::DeletionArgs,
-            directory::DirectoryArgs,
-            input::Document,
-            kubectl_apply::{ApplyArgs, use_context},
-            operator_deployment::DeploymentChange,
-            operator_settings,
+            api_server::{
+                checker::FileFindings,
+                deletions::DeletionArgs,
+                kubectl_apply::{ApplyArgs, use_context},
+            },
+            cluster::{
+                client::ClusterArgs, operator_deployment::DeploymentChange, operator_settings,
+            },
+            files::{directory::DirectoryArgs, input::Document},
         },
     },
     process,

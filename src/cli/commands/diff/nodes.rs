@@ -7,7 +7,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::{text::ShortList, time},
-    cli::snapshot::{
+    cli::snapshot::preview::{
         cluster_preview::{ClusterPreview, NodeOutcome, PlannedState},
         held_nodes::HeldGroup,
     },

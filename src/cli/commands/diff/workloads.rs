@@ -8,7 +8,10 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::pool_config::LabelSelector,
     base::text::ShortList,
-    cli::snapshot::{network_warnings, reader::FactReader, skipped_pods},
+    cli::snapshot::{
+        api_server::{network_warnings, skipped_pods},
+        cluster::reader::FactReader,
+    },
     k8s::collection::Collection,
     rules::{
         model::label_selector::ParsedLabelSelector,

@@ -29,7 +29,7 @@ use self::{
 use crate::{
     cli::{
         output::{self, ReportArgs},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             reader::FactReader,
         },

@@ -8,7 +8,7 @@ use super::explanation::{Evidence, Explanation};
 use crate::{
     api::SriovNetworkNodeState,
     base::field_error::annotation_path,
-    cli::snapshot::{
+    cli::snapshot::cluster::{
         judged_node::{NodeContext, NodeWithVerdict},
         reader::FactReader,
     },
@@ -101,7 +101,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::snapshot::reader::ConnectedCluster, k8s::fake_api::FakeApi, testing::read_recording,
+        cli::snapshot::cluster::reader::ConnectedCluster, k8s::fake_api::FakeApi,
+        testing::read_recording,
     };
 
     const NOW: &str = "2027-01-15T08:00:00Z";

@@ -12,8 +12,11 @@ use crate::{
     cli::{
         output::print_warning,
         snapshot::{
-            client::ConnectedCluster, cluster_state::ClusterState, live::WHEREABOUTS_GROUP,
-            operator_settings, part::Part, readable::Readable, reader::FactReader,
+            api_server::cluster_state::ClusterState,
+            cluster::{
+                client::ConnectedCluster, live::WHEREABOUTS_GROUP, operator_settings, part::Part,
+                readable::Readable, reader::FactReader,
+            },
         },
     },
     k8s::{apply::Kind, collection::Collection},

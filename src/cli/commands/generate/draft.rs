@@ -14,12 +14,12 @@ use super::{
 use crate::{
     api::annotations::OWNER_ANNOTATION,
     cli::snapshot::{
-        checker::Checker,
-        cluster_state::ClusterState,
-        input::{self, Document},
-        readable::Readable,
-        resource_check::with_defaults,
-        taken_names,
+        api_server::{
+            checker::Checker, cluster_state::ClusterState, resource_check::with_defaults,
+            taken_names,
+        },
+        cluster::readable::Readable,
+        files::input::{self, Document},
     },
     rules::{network::RESOURCE_ANNOTATION, validate::network_devices::REPEATS_ADDRESSES},
 };

@@ -29,7 +29,9 @@ use self::{
 use crate::{
     cli::{
         output::{self, ObjectFormat, print_error, print_warning},
-        snapshot::{client::ClusterArgs, installation::DEFAULT_NAMESPACE, operator_settings},
+        snapshot::cluster::{
+            client::ClusterArgs, installation::DEFAULT_NAMESPACE, operator_settings,
+        },
     },
     process,
     settings::GivenSettings,

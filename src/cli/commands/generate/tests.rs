@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::{cluster_state::ClusterState, input, readable::Readable},
+    cli::snapshot::{
+        api_server::cluster_state::ClusterState, cluster::readable::Readable, files::input,
+    },
     testing::{custom_resource_in, node_state, read_recording},
 };
 
@@ -513,7 +515,7 @@ fn only_a_given_name_replaces_other_content() {
     let first = draft(FAST, cluster(&nodes, &[])).objects;
     let stored: Vec<Value> = first
         .iter()
-        .map(crate::cli::snapshot::resource_check::with_defaults)
+        .map(crate::cli::snapshot::api_server::resource_check::with_defaults)
         .collect();
     assert_ne!(stored, first);
     let again = draft(FAST, cluster(&nodes, &stored));

@@ -19,7 +19,7 @@ use crate::{
     api::SriovNetworkNodeState,
     cli::{
         output::ReportArgs,
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             node::NodeFilterArgs,
             part::Part,

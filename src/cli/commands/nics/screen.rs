@@ -7,7 +7,7 @@ use crate::{
     base::text::node_count,
     cli::{
         output::{ColoredText, Report, Shortened, join_names},
-        snapshot::node::{ALLOW_NIC, LinkState},
+        snapshot::cluster::node::{ALLOW_NIC, LinkState},
     },
 };
 

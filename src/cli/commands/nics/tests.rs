@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::{output::Report, snapshot::installation::ensure_installed},
+    cli::{output::Report, snapshot::cluster::installation::ensure_installed},
     k8s::fake_api::FakeApi,
     testing::read_recording,
 };

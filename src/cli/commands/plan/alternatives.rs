@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     base::text::ShortList,
-    cli::snapshot::{
+    cli::snapshot::api_server::{
         checker::Checker,
         cluster_state::ClusterState,
         kept_fields::{self, KeptField},

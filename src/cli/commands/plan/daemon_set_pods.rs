@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
 
 use crate::{
-    cli::snapshot::{
+    cli::snapshot::cluster::{
         claims::{claims_of, drop_pods_without_vfs},
         reader::FactReader,
     },

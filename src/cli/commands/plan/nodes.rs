@@ -13,8 +13,8 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::fingerprint, time},
     cli::snapshot::{
-        cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
-        cluster_state::ClusterState,
+        api_server::cluster_state::ClusterState,
+        preview::cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
     },
     rules::{
         drain::DrainRequest,

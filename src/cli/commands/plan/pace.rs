@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     base::text::ShortList,
-    cli::snapshot::cluster_state::ClusterState,
+    cli::snapshot::api_server::cluster_state::ClusterState,
     rules::{drain::queue::drain_queues, node::config_daemon::NodeEffect},
 };
 

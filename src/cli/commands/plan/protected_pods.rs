@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::{
     cli::{
         output::print_warning,
-        snapshot::{
+        snapshot::cluster::{
             claims::{claims_of, drop_pods_without_vfs},
             reader::FactReader,
         },

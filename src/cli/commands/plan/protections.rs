@@ -9,8 +9,9 @@ use super::nodes::PlannedNode;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
     cli::snapshot::{
-        cluster_state::ClusterState, input::Document, misplaced_pools, protection_warnings,
-        reader::ConnectedCluster,
+        api_server::{cluster_state::ClusterState, protection_warnings},
+        cluster::{misplaced_pools, reader::ConnectedCluster},
+        files::input::Document,
     },
     rules::{
         node::config_daemon::NodeEffect,

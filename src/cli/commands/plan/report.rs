@@ -17,8 +17,8 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::snapshot::{
-        checker::FileFindings, cluster_preview::ClusterPreview, cluster_state::ClusterState,
-        deletions::PrunedObject, held_nodes::HeldGroup, lost_resources,
+        api_server::{checker::FileFindings, cluster_state::ClusterState, deletions::PrunedObject},
+        preview::{cluster_preview::ClusterPreview, held_nodes::HeldGroup, lost_resources},
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained},

@@ -1,7 +1,9 @@
 //! Describes the drain that a config daemon has requested already, or its cancellation.
 
 use crate::{
-    cli::snapshot::{cluster_preview::PlannedState, cluster_state::ClusterState},
+    cli::snapshot::{
+        api_server::cluster_state::ClusterState, preview::cluster_preview::PlannedState,
+    },
     rules::{
         drain::{
             DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED, protocol::is_draining_or_drained,

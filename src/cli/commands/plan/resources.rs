@@ -9,8 +9,8 @@ use super::nodes::PlannedNode;
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::VfGroup},
     cli::snapshot::{
-        cluster_preview::{ClusterPreview, NodeOutcome},
-        cluster_state::ClusterState,
+        api_server::cluster_state::ClusterState,
+        preview::cluster_preview::{ClusterPreview, NodeOutcome},
     },
     rules::{
         model::vf_range::VfRange,

@@ -12,7 +12,7 @@ use crate::{
     base::text::{ShortList, node_count, quote},
     cli::{
         reports::kept_states::KeptStates,
-        snapshot::{live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT},
+        snapshot::cluster::{live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT},
     },
     k8s::apply::Kind,
     rules::{

@@ -16,7 +16,7 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::{
         reports::kept_states::KeptStates,
-        snapshot::{
+        snapshot::cluster::{
             client::ConnectedCluster,
             operator_settings::{OPERATOR_VARIABLE, is_operator},
             readable::Readable,

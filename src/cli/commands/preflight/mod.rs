@@ -17,7 +17,7 @@ mod tests;
 
 use std::process::ExitCode;
 
-use crate::cli::{output::ReportArgs, snapshot::client::ClusterArgs};
+use crate::cli::{output::ReportArgs, snapshot::cluster::client::ClusterArgs};
 
 /// Check if the cluster is ready for the operator, and show how to fix it.
 ///

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     cli::{
         output::Report,
-        snapshot::{input, readable::Readable},
+        snapshot::{cluster::readable::Readable, files::input},
     },
     rules::model::{Nodes, operating_system::OperatingSystem},
 };

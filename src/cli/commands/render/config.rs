@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
     base::{field_error::decode_spec, text::quote},
-    cli::snapshot::{
+    cli::snapshot::files::{
         file::{self, FileLimit},
         input,
     },

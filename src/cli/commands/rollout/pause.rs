@@ -17,7 +17,7 @@ use crate::{
     base::text::{escape_control, node_count, quote},
     cli::{
         output::{self, ReportFormat, print_warning},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation::ensure_owns_nodes,
             pause_owners::{FIELD_MANAGER, PauseOwners},

@@ -19,7 +19,7 @@ use crate::{
     cli::{
         output::{ReportArgs, progress::ProgressLines},
         reports::rollout::{RolloutPhase, RolloutReport, by_name, daemons::ConfigDaemons},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
             listed_state::ListedNodeState,

@@ -15,7 +15,7 @@ use crate::{
             self, ReportArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
         },
         reports::status::{StatusReport, StatusVerdict},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             polling::Polling,
         },

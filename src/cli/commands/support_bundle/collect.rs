@@ -30,7 +30,7 @@ use crate::{
             status::StatusReport,
             version::{ClusterVersions, PLUGIN_VERSION},
         },
-        snapshot::{
+        snapshot::cluster::{
             client::ConnectedCluster, operator_settings::read_deployment, part::Part,
             reader::FactReader,
         },

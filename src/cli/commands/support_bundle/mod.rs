@@ -29,7 +29,7 @@ use crate::{
     base::time,
     cli::{
         output::{self, ReportFormat},
-        snapshot::client::ClusterArgs,
+        snapshot::cluster::client::ClusterArgs,
     },
     process::{self, supervisor::stop_signals},
     settings::{SecretNames, dns_subdomain},

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::network::TestedNetwork;
 use crate::{
-    cli::snapshot::operator_image::OperatorImage,
+    cli::snapshot::cluster::operator_image::OperatorImage,
     rules::inject::{INJECTED_RESOURCES, NETWORKS},
 };
 

@@ -38,7 +38,7 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     cli::{
         output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             operator_image::OperatorImage,
             readable::Readable,

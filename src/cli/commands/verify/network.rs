@@ -19,8 +19,10 @@ use crate::{
     cli::{
         output::print_warning,
         snapshot::{
-            client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
-            taken_names,
+            api_server::taken_names,
+            cluster::{
+                client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
+            },
         },
     },
     k8s::{apply::Kind, collection::Collection},

@@ -11,7 +11,7 @@ use crate::{
     cli::{
         output::{self, ReportFormat},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
-        snapshot::{client::ClusterArgs, readable::Readable},
+        snapshot::cluster::{client::ClusterArgs, readable::Readable},
     },
     process,
 };

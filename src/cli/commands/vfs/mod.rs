@@ -21,7 +21,7 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
         output::{ReportArgs, ReportFormat},
-        snapshot::{
+        snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             node::NodeFilterArgs,
             operator_settings,

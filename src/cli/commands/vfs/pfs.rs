@@ -9,7 +9,7 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     cli::{
         reports::pod_nics::nic_name,
-        snapshot::{node::NicStatus, reader::FactReader},
+        snapshot::cluster::{node::NicStatus, reader::FactReader},
     },
     k8s::{collection::Collection, object::RawObject},
     rules::node::resources::resources_by_address,

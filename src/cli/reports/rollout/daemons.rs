@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::{RolloutPhase, RolloutReport};
 use crate::{
     base::time::span,
-    cli::snapshot::{listed_state::ListedNodeState, node::NodesByName},
+    cli::snapshot::cluster::{listed_state::ListedNodeState, node::NodesByName},
     k8s::{
         daemon_set::{UPDATE_STEP, count_outdated, has_recent_step, has_unread_spec},
         pod::{node_of, ready_since},

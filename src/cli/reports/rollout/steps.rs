@@ -3,7 +3,7 @@
 use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
     base::text::ShortList,
-    cli::snapshot::node::NodesByName,
+    cli::snapshot::cluster::node::NodesByName,
     rules::{model::NodeSummary, rollout::hold::WaitReason},
 };
 

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{RolloutPhase::*, *};
 use crate::{
     api::condition_message::Pause,
-    cli::{output::Report, snapshot::node::NodesByName},
+    cli::{output::Report, snapshot::cluster::node::NodesByName},
     rules::rollout::status::{DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes},
     testing::object,
 };

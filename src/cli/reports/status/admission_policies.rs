@@ -4,7 +4,7 @@
 use kube::{ResourceExt, api::PartialObjectMeta};
 
 use crate::{
-    cli::snapshot::{readable::Readable, reader::FactReader},
+    cli::snapshot::cluster::{readable::Readable, reader::FactReader},
     k8s::collection::Collection,
 };
 

@@ -15,7 +15,7 @@ use crate::{
         published::WebhookConfiguration,
         serving_certificate::{CA_CRT, TLS_CRT},
     },
-    cli::snapshot::readable::{Readable, find},
+    cli::snapshot::cluster::readable::{Readable, find},
     rules::render::Component,
     settings::OPERATOR_CA_CRT,
 };

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::snapshot::readable::Readable,
+    cli::snapshot::cluster::readable::Readable,
     rules::{
         drain::{STATE, pause::PAUSED},
         render::machine_config::machine_config_name,

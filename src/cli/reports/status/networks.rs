@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::{
     base::text::shorten,
-    cli::snapshot::readable::Readable,
+    cli::snapshot::cluster::readable::Readable,
     rules::network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
 };
 

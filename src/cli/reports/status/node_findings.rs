@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     api::condition_message::has_entry,
     base::text::{ShortList, node_count, one_line},
-    cli::snapshot::{daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable},
+    cli::snapshot::cluster::{
+        daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable,
+    },
     rules::{
         model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
         node::config_daemon::known_errors,

@@ -10,7 +10,9 @@ use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    cli::snapshot::{operator_settings::is_operator, readable::Readable, reader::FactReader},
+    cli::snapshot::cluster::{
+        operator_settings::is_operator, readable::Readable, reader::FactReader,
+    },
     k8s::{
         collection::Collection,
         pod::{has_labels, node_of},

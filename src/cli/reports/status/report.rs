@@ -22,10 +22,15 @@ use super::{
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
-    api::condition_reason::NOT_PROGRESSING,
-    api::{SriovNetworkNodePolicy, SriovOperatorConfig, features::Feature},
+    api::{
+        SriovNetworkNodePolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING,
+        features::Feature,
+    },
     base::object::MIRROR_ANNOTATION,
-    cli::snapshot::{daemon_log::DaemonLog, held_nodes::HeldGroup, readable::Readable},
+    cli::snapshot::{
+        cluster::{daemon_log::DaemonLog, readable::Readable},
+        preview::held_nodes::HeldGroup,
+    },
     k8s::lease::ObservedLease,
     rules::{
         model::ParsedPolicy,

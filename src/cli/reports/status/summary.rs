@@ -17,7 +17,7 @@ use crate::{
     certs::dry_run::TestResult,
     cli::{
         output::{ColoredText, Shortened},
-        snapshot::held_nodes::HeldGroup,
+        snapshot::preview::held_nodes::HeldGroup,
     },
     rules::rollout::{hold::HoldReason, status::NodePhase},
 };

@@ -13,7 +13,7 @@ use crate::{
             RolloutPhase, RolloutReport, by_name,
             daemons::{ConfigDaemons, DaemonPod},
         },
-        snapshot::readable::Readable,
+        snapshot::cluster::readable::Readable,
     },
     rules::{render::CONFIG_DAEMON, rollout::hold::WaitReason},
 };

@@ -17,7 +17,7 @@ use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
     api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::snapshot::readable::{Readable, find},
+    cli::snapshot::cluster::readable::{Readable, find},
     k8s::pod::{has_labels, is_ready},
     rules::{
         model::label_selector::ParsedLabelSelector,

@@ -24,7 +24,7 @@ use crate::{
     base::field_error::FieldError,
     cli::{
         output::{print_error, print_warning},
-        snapshot::{input::Document, workload},
+        snapshot::files::{input::Document, workload},
     },
     rules::{
         model::Cluster,

@@ -13,7 +13,7 @@ use crate::{
         SriovOperatorConfig,
     },
     base::{field_error::decode_field, object::is_deleted_in_foreground},
-    cli::snapshot::input::Document,
+    cli::snapshot::files::input::Document,
     process::default_control_switches,
     rules::{
         drain::VfResources,

@@ -8,7 +8,8 @@ use serde_json::Value;
 
 use super::{cluster_state::ClusterState, lost_networks, schema::plural};
 use crate::{
-    api::GROUP, base::text::quote, cli::snapshot::input::Document, rules::validate::ResourceKind,
+    api::GROUP, base::text::quote, cli::snapshot::files::input::Document,
+    rules::validate::ResourceKind,
 };
 
 /// The kinds whose deletion changes nodes, with their short names.

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     api::{API_VERSION, GROUP, annotations::PAUSED},
-    cli::snapshot::pause_owners::PauseOwners,
+    cli::snapshot::cluster::pause_owners::PauseOwners,
     rules::validate::ResourceKind,
 };
 

@@ -10,7 +10,10 @@ use crate::{
     base::{field_error::FieldError, text::quote},
     cli::{
         output::print_warning,
-        snapshot::{client::ConnectedCluster, input::Document, workload::set_default_namespace},
+        snapshot::{
+            cluster::client::ConnectedCluster,
+            files::{input::Document, workload::set_default_namespace},
+        },
     },
     rules::validate::ResourceKind,
 };

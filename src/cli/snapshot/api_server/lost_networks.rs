@@ -13,7 +13,10 @@ use super::{
 };
 use crate::{
     base::text::ShortList,
-    cli::snapshot::{input::Document, pod_networks::networks_of, workload},
+    cli::snapshot::{
+        cluster::pod_networks::networks_of,
+        files::{input::Document, workload},
+    },
     rules::network::NetworkRef,
 };
 

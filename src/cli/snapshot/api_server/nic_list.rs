@@ -183,7 +183,9 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::snapshot::{checker::Checker, input::Document, operator_settings},
+        cli::snapshot::{
+            api_server::checker::Checker, cluster::operator_settings, files::input::Document,
+        },
         settings::GivenSettings,
         testing::{NAMESPACE, custom_resource_in, node, node_state, policy_spec, reported_nic},
     };

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     base::text::ShortList,
-    cli::snapshot::pod_networks::networks_of,
+    cli::snapshot::cluster::pod_networks::networks_of,
     rules::{
         inject::{self, Injection, KnownClaims, KnownNads, PodReview},
         render::Component,

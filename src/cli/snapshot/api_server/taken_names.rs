@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{cluster_state::ClusterState, definitions::target_namespace};
 use crate::{
     api::API_VERSION,
-    cli::snapshot::input::Document,
+    cli::snapshot::files::input::Document,
     rules::network::{
         NetworkKind, NetworkRef, NetworkSettings, StoredNad, WantedNad, taken_name::name_conflict,
     },

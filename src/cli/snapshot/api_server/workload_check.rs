@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     base::field_error::entry_path,
-    cli::snapshot::{
+    cli::snapshot::files::{
         input::Document,
         workload::{PodTemplate, namespace_of},
     },

@@ -10,7 +10,7 @@ use crate::{
     caches::read_claims,
     cli::{
         output::print_warning,
-        snapshot::{input::Document, workload},
+        snapshot::files::{input::Document, workload},
     },
     k8s::{
         claims,
@@ -100,7 +100,7 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
 mod tests {
     use super::*;
     use crate::{
-        cli::snapshot::reader::ConnectedCluster,
+        cli::snapshot::cluster::reader::ConnectedCluster,
         k8s::fake_api::FakeApi,
         rules::node::dra::{
             DRIVER,

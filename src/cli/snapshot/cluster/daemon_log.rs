@@ -187,7 +187,7 @@ mod tests {
         });
         let log = DaemonLog::read(&denying, "ns", "daemon-x", None).await;
         let unreadable = "you have no permission to get pods/log in namespace ns".to_owned();
-        let cause = crate::cli::snapshot::readable::UnreadableCause::Forbidden;
+        let cause = crate::cli::snapshot::cluster::readable::UnreadableCause::Forbidden;
         assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
     }
 }

@@ -15,10 +15,11 @@ use super::{
 };
 use crate::{
     cli::snapshot::{
-        cluster_state::ClusterState,
-        definitions::NETWORK_KINDS,
-        input::Document,
-        workload::{PodTemplate, is_workload},
+        api_server::{cluster_state::ClusterState, definitions::NETWORK_KINDS},
+        files::{
+            input::Document,
+            workload::{PodTemplate, is_workload},
+        },
     },
     k8s::{apply::Kind, collection::Collection, connect::check_version},
     rules::{

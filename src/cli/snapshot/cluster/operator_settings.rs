@@ -23,7 +23,8 @@ use crate::{
     cli::{
         output::print_warning,
         snapshot::{
-            cluster_state::ClusterState, images::default_images, input::Document, taken_names,
+            api_server::{cluster_state::ClusterState, taken_names},
+            files::{images::default_images, input::Document},
         },
     },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},

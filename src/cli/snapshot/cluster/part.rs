@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
-    cli::snapshot::{kept_fields::NODE_KINDS, schema::plural},
+    cli::snapshot::api_server::{kept_fields::NODE_KINDS, schema::plural},
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,

@@ -15,9 +15,11 @@ use crate::{
     api::API_VERSION,
     base::names::check_dns_label,
     cli::snapshot::{
-        cluster_state::ClusterState,
-        file::FileLimit,
-        input::{self, Document},
+        api_server::cluster_state::ClusterState,
+        files::{
+            file::FileLimit,
+            input::{self, Document},
+        },
     },
     rules::validate::ResourceKind,
     settings::{GivenSettings, Settings},

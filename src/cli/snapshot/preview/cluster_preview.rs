@@ -13,8 +13,8 @@ use jiff::Timestamp;
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
     cli::snapshot::{
-        cluster_state::ClusterState,
-        judged_node::{NodeContext, stored_verdict},
+        api_server::cluster_state::ClusterState,
+        cluster::judged_node::{NodeContext, stored_verdict},
     },
     rules::{
         model::{NodeSummary, allocation::AllocationMode, pool::Pool},

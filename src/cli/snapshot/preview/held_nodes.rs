@@ -14,7 +14,8 @@ use crate::{
     },
     base::time,
     cli::snapshot::{
-        cluster_state::ClusterState, operator_settings, part::Part, reader::FactReader,
+        api_server::cluster_state::ClusterState,
+        cluster::{operator_settings, part::Part, reader::FactReader},
     },
     rules::{
         model::ParsedPolicy,

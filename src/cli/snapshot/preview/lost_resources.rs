@@ -6,7 +6,7 @@ use super::cluster_preview::{ClusterPreview, NodeOutcome};
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::Interface},
     base::text::ShortList,
-    cli::snapshot::{cluster_state::ClusterState, definitions::describe},
+    cli::snapshot::api_server::{cluster_state::ClusterState, definitions::describe},
     rules::inject::Nad,
 };
 

@@ -6,8 +6,14 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::output::{Report, ReportFormat},
-    cli::snapshot::{checked_object::CheckedObject, file::FileLimit, input, operator_settings},
+    cli::{
+        output::{Report, ReportFormat},
+        snapshot::{
+            api_server::checked_object::CheckedObject,
+            cluster::operator_settings,
+            files::{file::FileLimit, input},
+        },
+    },
     rules::{
         model::Cluster,
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},

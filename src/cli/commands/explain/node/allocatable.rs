@@ -12,7 +12,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::node::is_pod_new,
+        snapshot::cluster::node::is_pod_new,
     },
     k8s::pod::why_not_running,
     rules::{
@@ -226,7 +226,7 @@ mod tests {
             commands::explain::node::tests::{
                 change_node, change_state, facts, plugin_pod, problem,
             },
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         testing::object,
     };

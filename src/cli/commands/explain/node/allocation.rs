@@ -5,7 +5,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::NodeWithVerdict,
+        snapshot::cluster::judged_node::NodeWithVerdict,
     },
     k8s::pod::why_not_running,
     rules::{

@@ -102,7 +102,7 @@ mod tests {
         api::condition_message::blocked_duties,
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         rules::drain::DESIRED_STATE,
         testing::object,

@@ -13,7 +13,7 @@ use crate::{
     caches::node_selector,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{judged_node::NodeWithVerdict, node::is_pod_new},
+        snapshot::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
     k8s::pod::{is_creating, why_not_running},
     rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
@@ -95,7 +95,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{facts, problem},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         testing::object,
     };

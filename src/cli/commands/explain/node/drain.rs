@@ -121,7 +121,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         rules::drain::{DRAIN_COMPLETE, DRAIN_STARTED},
         testing::object,

@@ -12,7 +12,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::NodeWithVerdict,
+        snapshot::cluster::judged_node::NodeWithVerdict,
     },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
@@ -337,7 +337,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_state, facts, policy, problem},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         testing::object,
     };

@@ -8,7 +8,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::judged_node::NodeWithVerdict,
+        snapshot::cluster::judged_node::NodeWithVerdict,
     },
     rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::status::NodePhase},
     settings::format_duration,
@@ -111,7 +111,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_state, facts, problem},
-            snapshot::{
+            snapshot::cluster::{
                 daemon_log::{DaemonLog, LoggedError},
                 readable::Readable,
             },

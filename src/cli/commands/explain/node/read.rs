@@ -9,8 +9,11 @@ use crate::{
     cli::{
         commands::explain::{events::read_events, pod_vfs},
         snapshot::{
-            daemon_log::DaemonLog, held_nodes, installation, part::Part, readable::Readable,
-            reader::FactReader,
+            cluster::{
+                daemon_log::DaemonLog, installation, part::Part, readable::Readable,
+                reader::FactReader,
+            },
+            preview::held_nodes,
         },
     },
     k8s::collection::Collection,

@@ -9,7 +9,7 @@ use crate::{
     cli::{
         commands::explain::report::{ExplainReport, ExplainVerdict},
         output::Report,
-        snapshot::readable::Readable,
+        snapshot::cluster::readable::Readable,
     },
     rules::{
         drain::{CURRENT_STATE, DESIRED_STATE},

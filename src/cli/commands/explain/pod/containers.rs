@@ -12,7 +12,7 @@ use crate::{
     base::{field_error::annotation_path, text::ShortList},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::pod_networks::selected_networks,
+        snapshot::cluster::pod_networks::selected_networks,
     },
     rules::{
         inject::{
@@ -229,7 +229,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{attach, change_pod, claiming, facts},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         rules::node::dra::{
             DRIVER,

@@ -11,7 +11,9 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     cli::{
         commands::explain::explanation::Explanation,
-        snapshot::{node::NameAndNode, pod_networks::selected_networks, readable::Readable},
+        snapshot::cluster::{
+            node::NameAndNode, pod_networks::selected_networks, readable::Readable,
+        },
     },
     rules::{
         inject::Nad,

@@ -6,7 +6,7 @@ use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         reports::pod_nics::{has_vf, nic_name, resources_of},
-        snapshot::judged_node::{NodeContext, NodeWithVerdict},
+        snapshot::cluster::judged_node::{NodeContext, NodeWithVerdict},
     },
     rules::{
         model::vf_use::requested_devices,

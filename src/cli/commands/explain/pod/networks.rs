@@ -5,7 +5,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::{pod_networks::selected_networks, readable::Readable},
+        snapshot::cluster::{pod_networks::selected_networks, readable::Readable},
     },
     rules::{inject::NETWORKS, model::vf_use::requested_devices},
 };

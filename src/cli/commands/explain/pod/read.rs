@@ -20,7 +20,7 @@ use crate::{
             node::{self, NodeFacts},
             pod_vfs,
         },
-        snapshot::{
+        snapshot::cluster::{
             node::NameAndNode, operator_settings, pod_networks::selected_networks,
             readable::Readable, reader::FactReader,
         },
@@ -33,8 +33,10 @@ use crate::{
             pod_fields::PodFields,
             vf_use::{self, DeviceCounts, HOLDING_PODS, requested_devices},
         },
-        node::dra::{ClaimObjects, DeviceClass},
-        node::sandbox_errors,
+        node::{
+            dra::{ClaimObjects, DeviceClass},
+            sandbox_errors,
+        },
     },
     settings::{GivenSettings, InjectorSettings},
 };

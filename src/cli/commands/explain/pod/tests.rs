@@ -4,15 +4,17 @@ use serde_json::{Value, json};
 
 use super::{facts::PodNetwork, *};
 use crate::{
-    cli::snapshot::readable::Readable,
+    cli::snapshot::cluster::readable::Readable,
     rules::{
         inject::{NETWORKS, Nad},
         model::pod_claims::{ClaimSource, PodClaims},
-        node::dra::{
-            ClaimObjects,
-            testing::{claim, objects, request},
+        node::{
+            dra::{
+                ClaimObjects,
+                testing::{claim, objects, request},
+            },
+            multus::NETWORK_STATUS,
         },
-        node::multus::NETWORK_STATUS,
         rollout::testing::Recording,
     },
     testing::{object, read_recording},

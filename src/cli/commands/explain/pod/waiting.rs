@@ -236,7 +236,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{change_pod, facts, problem},
-            snapshot::readable::Readable,
+            snapshot::cluster::readable::Readable,
         },
         rules::model::{
             allocation::{AllocationMode, DEVICE_ALLOCATION, DRA_DEVICES},

@@ -22,7 +22,7 @@ use super::*;
 use crate::{
     cli::{
         output::Report,
-        snapshot::{operator_settings, reader::ConnectedCluster},
+        snapshot::cluster::{operator_settings, reader::ConnectedCluster},
     },
     k8s::fake_api::FakeApi,
     rules::drain::{DrainRequest, VfResources},
@@ -414,7 +414,7 @@ fn a_missing_file_has_its_own_exit_code() {
 
 /// Returns the dump of the tests after a change of its text.
 fn dump_with(change: impl FnOnce(&mut Vec<Value>)) -> Result<(PlanCommand, ClusterState)> {
-    use crate::cli::snapshot::{file::FileLimit, input};
+    use crate::cli::snapshot::files::{file::FileLimit, input};
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
     let mut items = input::read(&[dump.into()], FileLimit::Dump)?
         .into_iter()

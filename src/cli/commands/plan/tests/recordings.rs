@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{command, plan_of};
 use crate::{
-    cli::snapshot::{cluster_state::ClusterState, operator_settings},
+    cli::snapshot::{api_server::cluster_state::ClusterState, cluster::operator_settings},
     rules::validate::{
         ResourceKind, ValidationSettings, ValidationSubject, deletion_warnings, validate,
     },

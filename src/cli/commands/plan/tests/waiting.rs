@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
     base::time,
-    cli::snapshot::cluster_preview::{ClusterPreview, NodeOutcome},
+    cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
     rules::{
         drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE},
         rollout::change::origin::SpecOrigin,

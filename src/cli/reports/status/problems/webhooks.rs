@@ -7,7 +7,7 @@ use crate::{
     certs::dry_run::TestResult,
     cli::{
         reports::status::{certificates::CertificateStatus, webhooks::WebhookStatus},
-        snapshot::readable::Readable,
+        snapshot::cluster::readable::Readable,
     },
 };
 

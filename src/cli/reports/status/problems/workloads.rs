@@ -15,7 +15,7 @@ use crate::{
             replicas::MisplacedPod,
             report::StatusProblem,
         },
-        snapshot::readable::Readable,
+        snapshot::cluster::readable::Readable,
     },
     rules::render::Component,
 };

@@ -18,7 +18,7 @@ use crate::{
     },
     cli::{
         output::Report,
-        snapshot::readable::{Readable, UnreadableCause},
+        snapshot::cluster::readable::{Readable, UnreadableCause},
     },
     k8s::lease::ObservedLease,
     rules::{model::NodeSummary, network::NetworkKind},

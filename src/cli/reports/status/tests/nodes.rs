@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    cli::snapshot::daemon_log::{DaemonLog, LoggedError},
+    cli::snapshot::cluster::daemon_log::{DaemonLog, LoggedError},
     rules::node::config_daemon::known_errors,
 };
 

@@ -13,7 +13,7 @@ use crate::cli::{
         summary::distance,
         webhooks::{RegisteredWebhook, WebhookBackend, WebhookStatus},
     },
-    snapshot::readable::Readable,
+    snapshot::cluster::readable::Readable,
 };
 
 #[derive(Serialize)]

@@ -10,7 +10,7 @@ use crate::cli::{
         summary::{PAUSED, distance},
         webhooks::WebhookAccess,
     },
-    snapshot::readable::Readable,
+    snapshot::cluster::readable::Readable,
 };
 
 const LABEL_WIDTH: usize = 10;

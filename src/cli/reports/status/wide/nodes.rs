@@ -11,7 +11,7 @@ use crate::{
             nodes::{NicStatus, NodeStatus, NodesStatus},
             summary::time_since,
         },
-        snapshot::{held_nodes::HeldGroup, readable::Readable},
+        snapshot::{cluster::readable::Readable, preview::held_nodes::HeldGroup},
     },
 };
 

@@ -8,7 +8,7 @@ use crate::cli::{
     reports::status::{
         machine_pools::MachinePoolStatus, networks::NetworkStatus, report::PolicyStatus,
     },
-    snapshot::readable::Readable,
+    snapshot::cluster::readable::Readable,
 };
 
 #[derive(Serialize)]
