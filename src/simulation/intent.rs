@@ -9,7 +9,7 @@ use std::{
 use jiff::{SignedDuration, Timestamp, Unit};
 
 use super::{
-    nic::{INTEL, MAX_MTU, Nic},
+    actors::nic::{INTEL, MAX_MTU, Nic},
     objects::RESOURCE_PREFIX,
 };
 use crate::base::time;

@@ -5,20 +5,15 @@
 //! simulated servers know the truth about themselves, and use no rule of the operator. The
 //! [`checks`] see only the servers, the objects and the JSON of the commands.
 //!
-//! | files | subject |
+//! | folder | subject |
 //! | --- | --- |
-//! | `seed`, `cluster`, `world` | the course of a seed, its cluster, and the state that the actors share |
-//! | `administrator`, `intent`, `installation` | the actions of the administrator, their meaning, and their objects |
-//! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs, which `recordings` compares with a real node |
-//! | `faults`, `machine_pool`, `operator` | the disturbances, OpenShift, and the process of the operator |
-//! | `accidents`, `fleet`, `repair` | short absences, nodes that join and leave, and the person who repairs the cluster |
-//! | `mistakes` | wrong edits, and their reverts after seconds or minutes |
-//! | `other_drainer`, `maintenance` | a program that drains and reboots nodes during a rollout, and its scripts |
-//! | `late_watches`, `overtaking` | a hold whose watch is later than that of a change, and its scripts |
-//! | `planned_changes` | changes of the settled cluster, each after its `plan` |
-//! | `situations`, `incidents` | rare or harmful situations, as pinned seeds and as scripts with all checks |
-//! | `checks`, `delays`, `activity`, `journal` | the checks, the time that they allow, their memory, and the output |
-//! | `script`, `timers`, `reverts`, `reboots`, `pools`, `losses`, `systemd_mode`, `large_pool` | scripted tests, with exact limits |
+//! | `actors` | the people, programs and servers of a cluster |
+//! | `scenarios` | scripted tests |
+//! | `seeds` | the course of a random test |
+//! | `checks` | the promises of the operator |
+//!
+//! The files beside them have what all four share, such as the `world` and the `intent` of the
+//! administrator.
 //!
 //! `make simulate` runs the test `new_seeds_pass_all_checks`, which reads these variables:
 //!
@@ -30,51 +25,22 @@
 //! | `SIM_LOG` | with `SIM_SEED`, also prints the log of the operator with this filter, such as `debug` |
 //! | `SIM_THREADS` | the number of seeds that run side by side. The default is the number of CPUs |
 
-mod accidents;
-mod activity;
-mod administrator;
+mod actors;
 mod checks;
-mod cluster;
-mod daemon;
-mod delays;
-mod faults;
-mod fleet;
-mod incidents;
-mod installation;
 mod intent;
 mod journal;
-mod kubelet;
-mod large_pool;
-mod late_watches;
-mod losses;
-mod machine_pool;
-mod maintenance;
-mod mistakes;
-mod nic;
 mod objects;
-mod offers;
-mod operator;
-mod other_drainer;
-mod overtaking;
-mod planned_changes;
-mod pools;
 mod random;
-mod reboots;
-mod recordings;
-mod repair;
-mod reverts;
-mod script;
-mod seed;
-mod server;
-mod situations;
-mod summary;
-mod systemd_mode;
-mod timers;
+mod scenarios;
+mod seeds;
 mod world;
 
 use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 
-use self::{journal::Detail, situations::SITUATIONS, summary::Summary};
+use self::{
+    journal::Detail,
+    seeds::{seed, situations::SITUATIONS, summary::Summary},
+};
 use crate::base::time;
 
 const FIXED_SEEDS: Range<u64> = 0..8;

@@ -12,13 +12,15 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    delays::GRACE,
+    actors::{
+        operator::{Operator, Platform},
+        server::{Membership, Server},
+    },
+    checks::delays::GRACE,
     intent::{Intent, NodeGroup},
     journal::{Detail, Journal},
     objects::{NODES, ObjectFields, PODS, STATES},
-    operator::{Operator, Platform},
     random::Random,
-    server::{Membership, Server},
 };
 use crate::k8s::fake_api::FakeApi;
 

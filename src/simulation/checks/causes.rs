@@ -5,15 +5,16 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tokio::time::Instant;
 
+use super::{
+    activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
+    delays::GRACE,
+};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
-        daemon::needed_request,
-        delays::GRACE,
+        actors::{daemon::needed_request, server::Server},
         journal::describe,
         objects::{IDLE, NODE_REQUEST, ObjectFields, REBOOT_REQUIRED},
-        server::Server,
         world::World,
     },
 };

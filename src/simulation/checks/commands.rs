@@ -7,19 +7,16 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
-    HOLD_REASONS, readiness::unmet_policies, settled::can_have_failed_canary, specs::reported_nics,
-    writes::is_healthy,
+    HOLD_REASONS, activity::Activity, delays::GRACE, readiness::unmet_policies,
+    settled::can_have_failed_canary, specs::reported_nics, writes::is_healthy,
 };
 use crate::{
     cli::testing::Commands,
     simulation::{
-        activity::Activity,
-        delays::GRACE,
-        installation, machine_pool,
+        actors::{installation, machine_pool, server::Server},
         objects::{
             CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
         },
-        server::Server,
         world::World,
     },
 };
@@ -39,11 +36,7 @@ const FAILED_PHASES: [&str; 7] = [
 type Violation = (u8, &'static str, String);
 
 /// Calls the commands if the cluster allows a judgment now. `explain` runs for the given servers.
-pub(in crate::simulation) async fn check(
-    world: &World,
-    activity: &RefCell<Activity>,
-    explained: &[&Server],
-) {
+pub(crate) async fn check(world: &World, activity: &RefCell<Activity>, explained: &[&Server]) {
     let is_calm = || activity.borrow().is_calm(world, GRACE);
     if is_calm() {
         let first = compare(world, activity, explained).await;

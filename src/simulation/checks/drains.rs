@@ -1,15 +1,12 @@
 //! The checks of the beginning of a drain: the limit of its pool, and the holds.
 
-use super::holds;
+use super::{
+    activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
+    holds,
+};
 use crate::{
     k8s::fake_api::ObjectChange,
-    simulation::{
-        activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
-        intent::Intent,
-        journal::describe,
-        objects::ObjectFields,
-        world::World,
-    },
+    simulation::{intent::Intent, journal::describe, objects::ObjectFields, world::World},
 };
 
 pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectChange) {

@@ -1,16 +1,18 @@
 //! Compares a server with what the administrator wants.
 
 use crate::simulation::{
-    machine_pool,
+    actors::{
+        machine_pool,
+        server::{Server, ServerFault},
+    },
     objects::{ALLOCATION, ALLOCATION_MOVE, CORDONED_BY, ObjectFields},
-    server::{Server, ServerFault},
     world::World,
 };
 
 pub(super) const MODE_GAP: &str = "the node lacks the device allocation of its pool";
 
 /// Returns the first difference between a server and what the administrator wants.
-pub(in crate::simulation) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
+pub(crate) fn find_gap(world: &World, server: &Server) -> Option<&'static str> {
     let intent = world.intent();
     let truth = server.truth();
     let node = world.node(server);

@@ -2,21 +2,24 @@
 
 use serde_json::Value;
 
-use super::{gaps::find_gap, specs};
+use super::{
+    activity::{Activity, is_by_operator, is_eviction, node_of},
+    gaps::find_gap,
+    specs,
+};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::{Activity, is_by_operator, is_eviction, node_of},
+        actors::server::Server,
         journal::describe,
         objects::{DEVICE_PLUGIN, DRA_LABEL, ObjectFields, is_workload},
-        server::Server,
         world::World,
     },
 };
 
 /// Records that an accident begins. If the server has all that it should have, nothing may harm it
 /// until the administrator or a fault gives a reason.
-pub(in crate::simulation) fn expect_none(world: &World, server: &Server) {
+pub(crate) fn expect_none(world: &World, server: &Server) {
     let intent = world.intent();
     let truth = server.truth();
     let is_at_rest = truth.is_undisturbed()
@@ -64,7 +67,7 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
 }
 
 /// Checks the moment at which the config daemon removes the VFs of a NIC.
-pub(in crate::simulation) fn check_nic_change(world: &World, server: &Server, nic: usize) {
+pub(crate) fn check_nic_change(world: &World, server: &Server, nic: usize) {
     let truth = server.truth();
     if truth.nics[nic].num_vfs() == 0 {
         return;
@@ -83,7 +86,7 @@ pub(in crate::simulation) fn check_nic_change(world: &World, server: &Server, ni
 }
 
 /// Checks the moment at which the config daemon reboots its node.
-pub(in crate::simulation) fn check_reboot(world: &World, server: &Server) {
+pub(crate) fn check_reboot(world: &World, server: &Server) {
     check_accident(world, server, "an accident reboots a node");
     let truth = server.truth();
     // Config daemon 1.5 keeps waiting for a drain that it requested before drains were turned off.
@@ -103,7 +106,7 @@ pub(in crate::simulation) fn check_reboot(world: &World, server: &Server) {
 }
 
 /// Checks the moment at which a pod of the device plugin or of the DRA driver starts.
-pub(in crate::simulation) fn check_plugin_start(world: &World, server: &Server, pod: &Value) {
+pub(crate) fn check_plugin_start(world: &World, server: &Server, pod: &Value) {
     for other in world.pods_on(&server.name) {
         let is_other_program =
             other.label("app") == DEVICE_PLUGIN && other.label(DRA_LABEL) != pod.label(DRA_LABEL);

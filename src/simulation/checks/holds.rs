@@ -4,22 +4,27 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{HOLD_REASONS, specs};
+use super::{
+    HOLD_REASONS,
+    activity::{Activity, is_within},
+    delays::{GRACE, HOLD_GRACE},
+    specs,
+};
 use crate::{
     base::time,
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::{Activity, is_within},
-        delays::{GRACE, HOLD_GRACE},
+        actors::{
+            kubelet::requested_resource,
+            nic::Nic,
+            server::{Server, ServerFault},
+        },
         intent::Intent,
         journal::describe,
-        kubelet::requested_resource,
-        nic::Nic,
         objects::{
             CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_REQUIRED, ObjectFields,
             REBOOT_REQUIRED, interface,
         },
-        server::{Server, ServerFault},
         world::World,
     },
 };

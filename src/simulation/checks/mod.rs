@@ -20,8 +20,10 @@
 //! A check takes its facts from the servers, the pods and the intent, and not from marks of the
 //! operator. An excuse is for one node, one cause and a limited time.
 
+pub(super) mod activity;
 mod causes;
 pub(super) mod commands;
+pub(super) mod delays;
 mod drains;
 pub(super) mod gaps;
 pub(super) mod harm;

@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::StreamExt as _;
 use serde_json::Value;
 
-use super::settled;
+use super::{
+    activity::{is_cordon_by_operator, is_eviction, node_of},
+    settled,
+};
 use crate::{
     base::time,
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::{is_cordon_by_operator, is_eviction, node_of},
+        actors::server::Server,
         intent::NodeGroup,
         objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESOURCE_PREFIX},
-        server::Server,
         world::World,
     },
 };
@@ -34,7 +36,7 @@ struct Harm {
 }
 
 /// Makes a change with `perform`, waits until the cluster has settled, and checks the plan.
-pub(in crate::simulation) async fn check(world: &World, plan: &Value, perform: impl FnOnce()) {
+pub(crate) async fn check(world: &World, plan: &Value, perform: impl FnOnce()) {
     let offers: Vec<_> = world
         .members()
         .map(|it| it.truth().offered.clone())

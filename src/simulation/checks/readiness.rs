@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::specs::entry_settings;
-use crate::simulation::{
+use super::{
     activity::{Activity, is_within},
     delays::GRACE,
+    specs::entry_settings,
+};
+use crate::simulation::{
+    actors::{nic::Nic, server::Server},
     intent::{NicSettings, policy_name},
-    nic::Nic,
     objects::{DAEMON_LABEL, ObjectFields, POLICIES, interface},
-    server::Server,
     world::World,
 };
 
@@ -19,10 +20,10 @@ use crate::simulation::{
 const AWAITED: Duration = Duration::from_secs(25 * 60);
 
 /// The time within which a leader with current caches updates the conditions.
-pub(in crate::simulation) const REACTION: Duration = Duration::from_secs(10);
+pub(crate) const REACTION: Duration = Duration::from_secs(10);
 
 /// Checks each node whose objects have just come to rest, even while other nodes change.
-pub(in crate::simulation) fn check(world: &World, activity: &Activity) {
+pub(crate) fn check(world: &World, activity: &Activity) {
     if !world.operator.is_current_for(REACTION)
         || world.intents_within(REACTION).len() > 1
         || world.has_accident_within(REACTION)

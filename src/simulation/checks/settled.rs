@@ -7,30 +7,29 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{
+    activity::{Activity, is_by_operator, is_part_of_rollout, is_within, node_of},
     gaps::{MODE_GAP, find_gap},
     holds,
     writes::is_healthy,
 };
 use crate::simulation::{
-    activity::{Activity, is_by_operator, is_part_of_rollout, is_within, node_of},
+    actors::{machine_pool, server::Server},
     intent::{Intent, NodeGroup, policy_name},
     journal::describe,
-    machine_pool,
     objects::{DAEMON_LABEL, DESIRED_STATE, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES},
-    server::Server,
     world::World,
 };
 
 /// The time without progress after which a cluster is settled. It exceeds the longest timer of the
 /// operator.
-pub(in crate::simulation) const QUIET: Duration = Duration::from_secs(36 * 60);
+pub(crate) const QUIET: Duration = Duration::from_secs(36 * 60);
 /// The number of drains or boots for one spec, within [`QUIET`], that needs a condition.
 const MANY: usize = 5;
 /// The longest wait for a cluster to settle.
 const SETTLE_LIMIT: Duration = Duration::from_secs(6 * 3600);
 
 /// Waits until the cluster has settled. Returns false if it does not settle.
-pub(in crate::simulation) async fn wait(world: &World) -> bool {
+pub(crate) async fn wait(world: &World) -> bool {
     let limit = Instant::now() + SETTLE_LIMIT;
     while Instant::now() < limit.min(world.active_until() + QUIET) {
         sleep_until(limit.min(world.active_until() + QUIET)).await;
@@ -50,7 +49,7 @@ pub(in crate::simulation) async fn wait(world: &World) -> bool {
 
 /// Checks that each node has its settings, or that the conditions say what a person must do. After
 /// the repair, only the first counts.
-pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
+pub(crate) fn check_outcome(world: &World, activity: &Activity) {
     let is_repaired = world.repair.is_cancelled();
     for server in world.members() {
         let name = &server.name;
@@ -93,7 +92,7 @@ pub(in crate::simulation) fn check_outcome(world: &World, activity: &Activity) {
 
 /// Checks in a calm cluster that a drain which has not begun is blocked only while the cause
 /// exists.
-pub(in crate::simulation) fn check_blocked_drains(world: &World) {
+pub(crate) fn check_blocked_drains(world: &World) {
     let policies = |state: &Value| -> Vec<Value> {
         state["spec"]["interfaces"]
             .items()
@@ -269,7 +268,7 @@ fn needs_person(world: &World, activity: &Activity, server: &Server) -> bool {
 }
 
 /// Checks that a new leader, which reconciles every key, changes nothing of a node that rests.
-pub(in crate::simulation) async fn check_new_leader(world: &World, activity: &RefCell<Activity>) {
+pub(crate) async fn check_new_leader(world: &World, activity: &RefCell<Activity>) {
     let is_resting = |name: &str| {
         let is_repeating = world.server(name).unwrap().truth().is_repeating();
         !is_repeating && !is_within(activity.borrow().nodes[name].last_write, QUIET / 2)

@@ -5,16 +5,17 @@ use std::{collections::BTreeMap, time::Duration};
 use serde_json::Value;
 use tokio::time::Instant;
 
+use super::{activity::is_within, delays::GRACE};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::is_within,
-        delays::GRACE,
+        actors::{
+            nic::{Nic, is_vfio},
+            server::Server,
+        },
         intent::{Intent, NicSettings},
         journal::describe,
-        nic::{Nic, is_vfio},
         objects::{ObjectFields, interface},
-        server::Server,
         world::World,
     },
 };
@@ -25,7 +26,7 @@ const STABLE_REPORT: Duration = Duration::from_secs(290);
 const EDIT_WAIT: Duration = Duration::from_secs(1);
 
 /// The number of a policy, and the settings that it gives a NIC.
-pub(in crate::simulation) type PolicySettings = (usize, NicSettings);
+pub(crate) type PolicySettings = (usize, NicSettings);
 
 #[derive(Default)]
 pub(super) struct SpecChecks {
@@ -150,7 +151,7 @@ pub(super) fn reported_nics(world: &World, server: &Server) -> Vec<Nic> {
 }
 
 /// Returns true if a spec or a status has a NIC that a rebuilt server no longer has.
-pub(in crate::simulation) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
+pub(crate) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
     let truth = server.truth();
     let exists = |entry: &Value| {
         truth
@@ -162,7 +163,7 @@ pub(in crate::simulation) fn is_for_other_hardware(server: &Server, part: &Value
 }
 
 /// Returns true if a spec gives each NIC the settings that the administrator wants now.
-pub(in crate::simulation) fn is_wanted(world: &World, server: &Server, spec: &Value) -> bool {
+pub(crate) fn is_wanted(world: &World, server: &Server, spec: &Value) -> bool {
     let intent = world.intent();
     server.truth().nics.iter().all(|nic| {
         entry_settings(interface(spec, &nic.address())) == wanted_settings(&intent, server, nic)
@@ -180,7 +181,7 @@ fn wanted_settings(intent: &Intent, server: &Server, nic: &Nic) -> Option<Policy
 }
 
 /// Returns the settings of all entries of a spec.
-pub(in crate::simulation) fn settings(spec: &Value) -> Vec<PolicySettings> {
+pub(crate) fn settings(spec: &Value) -> Vec<PolicySettings> {
     spec["interfaces"]
         .items()
         .iter()

@@ -12,17 +12,19 @@ use std::{
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::specs::{self, PolicySettings};
+use super::{
+    activity::{Activity, is_within},
+    delays::GRACE,
+    specs::{self, PolicySettings},
+};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
-        activity::{Activity, is_within},
-        delays::GRACE,
+        actors::server::Server,
         intent::{Intent, NodeGroup, Policy},
         objects::{
             ALLOCATION_MOVE, CANARY_SINCE, CONFIGS, DAEMON_LABEL, ObjectFields, TRIALS, interface,
         },
-        server::Server,
         world::World,
     },
 };

@@ -4,25 +4,20 @@
 //! [`GRACE`] allows it. Only a pause and a window count sooner.
 
 use super::{
+    activity::{Activity, is_within},
     causes::CauseChecks,
+    delays::{GRACE, HARMLESS_ABSENCE},
     drains, harm, holds,
     specs::{self, SpecChecks},
     trials::TrialChecks,
 };
 use crate::{
     k8s::fake_api::ObjectChange,
-    simulation::{
-        activity::{Activity, is_within},
-        delays::{GRACE, HARMLESS_ABSENCE},
-        journal::describe,
-        objects::ObjectFields,
-        server::Server,
-        world::World,
-    },
+    simulation::{actors::server::Server, journal::describe, objects::ObjectFields, world::World},
 };
 
 #[derive(Default)]
-pub(in crate::simulation) struct WriteChecks {
+pub(crate) struct WriteChecks {
     causes: CauseChecks,
     specs: SpecChecks,
     trials: TrialChecks,
@@ -30,12 +25,7 @@ pub(in crate::simulation) struct WriteChecks {
 
 impl WriteChecks {
     /// Checks a write. `activity` does not contain it yet.
-    pub(in crate::simulation) fn check(
-        &mut self,
-        world: &World,
-        activity: &Activity,
-        change: &ObjectChange,
-    ) {
+    pub(crate) fn check(&mut self, world: &World, activity: &Activity, change: &ObjectChange) {
         drains::check_write(world, activity, change);
         harm::check_write(world, activity, change);
         self.causes.check_write(world, activity, change);

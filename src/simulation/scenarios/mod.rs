@@ -1,0 +1,15 @@
+//! Scripted tests, with exact limits. `script` has what they share, and each other file has the
+//! tests of one subject.
+
+mod incidents;
+mod large_pool;
+mod losses;
+mod maintenance;
+mod overtaking;
+mod pools;
+mod reboots;
+mod recordings;
+mod reverts;
+mod script;
+mod systemd_mode;
+mod timers;

@@ -1,0 +1,10 @@
+//! Random tests. `seed` has the course of one, with the parts `cluster`, `mistakes`, `late_watches`
+//! and `planned_changes`. `summary` runs many, and `situations` pins the rare ones.
+
+pub(super) mod cluster;
+pub(super) mod late_watches;
+pub(super) mod mistakes;
+mod planned_changes;
+pub(super) mod seed;
+pub(super) mod situations;
+pub(super) mod summary;
