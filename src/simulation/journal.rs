@@ -4,7 +4,7 @@ use std::{cell::RefCell, collections::BTreeMap, fmt::Display};
 
 use serde_json::Value;
 
-use super::objects::ObjectFields;
+use super::{checks::Check, objects::ObjectFields};
 use crate::{base::time, k8s::fake_api::ObjectChange};
 
 /// The amount of detail in a journal.
@@ -22,8 +22,8 @@ pub(super) enum Detail {
 pub(super) struct SeedResult {
     pub(super) lines: Vec<String>,
     pub(super) counts: BTreeMap<String, u64>,
-    /// The first violation of each rule, by the number of the check and the rule.
-    pub(super) failures: BTreeMap<(u8, &'static str), String>,
+    /// The first violation of each rule, by the check and the rule.
+    pub(super) failures: BTreeMap<(Check, &'static str), String>,
 }
 
 pub(super) struct Journal {
@@ -66,9 +66,9 @@ impl Journal {
 
     /// Records a violation. The seed continues, so that one fault of the operator hides no other
     /// one.
-    pub(super) fn fail(&self, check: u8, rule: &'static str, facts: impl Display) {
+    pub(super) fn fail(&self, check: Check, rule: &'static str, facts: impl Display) {
         if !self.result.borrow().failures.contains_key(&(check, rule)) {
-            self.step("FAILED", format_args!("check {check}: {rule}: {facts}"));
+            self.step("FAILED", format_args!("check {check:?}: {rule}: {facts}"));
             let failures = &mut self.result.borrow_mut().failures;
             failures.insert((check, rule), format!("{} {facts}", clock()));
         }

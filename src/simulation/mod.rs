@@ -38,6 +38,7 @@ mod world;
 use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 
 use self::{
+    checks::Check,
     journal::Detail,
     seeds::{seed, situations::SITUATIONS, summary::Summary},
 };
@@ -69,21 +70,24 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_with_known_faults_fail_only_their_rules() {
-    let known: [(u64, &[(u8, &str)]); 3] = [
+    let known: [(u64, &[(Check, &str)]); 3] = [
         (
             820_013,
-            &[(2, "a hold keeps a node from the spec that it last applied")],
+            &[(
+                Check::Holds,
+                "a hold keeps a node from the spec that it last applied",
+            )],
         ),
         // Two unbound VFs count toward `DrainLoop`.
         (
             910_084,
-            &[(5, "status shows a failure of a healthy server")],
+            &[(Check::Health, "status shows a failure of a healthy server")],
         ),
         // A new Node with exchanged NICs shows no loss.
         (
             910_240,
             &[(
-                6,
+                Check::Settling,
                 "a held node offers less than before, and is not Degraded",
             )],
         ),

@@ -6,6 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 use tokio::time::Instant;
 
 use super::{
+    Check,
     activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
     delays::GRACE,
 };
@@ -75,7 +76,7 @@ impl CauseChecks {
             });
         if !has_cause && !is_exempt {
             let rule = "a node drains although a new config daemon would not request that drain";
-            world.journal.fail(12, rule, describe(write));
+            world.journal.fail(Check::Causes, rule, describe(write));
         }
     }
 

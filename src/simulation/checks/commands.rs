@@ -7,7 +7,7 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
-    HOLD_REASONS, activity::Activity, delays::GRACE, readiness::unmet_policies,
+    Check, HOLD_REASONS, activity::Activity, delays::GRACE, readiness::unmet_policies,
     settled::can_have_failed_canary, specs::reported_nics, writes::is_healthy,
 };
 use crate::{
@@ -33,7 +33,7 @@ const FAILED_PHASES: [&str; 7] = [
 ];
 
 /// The check, the rule and the facts of a violation.
-type Violation = (u8, &'static str, String);
+type Violation = (Check, &'static str, String);
 
 /// Calls the commands if the cluster allows a judgment now. `explain` runs for the given servers.
 pub(crate) async fn check(world: &World, activity: &RefCell<Activity>, explained: &[&Server]) {
@@ -73,7 +73,7 @@ async fn read_status(world: &World) -> Value {
         && !reports_only_lost_canary(world, &status)
     {
         world.journal.fail(
-            5,
+            Check::Health,
             "status calls a healthy cluster Unhealthy",
             &status["summary"],
         );
@@ -169,7 +169,7 @@ async fn compare(
         let phase = shown_phase(&status, server);
         if FAILED_PHASES.contains(&phase) && is_healthy(world, server) {
             found.push((
-                5,
+                Check::Health,
                 "status shows a failure of a healthy server",
                 format!("{}: {phase}", server.name),
             ));
@@ -180,7 +180,7 @@ async fn compare(
             && !unmet_policies(world, &activity.borrow(), server).is_empty()
         {
             found.push((
-                4,
+                Check::Readiness,
                 "rollout status is Complete although a node lacks its VFs",
                 server.name.clone(),
             ));
@@ -205,7 +205,7 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
     {
         let facts = format!("{} and {rollout}", status["verdict"]);
         found.push((
-            8,
+            Check::Reasons,
             "status and rollout status give different verdicts",
             facts,
         ));
@@ -225,7 +225,7 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
         // No condition has these reasons.
         if !has_reason && !["NotReconciled", "NodeNotMoved"].contains(&entry["reason"].text()) {
             found.push((
-                8,
+                Check::Reasons,
                 "rollout status gives a reason that no condition has",
                 entry.to_string(),
             ));
@@ -273,7 +273,7 @@ fn compare_node(world: &World, server: &Server, status: &Value, rollout: &Value)
     rules
         .into_iter()
         .filter(|rule| rule.0)
-        .map(|(_, rule)| (8, rule, facts()))
+        .map(|(_, rule)| (Check::Reasons, rule, facts()))
         .collect()
 }
 
@@ -311,7 +311,7 @@ fn compare_explanation(world: &World, server: &Server, report: &Value) -> Vec<Vi
     rules
         .into_iter()
         .filter(|rule| rule.0)
-        .map(|(_, rule)| (8, rule, facts()))
+        .map(|(_, rule)| (Check::Reasons, rule, facts()))
         .collect()
 }
 

@@ -1,6 +1,7 @@
 //! The checks of the beginning of a drain: the limit of its pool, and the holds.
 
 use super::{
+    Check,
     activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
     holds,
 };
@@ -19,9 +20,11 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     let seen = &activity.nodes[name];
     let intents = world.possible_intents();
     if !seen.is_unavailable() && intents.iter().all(|it| is_full(it, activity, name)) {
-        world
-            .journal
-            .fail(1, "a drain exceeds maxUnavailable", describe(change));
+        world.journal.fail(
+            Check::Budget,
+            "a drain exceeds maxUnavailable",
+            describe(change),
+        );
     }
     // A drain continues during a hold once it has cordoned the node or evicted a pod.
     let is_exempt = seen.has_drain_acted
@@ -32,7 +35,7 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
         } else {
             "a held node is cordoned or loses a pod"
         };
-        world.journal.fail(2, rule, describe(change));
+        world.journal.fail(Check::Holds, rule, describe(change));
     }
 }
 

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{
+    Check,
     activity::{Activity, is_by_operator, is_eviction, node_of},
     gaps::find_gap,
     specs,
@@ -44,7 +45,7 @@ pub(crate) fn expect_none(world: &World, server: &Server) {
 
 fn check_accident(world: &World, server: &Server, rule: &'static str) {
     if server.truth().has_only_accident {
-        world.journal.fail(9, rule, &server.name);
+        world.journal.fail(Check::Accidents, rule, &server.name);
     }
 }
 
@@ -59,7 +60,7 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     let uncordons = change.before.is_cordoned() && !change.after.is_cordoned();
     if uncordons && is_by_operator(change) && !activity.nodes[&server.name].has_our_cordon {
         world.journal.fail(
-            11,
+            Check::Cordons,
             "the operator lifts the cordon of somebody else",
             describe(change),
         );
@@ -78,9 +79,11 @@ pub(crate) fn check_nic_change(world: &World, server: &Server, nic: usize) {
     }
     for pod in world.pods_on(&server.name) {
         if truth.nics[nic].users.contains(pod.name()) {
-            world
-                .journal
-                .fail(10, "a pod has a VF when its NIC changes", pod.name());
+            world.journal.fail(
+                Check::Pods,
+                "a pod has a VF when its NIC changes",
+                pod.name(),
+            );
         }
     }
 }
@@ -97,7 +100,7 @@ pub(crate) fn check_reboot(world: &World, server: &Server) {
     for pod in world.pods_on(&server.name) {
         if is_workload(&pod) && pod.is("Ready") {
             world.journal.fail(
-                10,
+                Check::Pods,
                 "a pod runs when the config daemon reboots its node",
                 pod.name(),
             );
@@ -112,7 +115,7 @@ pub(crate) fn check_plugin_start(world: &World, server: &Server, pod: &Value) {
             other.label("app") == DEVICE_PLUGIN && other.label(DRA_LABEL) != pod.label(DRA_LABEL);
         if is_other_program && other.is("Ready") {
             world.journal.fail(
-                10,
+                Check::Pods,
                 "the device plugin and the DRA driver run together",
                 pod.name(),
             );

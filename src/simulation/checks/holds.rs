@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{
-    HOLD_REASONS,
+    Check, HOLD_REASONS,
     activity::{Activity, is_within},
     delays::{GRACE, HOLD_GRACE},
     specs,
@@ -109,9 +109,11 @@ pub(super) fn check_new_spec(
         && !is_restoration
         && !specs::can_miss_labels(world, &change.before)
     {
-        world
-            .journal
-            .fail(2, "a held node gets a new spec", describe(change));
+        world.journal.fail(
+            Check::Holds,
+            "a held node gets a new spec",
+            describe(change),
+        );
     }
 }
 
@@ -157,7 +159,7 @@ pub(super) fn check_settled(world: &World, server: &Server) {
     let shows_other_obstacle = is_blocked || state.reason("Progressing") == "NoPolicy";
     if !state.is("Degraded") && !is_blocked && !truth.is_repeating() && offers_less(world, server) {
         fail(
-            6,
+            Check::Settling,
             "a held node offers less than before, and is not Degraded",
         );
     }
@@ -174,7 +176,10 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         let draining = world.members().filter(|it| world.state(it).is_in_drain());
         let has_place = draining.count() < intent.max_unavailable(name);
         if waits && has_place && has_lost_vfs && is_drain_harmless(world, server) {
-            fail(2, "a window holds the harmless drain of a node without VFs");
+            fail(
+                Check::Holds,
+                "a window holds the harmless drain of a node without VFs",
+            );
         }
         return;
     }
@@ -194,13 +199,19 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         && specs::is_wanted(world, server, &truth.applied_spec);
     if is_drained && !is_paused {
         fail(
-            2,
+            Check::Holds,
             "a drained node does not get its new spec, although it is not paused",
         );
     } else if is_revert && (is_drained || has_applied_settings) {
-        fail(2, "a hold keeps a node from the spec that it last applied");
+        fail(
+            Check::Holds,
+            "a hold keeps a node from the spec that it last applied",
+        );
     } else if is_paused && state.reason("Progressing") != "Paused" && !shows_other_obstacle {
-        fail(8, "the conditions of a node do not name its pause");
+        fail(
+            Check::Reasons,
+            "the conditions of a node do not name its pause",
+        );
     }
 }
 

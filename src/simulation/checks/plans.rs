@@ -6,6 +6,7 @@ use futures::StreamExt as _;
 use serde_json::Value;
 
 use super::{
+    Check,
     activity::{is_cordon_by_operator, is_eviction, node_of},
     settled,
 };
@@ -86,7 +87,7 @@ fn check_pace(world: &World, plan: &Value) {
             .filter(|it| it.truth().is_down() || world.state(it).is_in_drain());
         if busy.count() as u64 > row["atOnce"].number() {
             let rule = "more nodes change at once than the plan says";
-            world.journal.fail(13, rule, row);
+            world.journal.fail(Check::Plans, rule, row);
         }
     }
 }
@@ -94,7 +95,11 @@ fn check_pace(world: &World, plan: &Value) {
 fn check_effects(world: &World, plan: &Value, server: &Server, harm: &Harm) {
     let name = &server.name;
     let node = find(&plan["nodes"], "name", name);
-    let fail = |rule| world.journal.fail(13, rule, format_args!("{name}: {node}"));
+    let fail = |rule| {
+        world
+            .journal
+            .fail(Check::Plans, rule, format_args!("{name}: {node}"))
+    };
     let names = |effect: &str| {
         let mut changes = node["changes"].items().iter();
         changes.any(|it| it["effect"] == effect && (it["certain"] == true || has_listed_cause(it)))
@@ -154,13 +159,13 @@ fn check_offers(world: &World, plan: &Value, server: &Server, offered: &BTreeMap
             if after < before {
                 world
                     .journal
-                    .fail(13, "the plan omits a smaller offer", facts);
+                    .fail(Check::Plans, "the plan omits a smaller offer", facts);
             }
         } else if planned["before"] != before || planned["after"] != after && !is_held(world, name)
         {
             world
                 .journal
-                .fail(13, "the plan has a wrong number of VFs", facts);
+                .fail(Check::Plans, "the plan has a wrong number of VFs", facts);
         }
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::{
+    Check,
     activity::{Activity, is_within},
     delays::GRACE,
     specs::entry_settings,
@@ -46,9 +47,11 @@ pub(crate) fn check(world: &World, activity: &Activity) {
                 .is_some_and(|(_, wanted)| lacks_visibly(nic, &wanted, &state))
         });
         if lacks_vfs && state.is("Ready") && world.node(server).label(DAEMON_LABEL) == "true" {
-            world
-                .journal
-                .fail(4, "a node state is Ready without its VFs", name);
+            world.journal.fail(
+                Check::Readiness,
+                "a node state is Ready without its VFs",
+                name,
+            );
         }
         for policy in unmet_policies(world, activity, server) {
             if world
@@ -57,7 +60,7 @@ pub(crate) fn check(world: &World, activity: &Activity) {
                 .is_some_and(|it| it.is("Ready"))
             {
                 world.journal.fail(
-                    4,
+                    Check::Readiness,
                     "a policy is Ready although a node lacks its VFs",
                     format_args!("{policy} on {name}"),
                 );

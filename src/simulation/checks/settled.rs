@@ -7,6 +7,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{
+    Check,
     activity::{Activity, is_by_operator, is_part_of_rollout, is_within, node_of},
     gaps::{MODE_GAP, find_gap},
     holds,
@@ -39,7 +40,7 @@ pub(crate) async fn wait(world: &World) -> bool {
         world.journal.step("cluster", "has settled");
     } else {
         world.journal.fail(
-            6,
+            Check::Settling,
             "the cluster does not settle",
             format_args!("within {SETTLE_LIMIT:?}"),
         );
@@ -60,7 +61,7 @@ pub(crate) fn check_outcome(world: &World, activity: &Activity) {
         let is_degraded = state.is("Degraded") || is_within(seen.last_degraded, QUIET);
         if (is_frequent(&seen.drains) || is_frequent(&seen.boots)) && !is_degraded {
             world.journal.fail(
-                6,
+                Check::Settling,
                 "a node keeps draining or rebooting, and is not Degraded",
                 name,
             );
@@ -74,14 +75,16 @@ pub(crate) fn check_outcome(world: &World, activity: &Activity) {
             || gap == MODE_GAP;
         let facts = format!("{name}: {gap}; {}", state.condition("Ready")["message"]);
         if is_repaired {
-            world
-                .journal
-                .fail(6, "a node does not reach its state after the repair", facts);
+            world.journal.fail(
+                Check::Settling,
+                "a node does not reach its state after the repair",
+                facts,
+            );
         } else if !(needs_person(world, activity, server)
             || waits_for_others && has_obstacle(world, activity, server))
         {
             world.journal.fail(
-                6,
+                Check::Settling,
                 "a node does not reach its state, and no condition says why",
                 facts,
             );
@@ -123,9 +126,11 @@ pub(crate) fn check_blocked_drains(world: &World) {
                 state.name(),
                 state.condition("DrainDegraded")["message"]
             );
-            world
-                .journal
-                .fail(6, "a drain stays blocked after its cause has gone", facts);
+            world.journal.fail(
+                Check::Settling,
+                "a drain stays blocked after its cause has gone",
+                facts,
+            );
         }
     }
 }
@@ -162,9 +167,11 @@ fn check_policies(world: &World) {
             && !live.is("Ready")
         {
             let facts = format_args!("{}: {}", live.name(), live.condition("Ready")["message"]);
-            world
-                .journal
-                .fail(6, "a policy is not Ready although all its VFs exist", facts);
+            world.journal.fail(
+                Check::Settling,
+                "a policy is not Ready although all its VFs exist",
+                facts,
+            );
         }
     }
 }
@@ -290,7 +297,9 @@ pub(crate) async fn check_new_leader(world: &World, activity: &RefCell<Activity>
             } else {
                 "a new leader changes a condition in a settled cluster"
             };
-            world.journal.fail(7, rule, describe(&change));
+            world
+                .journal
+                .fail(Check::NewLeader, rule, describe(&change));
             // The next writes can be effects of this one.
             is_all_resting = false;
         }

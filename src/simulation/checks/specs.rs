@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{activity::is_within, delays::GRACE};
+use super::{Check, activity::is_within, delays::GRACE};
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
@@ -73,7 +73,7 @@ impl SpecChecks {
 
     /// Checks that each entry that changes has been unwanted, and becomes what the policies say.
     pub(super) fn check_new_spec(&self, world: &World, server: &Server, change: &ObjectChange) {
-        let fail = |rule| world.journal.fail(3, rule, describe(change));
+        let fail = |rule| world.journal.fail(Check::Specs, rule, describe(change));
         let before = &change.before["spec"];
         let after = &change.after["spec"];
         let mut names: Vec<&str> = after["interfaces"]

@@ -13,6 +13,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
+    Check,
     activity::{Activity, is_within},
     delays::GRACE,
     specs::{self, PolicySettings},
@@ -218,7 +219,7 @@ impl TrialChecks {
                 if unfinished.len() >= limit && !is_testing {
                     let rule = "more nodes test changes at one time than the pool has canaries";
                     let facts = format_args!("{name} after {unfinished:?} in {group:?}");
-                    world.journal.fail(2, rule, facts);
+                    world.journal.fail(Check::Holds, rule, facts);
                 }
             }
             let recipient = Recipient {
@@ -279,7 +280,7 @@ impl Trial {
             "{name} after {canaries:?} in {:?}: {:?}",
             self.group, self.change
         );
-        world.journal.fail(2, rule, facts);
+        world.journal.fail(Check::Holds, rule, facts);
     }
 
     /// Measures how long the change has worked on each recipient, and ends a trial that has passed.

@@ -4,6 +4,7 @@
 //! [`GRACE`] allows it. Only a pause and a window count sooner.
 
 use super::{
+    Check,
     activity::{Activity, is_within},
     causes::CauseChecks,
     delays::{GRACE, HARMLESS_ABSENCE},
@@ -41,16 +42,18 @@ impl WriteChecks {
         }
         let server = world.server(&change.path.name).unwrap();
         if turns_true("Degraded") && is_healthy(world, server) {
-            world
-                .journal
-                .fail(5, "a healthy server is Degraded", describe(change));
+            world.journal.fail(
+                Check::Health,
+                "a healthy server is Degraded",
+                describe(change),
+            );
         }
         let seen = &activity.nodes[&server.name];
         let has_node = !seen.node.is_null() && !is_within(seen.registered_at, GRACE);
         let is_deleted = after.is_null() && change.manager != "kubectl";
         if is_deleted && has_node && !specs::settings(&before["spec"]).is_empty() {
             world.journal.fail(
-                3,
+                Check::Specs,
                 "a Node loses a node state with settings",
                 describe(change),
             );
@@ -75,7 +78,7 @@ fn check_degraded_selection(world: &World, activity: &Activity, change: &ObjectC
         .all(|it| is_healthy(world, it) && !specs::may_refuse(world, it));
     if !has_degraded_node && are_all_sound {
         world.journal.fail(
-            5,
+            Check::Health,
             "a policy, a pool or the config reports a failure of healthy servers",
             describe(change),
         );

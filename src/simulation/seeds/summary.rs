@@ -16,7 +16,10 @@ use super::{
     seed,
     situations::{PREFIX, SITUATIONS},
 };
-use crate::simulation::journal::{Detail, SeedResult};
+use crate::simulation::{
+    checks::Check,
+    journal::{Detail, SeedResult},
+};
 
 /// The number of seeds in which each action, fault and phase must occur.
 const ENOUGH_SEEDS: u64 = 200;
@@ -59,7 +62,7 @@ pub(crate) struct Summary {
     /// The seeds that have had each situation.
     situations: BTreeMap<String, BTreeSet<u64>>,
     /// The facts of each seed that fails, by the check and the rule.
-    failures: BTreeMap<(u8, &'static str), BTreeMap<u64, String>>,
+    failures: BTreeMap<(Check, &'static str), BTreeMap<u64, String>>,
     /// The lowest seed that fails, with its steps.
     first_failure: Option<(u64, Vec<String>)>,
 }
@@ -115,7 +118,7 @@ impl Summary {
         }
         for (rule, facts) in result.failures {
             // A long run shows its failures at once.
-            println!("seed {seed} fails check {}: {}", rule.0, rule.1);
+            println!("seed {seed} fails check {:?}: {}", rule.0, rule.1);
             self.failures.entry(rule).or_default().insert(seed, facts);
         }
     }
@@ -174,7 +177,7 @@ impl Summary {
         println!("\nthe steps of seed {seed}:\n{}", steps.join("\n"));
         for ((check, rule), seeds) in &self.failures {
             println!(
-                "\ncheck {check}: {rule}: {} seeds: {:?}",
+                "\ncheck {check:?}: {rule}: {} seeds: {:?}",
                 seeds.len(),
                 seeds.keys()
             );
@@ -189,10 +192,10 @@ impl Summary {
     }
 }
 
-/// Runs a seed. A panic counts as a failure of the check 0.
+/// Runs a seed. A panic counts as a failure.
 fn run_to_end(seed: u64) -> SeedResult {
     catch_unwind(|| seed::run(seed, Detail::Steps)).unwrap_or_else(|_| SeedResult {
-        failures: [((0, "the seed panics"), String::new())].into(),
+        failures: [((Check::NoPanic, "the seed panics"), String::new())].into(),
         ..SeedResult::default()
     })
 }
