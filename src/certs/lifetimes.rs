@@ -10,7 +10,7 @@ use crate::base::time::{before, span};
 /// therefore accepts the certificate. This time does not count towards the lifetime.
 pub const BACKDATE: Duration = Duration::from_secs(300);
 
-/// The longest pause between two reconciles of the certificates.
+/// The longest delay between two reconciles of the certificates.
 pub const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The validity period of a certificate. The period includes both ends.

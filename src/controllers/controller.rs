@@ -83,7 +83,7 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The number of keys that are reconciled side by side.
     const WORKERS: usize;
 
-    /// The longest pause between two attempts for a key that fails.
+    /// The longest backoff between two attempts for a key that fails.
     const LONGEST_RETRY: Duration = Duration::from_secs(30);
 
     /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has

@@ -51,7 +51,7 @@ impl<K: Clone + Eq + Hash, W: PartialEq> Drift<K, W> {
     }
 
     /// Returns the reason to write an object that differs from its desired state. `damage` says
-    /// which parts differ. Each damage has its own pause, so that a contested part delays no other
+    /// which parts differ. Each damage has its own backoff, so a contested part delays no other
     /// repair.
     ///
     /// # Errors

@@ -42,9 +42,9 @@ use crate::{
 
 /// A round serves the reconciles that begin within this time after its end.
 const FRESH_FOR: Duration = Duration::from_secs(1);
-/// The pause after a failed round. It doubles with each failure.
-const FIRST_PAUSE: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+/// The backoff after a failed round. It doubles with each failure.
+const FIRST_BACKOFF: Duration = Duration::from_millis(500);
+const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
 
 /// The lists of one controller.
 pub(super) struct HoldLists {
@@ -178,7 +178,7 @@ impl HoldLists {
 
     /// Lists the objects while nodes wait, and calls `reconcile` for these nodes, until dropped.
     pub(super) async fn follow(&self, reconcile: impl Fn(Box<str>)) {
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = FIRST_BACKOFF;
         loop {
             let round = self.begin_round().await;
             let result = self.list().await.map(|()| Instant::now());
@@ -187,10 +187,10 @@ impl HoldLists {
             nodes.into_iter().for_each(&reconcile);
             if has_failed {
                 self.have_holds_changed.store(true, Ordering::SeqCst);
-                sleep(pause).await;
-                pause = LONGEST_PAUSE.min(pause * 2);
+                sleep(backoff).await;
+                backoff = LONGEST_BACKOFF.min(backoff * 2);
             } else {
-                pause = FIRST_PAUSE;
+                backoff = FIRST_BACKOFF;
             }
         }
     }

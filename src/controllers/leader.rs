@@ -32,8 +32,8 @@ use crate::{
 pub(crate) const PERIOD: Duration = Duration::from_secs(300);
 /// The most parts into which the keys of one period are divided.
 const MAX_SLICES: u32 = 60;
-/// The pause of the periodic reconcile while other work waits.
-const BUSY_PAUSE: Duration = Duration::from_secs(1);
+/// The delay of the periodic reconcile while other work waits.
+const BUSY_DELAY: Duration = Duration::from_secs(1);
 
 /// Makes a new leader wait until it knows the drains and canaries that the previous leader has
 /// begun.
@@ -213,7 +213,7 @@ async fn add_slowly<K: Clone + Eq + Hash + Ord>(keys: Vec<K>, queue: &Queue<K>, 
     for _ in 0..slices {
         sleep(period / slices).await;
         while queue.has_due_key() {
-            sleep(BUSY_PAUSE).await;
+            sleep(BUSY_DELAY).await;
         }
         keys.by_ref().take(size).for_each(|key| queue.add(key));
     }
@@ -344,12 +344,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_wait_before_each_denied_write_keeps_the_error_and_the_growing_pause() {
+    async fn a_wait_before_each_denied_write_keeps_the_error_and_the_backoff() {
         let writer = DeniedWriter::default();
         let queue = Queue::new(DeniedWriter::LONGEST_RETRY);
         let (metrics, failures) = (Metrics::default(), ReconcileFailures::default());
         queue.add(0);
-        // Only pauses that grow let seven failures last long enough for a warning.
+        // Only a growing backoff lets seven failures last long enough for a warning.
         for _ in 0..15 {
             reconcile(&writer, queue.next().await, &queue, &metrics, &failures).await;
         }

@@ -1,5 +1,5 @@
 //! The keys that wait for a reconcile. Each key is in the queue once, and is reconciled by one
-//! worker at a time. After a failure, the key waits for a pause that grows with each failure.
+//! worker at a time. After a failure, the key waits for a backoff that grows with each failure.
 //!
 //! The `Controller` of kube is not sufficient, because it does not reconcile deleted objects.
 
@@ -16,7 +16,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-/// The first pause after a failure. It doubles with each failure in a row.
+/// The first backoff after a failure. It doubles with each failure in a row.
 const FIRST_RETRY: Duration = Duration::from_millis(200);
 
 /// The result of a reconcile.
@@ -26,18 +26,18 @@ pub enum ReconcileOutcome {
     Done,
     /// Reconcile again after this time, even if no cache changes.
     RequeueAfter(Duration),
-    /// Something failed that may work later. Reconcile again after a pause that grows with each
+    /// Something failed that may work later. Reconcile again after a backoff that grows with each
     /// failure in a row.
     Retry,
 }
 
 impl ReconcileOutcome {
-    /// Returns the outcome with which the next reconcile comes after this pause at the latest.
+    /// Returns the outcome with which the next reconcile comes after this delay at the latest.
     #[must_use]
-    pub(super) fn requeue_within(self, pause: Option<Duration>) -> Self {
-        match (self, pause) {
-            (Self::Done, Some(pause)) => Self::RequeueAfter(pause),
-            (Self::RequeueAfter(own), Some(pause)) => Self::RequeueAfter(own.min(pause)),
+    pub(super) fn requeue_within(self, delay: Option<Duration>) -> Self {
+        match (self, delay) {
+            (Self::Done, Some(delay)) => Self::RequeueAfter(delay),
+            (Self::RequeueAfter(own), Some(delay)) => Self::RequeueAfter(own.min(delay)),
             (outcome, _) => outcome,
         }
     }
@@ -69,7 +69,7 @@ impl<K> Clone for Queue<K> {
 }
 
 impl<K> Queue<K> {
-    /// Creates an empty queue. `longest_retry` limits the pause after a failure.
+    /// Creates an empty queue. `longest_retry` limits the backoff after a failure.
     pub fn new(longest_retry: Duration) -> Self {
         let state = QueueState {
             order: BTreeSet::new(),
@@ -91,9 +91,9 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
         self.add_at(key, Instant::now());
     }
 
-    /// Makes `key` due after a pause, unless it is due earlier.
-    pub fn add_after(&self, key: K, pause: Duration) {
-        self.add_at(key, Instant::now() + pause);
+    /// Makes `key` due after a delay, unless it is due earlier.
+    pub fn add_after(&self, key: K, delay: Duration) {
+        self.add_at(key, Instant::now() + delay);
     }
 
     /// Returns true if a key is due and waits for a worker.
@@ -139,16 +139,16 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     pub(super) fn release(&self, key: K, outcome: ReconcileOutcome) {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
-        let pause = match outcome {
+        let delay = match outcome {
             ReconcileOutcome::Done => None,
-            ReconcileOutcome::RequeueAfter(pause) => Some(pause),
+            ReconcileOutcome::RequeueAfter(delay) => Some(delay),
             ReconcileOutcome::Retry => {
                 let failures = state.failures.entry(key.clone()).or_default();
                 *failures = failures.saturating_add(1);
                 Some(retry_after(*failures).min(self.0.longest_retry))
             }
         };
-        let due = pause.map(|pause| Instant::now() + pause);
+        let due = delay.map(|delay| Instant::now() + delay);
         if let Some(due) = added.into_iter().chain(due).min() {
             state.wait(key, due);
             drop(state);
@@ -225,11 +225,11 @@ mod tests {
         let queue = Queue::new(LONGEST_RETRY);
         queue.add(1);
         assert_eq!(queue.next().await, 1);
-        for pause in [200, 400, 800, 1600, 2000, 2000] {
+        for delay in [200, 400, 800, 1600, 2000, 2000] {
             let failed = Instant::now();
             queue.done(1, ReconcileOutcome::Retry);
             assert_eq!(queue.next().await, 1);
-            assert_eq!(failed.elapsed().as_millis() / 10, pause / 10);
+            assert_eq!(failed.elapsed().as_millis() / 10, delay / 10);
         }
         queue.done(1, ReconcileOutcome::Done);
         queue.add(1);

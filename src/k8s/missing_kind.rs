@@ -18,11 +18,11 @@ use super::{
 /// The number of lists after a change of the CRD, because the API server needs a moment to serve
 /// the kind.
 const TRIES: u32 = 20;
-const TRY_PAUSE: Duration = Duration::from_millis(500);
-/// The pause between two lists if the CRD does not change. Another API server may know the kind.
-const UNKNOWN_KIND_PAUSE: Duration = Duration::from_secs(300);
-/// The pause between two lists if the operator cannot read the CRD.
-const UNREADABLE_CRD_PAUSE: Duration = Duration::from_secs(60);
+const TRY_BACKOFF: Duration = Duration::from_millis(500);
+/// The backoff between two lists if the CRD does not change. Another API server may know the kind.
+const UNKNOWN_KIND_BACKOFF: Duration = Duration::from_secs(300);
+/// The backoff between two lists if the operator cannot read the CRD.
+const UNREADABLE_CRD_BACKOFF: Duration = Duration::from_secs(60);
 /// The period in which the cache of a missing kind reports that it is current.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(20);
 
@@ -50,15 +50,15 @@ impl MissingKind {
     pub(super) async fn wait_until_kind_may_exist(&mut self, health: &WatchHealth) {
         if self.tries > 0 {
             self.tries -= 1;
-            return sleep(TRY_PAUSE).await;
+            return sleep(TRY_BACKOFF).await;
         }
         let changed = async {
-            match timeout(UNKNOWN_KIND_PAUSE, self.wait_for_crd()).await {
+            match timeout(UNKNOWN_KIND_BACKOFF, self.wait_for_crd()).await {
                 Ok(Ok(())) => self.tries = TRIES,
                 Ok(Err(error)) => {
                     debug!(%error, "failed to watch the CRD of a missing kind");
                     self.version = None;
-                    sleep(UNREADABLE_CRD_PAUSE).await;
+                    sleep(UNREADABLE_CRD_BACKOFF).await;
                 }
                 Err(_) => {}
             }
@@ -115,7 +115,7 @@ impl MissingKind {
                 }
                 self.version = Some(version);
             }
-            sleep(TRY_PAUSE).await;
+            sleep(TRY_BACKOFF).await;
         }
     }
 }

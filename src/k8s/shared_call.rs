@@ -14,8 +14,8 @@ use futures::{
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, time::sleep};
 
-/// The pause between two calls.
-pub(crate) const PAUSE: Duration = Duration::from_millis(250);
+/// The delay between two calls.
+pub(crate) const DELAY: Duration = Duration::from_millis(250);
 
 /// A call that returns `T` to everybody who asked before it began. At most one runs at a time.
 pub(crate) struct SharedCall<T>(Arc<SharedCallState<T>>);
@@ -24,7 +24,7 @@ struct SharedCallState<T> {
     call: Box<dyn Fn() -> BoxFuture<'static, T> + Send + Sync>,
     /// The outcome of the call that has not begun yet, if somebody waits for one.
     next: Mutex<Option<Shared<oneshot::Receiver<T>>>>,
-    /// Held during a call and the pause after it.
+    /// Held during a call and the delay after it.
     turn: tokio::sync::Mutex<()>,
 }
 
@@ -66,7 +66,7 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
             *state.next.lock() = None;
             // Fails if nobody waits any more.
             let _ = sender.send((state.call)().await);
-            sleep(PAUSE).await;
+            sleep(DELAY).await;
         });
         receiver
     }
@@ -132,7 +132,7 @@ mod tests {
     async fn a_call_without_callers_ends() {
         let (call, calls) = numbered();
         assert!(timeout(DURATION / 2, call.outcome()).await.is_err());
-        sleep(DURATION + PAUSE).await;
+        sleep(DURATION + DELAY).await;
         assert!(call.0.turn.try_lock().is_ok(), "its task has ended");
         assert_eq!(call.outcome().await, 2);
         assert_eq!(calls.load(Ordering::Relaxed), 2);

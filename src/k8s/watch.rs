@@ -23,18 +23,18 @@ use super::{
 };
 use crate::base::time;
 
-/// The pause between two lists, so that requests for lists cannot overload the API server.
-const LIST_PAUSE: Duration = Duration::from_millis(250);
-/// The first pause after a failure, before the jitter. It doubles with each failure.
-const FIRST_PAUSE: Duration = Duration::from_millis(800);
-/// After this time without a failure, the pauses begin again with the first one.
+/// The time between two lists, so that requests for lists cannot overload the API server.
+const LIST_INTERVAL: Duration = Duration::from_millis(250);
+/// The first backoff after a failure, before the jitter. It doubles with each failure.
+const FIRST_BACKOFF: Duration = Duration::from_millis(800);
+/// After this time without a failure, the backoffs begin again with the first one.
 const FORGET_AFTER: Duration = Duration::from_secs(120);
-/// The longest pause between two attempts, before the jitter.
-const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+/// The longest backoff between two attempts, before the jitter.
+const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
 /// A watch that ends sooner is short. Proxies that close idle connections wait longer.
 const SHORT_WATCH: Duration = Duration::from_secs(15);
 
-/// The pauses between attempts. They are short, so that a cache notices the end of a long outage
+/// The backoffs between attempts. They are short, so that a cache notices the end of a long outage
 /// within seconds.
 #[derive(Default)]
 struct WatchBackoff {
@@ -43,16 +43,16 @@ struct WatchBackoff {
 }
 
 impl WatchBackoff {
-    fn pause(&mut self) -> Duration {
+    fn next_delay(&mut self) -> Duration {
         if self.last.is_some_and(|last| last.elapsed() > FORGET_AFTER) {
             self.reset();
         }
-        let pause = FIRST_PAUSE * (1 << self.attempts.min(5));
+        let backoff = FIRST_BACKOFF * (1 << self.attempts.min(5));
         self.attempts = self.attempts.saturating_add(1);
         self.last = Some(Instant::now());
         // The jitter comes from the clock, so that a test in virtual time can repeat it.
         let jitter = f64::from(time::now().subsec_microsecond() % 997) / 997.0;
-        limit_pause(pause.mul_f64(1.0 + jitter))
+        limit_backoff(backoff.mul_f64(1.0 + jitter))
     }
 
     fn reset(&mut self) {
@@ -60,11 +60,11 @@ impl WatchBackoff {
     }
 }
 
-/// Limits a pause. The jitter stays, so that replicas do not all try at the same time.
-fn limit_pause(pause: Duration) -> Duration {
-    match pause.checked_sub(LONGEST_PAUSE) {
-        Some(above) => LONGEST_PAUSE + above / 16,
-        None => pause,
+/// Limits a backoff. The jitter stays, so that replicas do not all try at the same time.
+fn limit_backoff(backoff: Duration) -> Duration {
+    match backoff.checked_sub(LONGEST_BACKOFF) {
+        Some(above) => LONGEST_BACKOFF + above / 16,
+        None => backoff,
     }
 }
 
@@ -120,27 +120,27 @@ impl Reflector {
         let health = self.cache.health();
         let what = self.collection.name();
         // Lists can succeed while watches fail, for example behind a proxy.
-        let mut list_pauses = WatchBackoff::default();
-        let mut watch_pauses = WatchBackoff::default();
+        let mut list_backoff = WatchBackoff::default();
+        let mut watch_backoff = WatchBackoff::default();
         let mut missing: Option<MissingKind> = None;
         let mut next_list = Instant::now();
         loop {
             sleep_until(next_list).await;
             let turn = health.begin_list();
             let listed = self.list().await;
-            next_list = Instant::now() + LIST_PAUSE;
-            let pause = match listed {
+            next_list = Instant::now() + LIST_INTERVAL;
+            let backoff = match listed {
                 Ok(version) => {
                     health.set_unknown_kind(false);
                     if missing.take().is_some() {
                         info!(what, "the API server knows the kind now");
                     }
                     health.end_list(turn, Ok(()));
-                    list_pauses.reset();
+                    list_backoff.reset();
                     tokio::select! {
                         biased;
                         () = health.wait_for_list_request(turn) => continue,
-                        () = self.watch(version, &mut watch_pauses) => watch_pauses.pause(),
+                        () = self.watch(version, &mut watch_backoff) => watch_backoff.next_delay(),
                     }
                 }
                 Err(error) if error.is_unknown_kind() && !self.collection.is_required => {
@@ -165,12 +165,12 @@ impl Reflector {
                 Err(error) => {
                     self.record_error(&error);
                     health.end_list(turn, Err(error));
-                    list_pauses.pause()
+                    list_backoff.next_delay()
                 }
             };
             tokio::select! {
                 biased;
-                () = sleep(pause) => {}
+                () = sleep(backoff) => {}
                 () = health.wait_for_list_request(turn) => {}
             }
         }
@@ -201,7 +201,7 @@ impl Reflector {
     }
 
     /// Records changes after `version`. Returns when the watch cannot continue without a new list.
-    async fn watch(&self, mut version: u64, pauses: &mut WatchBackoff) {
+    async fn watch(&self, mut version: u64, backoff: &mut WatchBackoff) {
         let mut was_short = false;
         loop {
             let began = Instant::now();
@@ -215,7 +215,7 @@ impl Reflector {
                 if is_away || error.is_expired() || error.is_unknown_kind() {
                     return;
                 }
-                sleep(pauses.pause()).await;
+                sleep(backoff.next_delay()).await;
                 continue;
             }
             self.cache.health().record_disconnect(Instant::now());
@@ -233,9 +233,9 @@ impl Reflector {
             // The API server ends each watch when its time is over. If a watch ends at once,
             // something is wrong, so back off.
             if began.elapsed() >= Duration::from_secs(1) {
-                pauses.reset();
+                backoff.reset();
             } else {
-                sleep(pauses.pause()).await;
+                sleep(backoff.next_delay()).await;
             }
         }
     }
@@ -291,18 +291,21 @@ mod tests {
     #[test]
     fn after_any_outage_the_next_attempt_is_seconds_away() {
         for _ in 0..20 {
-            let mut pauses = WatchBackoff::default();
-            let first = pauses.pause();
+            let mut backoff = WatchBackoff::default();
+            let first = backoff.next_delay();
             assert!(first < Duration::from_secs(2), "{first:?}");
-            let longest = (0..20).map(|_| pauses.pause()).max().unwrap();
+            let longest = (0..20).map(|_| backoff.next_delay()).max().unwrap();
             assert!(longest < Duration::from_secs(8), "{longest:?}");
             assert!(longest > Duration::from_secs(3), "{longest:?}");
         }
     }
 
     #[test]
-    fn long_pauses_keep_their_jitter() {
-        assert_eq!(limit_pause(Duration::from_secs(3)), Duration::from_secs(3));
-        assert!(limit_pause(Duration::from_secs(30)) < limit_pause(Duration::from_secs(60)));
+    fn long_backoffs_keep_their_jitter() {
+        assert_eq!(
+            limit_backoff(Duration::from_secs(3)),
+            Duration::from_secs(3)
+        );
+        assert!(limit_backoff(Duration::from_secs(30)) < limit_backoff(Duration::from_secs(60)));
     }
 }

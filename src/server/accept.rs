@@ -168,9 +168,9 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(2);
 const EVICTED_CLOSE_WITHIN: Duration = Duration::from_millis(100);
 /// The most bytes that the server reads and discards while it waits.
 const MAX_DISCARDED: u64 = 64 * 1024;
-/// The pause after a failed accept. Without a free file descriptor or memory, an immediate retry
+/// The backoff after a failed accept. Without a free file descriptor or memory, an immediate retry
 /// would fail again.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(20);
 /// The longest error of a handshake in the log, in bytes.
 const MAX_LOGGED_ERROR: usize = 512;
 /// The time between two warnings about failed accepts.
@@ -226,7 +226,7 @@ pub async fn serve(
                         warned = Some(Instant::now());
                         warn!(%address, %error, "failed to accept connections");
                     }
-                    sleep(ACCEPT_PAUSE).await;
+                    sleep(ACCEPT_BACKOFF).await;
                 }
             },
         }

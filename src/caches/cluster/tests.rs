@@ -330,7 +330,7 @@ async fn while_the_watch_is_interrupted_policies_are_listed() {
         error.to_string(),
         "failed to list the policies: no answer within 2s"
     );
-    assert!(began.elapsed() <= LIST_TIMEOUT + shared_call::PAUSE);
+    assert!(began.elapsed() <= LIST_TIMEOUT + shared_call::DELAY);
 
     world.api.set_silent(false);
     world.api.fail("watch=true", None);

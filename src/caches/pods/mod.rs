@@ -32,7 +32,7 @@ use crate::{
 /// The number of reviews that can wait for a NAD. The limit of concurrent reviews is higher.
 const MAX_FOLLOWERS: usize = 100;
 /// The time for which a waiting review collects changes, because it decodes its pod after them.
-const CHANGE_PAUSE: Duration = Duration::from_millis(50);
+const CHANGE_DELAY: Duration = Duration::from_millis(50);
 
 /// The changes of the NADs, for one waiting review.
 pub(crate) struct NadChanges<'a> {
@@ -43,7 +43,7 @@ pub(crate) struct NadChanges<'a> {
 impl NadChanges<'_> {
     /// Waits until the watch has shown a change.
     pub(crate) async fn changed(&mut self) {
-        sleep(CHANGE_PAUSE).await;
+        sleep(CHANGE_DELAY).await;
         // This cannot fail, because the borrowed stores have the sender.
         let _ = self.changes.changed().await;
     }

@@ -20,7 +20,7 @@ use crate::{
     settings::Lifetimes,
 };
 
-/// The pause until the next reconcile while a live bundle is outdated. A watch usually triggers it
+/// The delay until the next reconcile while a live bundle is outdated. A watch usually triggers it
 /// earlier.
 const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 

@@ -45,7 +45,7 @@ pub struct SecretOutcome {
     pub bundle: Bundle,
     /// The phase of the rotation.
     pub phase: RotationPhase,
-    /// The longest pause until the next reconcile. A change of a Secret or `caBundle` triggers it
+    /// The longest delay until the next reconcile. A change of a Secret or `caBundle` triggers it
     /// earlier.
     pub check_again_in: Duration,
     /// The validity period of the CA that issues.

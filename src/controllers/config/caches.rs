@@ -19,9 +19,9 @@ use crate::{
     settings::ClusterType,
 };
 
-/// The pause before the operator writes its conditions again. A running upstream operator
+/// The delay before the operator writes its conditions again. A running upstream operator
 /// overwrites them after each write.
-const CONDITIONS_PAUSE: Duration = Duration::from_secs(5);
+const CONDITIONS_DELAY: Duration = Duration::from_secs(5);
 
 /// A version of the `SriovOperatorConfig` named `default`.
 pub(crate) type CachedConfig = Arc<Cached<SriovOperatorConfig>>;
@@ -96,7 +96,7 @@ impl ConfigCaches {
                 } else if change.has_changed(conditions) {
                     // Others can change the conditions, such as the upstream operator until its pod
                     // stops.
-                    queue.add_after(ConfigKey::Status, CONDITIONS_PAUSE);
+                    queue.add_after(ConfigKey::Status, CONDITIONS_DELAY);
                 }
             }),
             namespaces: inputs.watch(caches.namespaces(), move |change, queue| {

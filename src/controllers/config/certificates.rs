@@ -29,7 +29,7 @@ use crate::{
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
 };
 
-/// The pause until the next attempt while another issuer has not replaced a certificate. A watch
+/// The backoff until the next attempt while another issuer has not replaced a certificate. A watch
 /// usually triggers it earlier.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 

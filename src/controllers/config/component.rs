@@ -229,8 +229,8 @@ impl ComponentDeployer {
             Some(missing) => report.wait_for(component, missing),
             None => {}
         }
-        if let Some(pause) = webhook.requeue_after {
-            report.requeue_within(pause);
+        if let Some(delay) = webhook.requeue_after {
+            report.requeue_within(delay);
         }
         if let Some(error) = &webhook.bundle_error {
             report.add_warning(format!("{component}: {error}"));
@@ -252,7 +252,7 @@ impl ComponentDeployer {
                 }
             };
             if webhook.can_apply(&reference) {
-                // The applier pauses its repairs during a conflict. That pause can end during the
+                // During a conflict, each repair has a backoff. That backoff can end during the
                 // apply, so read the conflict first, or nothing would requeue the skipped repair.
                 let earlier = self.applier.harmless_conflict(&reference);
                 let applied = if once {

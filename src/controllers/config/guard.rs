@@ -20,8 +20,8 @@ use crate::{
 
 /// The interval of the search while another installation exists.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
-/// The pause after a search that has failed.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The backoff after a search that has failed.
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// The time for which the other installation must be missing. It deletes its objects for a moment
 /// if somebody replaces its config.
 const MIN_ABSENCE: Duration = Duration::from_secs(20);
@@ -87,7 +87,7 @@ impl InstallationGuard {
                 has_had_config = true;
             }
             let verdict = Box::pin(self.search(&mut last_seen)).await;
-            let pause = match verdict {
+            let backoff = match verdict {
                 InstallationVerdict::Alone => {
                     // A new installation can label the Nodes before it has an object to find.
                     let has_foreign_labels =
@@ -99,13 +99,13 @@ impl InstallationGuard {
                     self.let_others_run(false);
                     Some(SEARCH_INTERVAL)
                 }
-                InstallationVerdict::Unknown(_) => Some(RETRY_PAUSE),
+                InstallationVerdict::Unknown(_) => Some(RETRY_BACKOFF),
             };
             if self.record(config_uid.clone(), &verdict) {
                 on_change();
             }
-            match pause {
-                Some(pause) => timeout(pause, self.wait_for_change(&cause))
+            match backoff {
+                Some(backoff) => timeout(backoff, self.wait_for_change(&cause))
                     .await
                     .unwrap_or_default(),
                 None => self.wait_for_change(&cause).await,

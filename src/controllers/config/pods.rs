@@ -46,7 +46,7 @@ use crate::{
 /// The time for which the operator waits after a change, since many pods can change at the same
 /// time.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// The pause before the operator reads the Events of a pod again, while the cause of its failure is
+/// The delay before the operator reads the Events of a pod again, while the cause of its failure is
 /// unknown.
 const EXPLAIN_AGAIN: Duration = Duration::from_secs(10);
 /// The time in which Kubernetes replaces a pod. Until then, a warning can be about an earlier pod.

@@ -105,9 +105,9 @@ impl KeyReport {
     }
 
     /// Reconciles the key again after this time, even if nothing changes.
-    pub(crate) fn requeue_within(&mut self, pause: Duration) {
-        let before = self.requeue_after.unwrap_or(pause);
-        self.requeue_after = Some(before.min(pause));
+    pub(crate) fn requeue_within(&mut self, delay: Duration) {
+        let before = self.requeue_after.unwrap_or(delay);
+        self.requeue_after = Some(before.min(delay));
     }
 
     /// Adds the report of another key.
@@ -124,8 +124,8 @@ impl KeyReport {
         }
         self.settling_reason = self.settling_reason.or(other.settling_reason);
         self.unsupported = self.unsupported.take().or(other.unsupported);
-        if let Some(pause) = other.requeue_after {
-            self.requeue_within(pause);
+        if let Some(delay) = other.requeue_after {
+            self.requeue_within(delay);
         }
         self.has_failure |= other.has_failure;
         self.has_to_retry |= other.has_to_retry;
@@ -172,8 +172,8 @@ impl KeyReport {
         if self.has_to_retry {
             return ReconcileOutcome::Retry;
         }
-        let pause = self.requeue_after.map(|pause| pause.min(LONGEST_REQUEUE));
-        ReconcileOutcome::Done.requeue_within(pause)
+        let delay = self.requeue_after.map(|delay| delay.min(LONGEST_REQUEUE));
+        ReconcileOutcome::Done.requeue_within(delay)
     }
 }
 
@@ -252,11 +252,11 @@ mod tests {
     #[test]
     fn a_harmless_conflict_is_only_a_warning() {
         let mut report = KeyReport::default();
-        let pause = Duration::from_secs(3);
-        report.add_harmless_conflict("a", "x", pause);
+        let delay = Duration::from_secs(3);
+        report.add_harmless_conflict("a", "x", delay);
         assert_eq!(report.readiness(), ConfigReadiness::Ready);
         assert_eq!([report.warnings(), report.conflicts()], [["a: x"]; 2]);
-        assert_eq!(report.outcome(), ReconcileOutcome::RequeueAfter(pause));
+        assert_eq!(report.outcome(), ReconcileOutcome::RequeueAfter(delay));
     }
 
     #[test]

@@ -35,7 +35,7 @@ use crate::{
 
 /// The interval of the check for lasting errors, which change no cache.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// The pause after a change, because many Nodes can change at the same time.
+/// The delay after a change, because many Nodes can change at the same time.
 const BATCH_DELAY: Duration = Duration::from_millis(250);
 
 /// The warnings about the annotations of a policy or a pool. They have their own caches, because

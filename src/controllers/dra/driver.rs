@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// The pause between two checks of a cluster that lacks a feature.
+/// The delay between two checks of a cluster that lacks a feature.
 const FEATURE_CHECK: Duration = Duration::from_secs(60);
 /// The resource of the dry runs.
 const PROBE: &str = "probe";

@@ -47,7 +47,7 @@ const NO_POD: &str = "none";
 
 impl DrainController {
     /// Continues a cancellation, or ends a drain that has begun if its cause has gone. Returns the
-    /// pause until the next check.
+    /// delay until the next check.
     pub(super) async fn follow_cause(&self, name: &str) -> Result<Option<Duration>, Error> {
         let node = self.caches.nodes.get("", name);
         let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
@@ -203,8 +203,8 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
     ) -> Result<Option<Duration>, Error> {
         let history = self.record_facts(name, node, state);
-        let pause = settle_time(self.progress_timeout);
-        let left = pause.saturating_sub(history.checked.elapsed());
+        let delay = settle_time(self.progress_timeout);
+        let left = delay.saturating_sub(history.checked.elapsed());
         if !left.is_zero() {
             return Ok(Some(left));
         }
@@ -214,7 +214,7 @@ impl DrainController {
         if let Some(history) = self.histories.lock().get_mut(name) {
             history.checked = Instant::now();
         }
-        Ok(Some(pause))
+        Ok(Some(delay))
     }
 
     fn record_facts(

@@ -145,7 +145,9 @@ impl DrainController {
         }
         self.evictions.lock().insert(name.into(), evictions);
         match progress {
-            EvictionProgress::Listing => Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_PAUSE)),
+            EvictionProgress::Listing => {
+                Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_BACKOFF))
+            }
             EvictionProgress::Done => {
                 // After a lost answer to the write, no reconcile returns here to warn.
                 self.events.record_remaining_users(name, state, &users);

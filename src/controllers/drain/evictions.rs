@@ -33,8 +33,8 @@ use crate::{
     },
 };
 
-/// The pause between two attempts to evict a pod.
-pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// The backoff between two attempts to evict a pod.
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
 /// The time in which one reconcile starts reads of DaemonSets and claims. The pods of a user can
@@ -229,7 +229,7 @@ impl Evictions {
             }
             pods.push(pod);
         }
-        // Read the clock after all requests. Otherwise, a slow request would use up the pause
+        // Read the clock after all requests. Otherwise, a slow request would use up the backoff
         // before the next attempt.
         let now = Instant::now();
         self.attempts
@@ -284,7 +284,7 @@ impl Evictions {
         };
         EvictionProgress::Waiting {
             reason: Some(reason),
-            again: RETRY_PAUSE,
+            again: RETRY_BACKOFF,
         }
     }
 
@@ -305,7 +305,7 @@ impl Evictions {
                 (PodDeletion::Interrupted, None) => {
                     self.attempts.insert(pod.uid.clone(), now);
                 }
-                (_, Some(last)) if now.duration_since(*last) < RETRY_PAUSE => {}
+                (_, Some(last)) if now.duration_since(*last) < RETRY_BACKOFF => {}
                 (PodDeletion::None, None) | (_, Some(_)) => due.push(pod),
             }
         }
@@ -353,7 +353,7 @@ impl Evictions {
                 continue;
             }
             let last = self.attempts.get(&pod.uid).copied().unwrap_or(now);
-            again = again.min(RETRY_PAUSE.saturating_sub(now.duration_since(last)));
+            again = again.min(RETRY_BACKOFF.saturating_sub(now.duration_since(last)));
             // The wait for a replica ends by itself.
             if let Some(reason) = self.denials.get(&pod.uid)
                 && (is_slow || self.replica_step(pod).is_none())
@@ -508,7 +508,7 @@ mod tests {
         let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         let expected = EvictionProgress::Waiting {
             reason: Some("the API server is still listing the pods of the node".to_owned()),
-            again: RETRY_PAUSE,
+            again: RETRY_BACKOFF,
         };
         assert_eq!(progress.await, expected);
     }
@@ -553,7 +553,7 @@ mod tests {
             let began = Instant::now();
             progress = evictions.advance(&calls, DrainRequest::Reboot, None).await;
             assert!(began.elapsed() < 2 * READ_TIME);
-            sleep(RETRY_PAUSE).await;
+            sleep(RETRY_BACKOFF).await;
         }
         assert_eq!(progress, EvictionProgress::Done);
         assert_eq!(api.requests("eviction"), [""; 0]);
@@ -637,11 +637,11 @@ mod tests {
         let mut advance = async || evictions.advance(&calls, DrainRequest::Reboot, None).await;
         let expected = EvictionProgress::Waiting {
             reason: None,
-            again: RETRY_PAUSE,
+            again: RETRY_BACKOFF,
         };
         assert_eq!(advance().await, expected);
         assert_eq!(api.requests("eviction"), [""; 0], "it may just be deleted");
-        sleep(RETRY_PAUSE).await;
+        sleep(RETRY_BACKOFF).await;
         assert_eq!(advance().await, expected);
         let evicted = api.requests("eviction");
         assert_eq!(evicted.len(), 1, "{evicted:?}");
@@ -683,7 +683,7 @@ mod tests {
 
         api.fail("resourceclaims/denied", None);
         api.delete("/api/v1/pods", "ns/vf");
-        sleep(RETRY_PAUSE).await;
+        sleep(RETRY_BACKOFF).await;
         let progress = evictions.advance(&calls, DrainRequest::Drain, None);
         assert_eq!(progress.await, EvictionProgress::Done);
         let evicted = api.requests("eviction");

@@ -19,10 +19,10 @@ use crate::{
     },
 };
 
-/// The pause between two lists of the pods of a node.
-const PAUSE: Duration = Duration::from_secs(3);
+/// The delay between two lists of the pods of a node.
+const DELAY: Duration = Duration::from_secs(3);
 /// The same, if a user has to do something.
-const BLOCKED_PAUSE: Duration = Duration::from_secs(10);
+const BLOCKED_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns true if the move of a node can go on, because the node is drained and its config daemon
 /// does not use the drain.
@@ -107,7 +107,7 @@ impl DrainController {
         if wait != MoveWait::Users && !facts.is_late {
             // The write that has ended an earlier obstacle can have lost its answer.
             self.events.unblock(name);
-            return Ok(ReconcileOutcome::RequeueAfter(PAUSE));
+            return Ok(ReconcileOutcome::RequeueAfter(DELAY));
         }
         let mode = allocation.mode;
         let target = allocation.target();
@@ -128,6 +128,6 @@ impl DrainController {
         let note = format!("the move to {target} waits, because {cause}");
         self.events
             .record_cause(name, state, Reason::DrainBlocked, &note);
-        Ok(ReconcileOutcome::RequeueAfter(BLOCKED_PAUSE))
+        Ok(ReconcileOutcome::RequeueAfter(BLOCKED_DELAY))
     }
 }

@@ -65,9 +65,9 @@ impl PolicyQueue {
     }
 
     /// Returns the outcome of a reconcile that has not compared its node. The node stays pending.
-    pub(super) fn postpone(&self, node: &str, pause: Duration) -> ReconcileOutcome {
+    pub(super) fn postpone(&self, node: &str, delay: Duration) -> ReconcileOutcome {
         self.record_step(&PolicyKey::Node(node.into()), ReconcileStep::Queued);
-        ReconcileOutcome::RequeueAfter(pause)
+        ReconcileOutcome::RequeueAfter(delay)
     }
 
     /// Like [`Self::postpone`], for a node whose lists queue its next reconcile.
@@ -81,8 +81,8 @@ impl PolicyQueue {
         self.decide_after(BATCH_DELAY);
     }
 
-    pub(super) fn decide_after(&self, pause: Duration) {
-        self.queue.add_after(PolicyKey::Rollout, pause);
+    pub(super) fn decide_after(&self, delay: Duration) {
+        self.queue.add_after(PolicyKey::Rollout, delay);
     }
 
     /// Records a step of a reconcile that can change node states.

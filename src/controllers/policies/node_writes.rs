@@ -36,7 +36,7 @@ pub(super) struct NodeWrites<'a> {
     pub(super) plan: &'a NodePlan,
     pub(super) spec_hash: u64,
     pub(super) origin: SpecOrigin,
-    /// The reason why the stored spec differs. The error is the pause before the next repair.
+    /// The reason why the stored spec differs. The error is the backoff before the next repair.
     pub(super) cause: Result<Option<WriteCause>, Duration>,
     pub(super) next: NextChange,
     pub(super) release: ChangeRelease,

@@ -33,13 +33,13 @@ use crate::{
 
 /// The number of nodes that a patch can contain. This limits the size of the annotation.
 const MAX_EDITS: usize = 500;
-/// The pause between two writes.
-const PAUSE: Duration = Duration::from_millis(500);
+/// The delay between two writes.
+const DELAY: Duration = Duration::from_millis(500);
 /// The numbers of waiting edits with which a write waits for more. Fewer edits are no large
 /// rollout, and more of them would leave too few workers for the node states.
 const GROWING_BATCH: Range<usize> = 10..100;
-/// The number of pauses for which a batch can grow.
-const MAX_PAUSES: usize = 10;
+/// The number of delays for which a batch can grow.
+const MAX_DELAYS: usize = 10;
 
 /// A change that waits for the next write, and the channel for its result.
 type WaitingEdit = (PluginEdit, oneshot::Sender<Result<(), NodeWriteError>>);
@@ -165,16 +165,16 @@ impl PluginConfig {
     /// Waits until the next write is due, and returns its edits.
     async fn collect_batch(&self, last_write: Option<Instant>) -> Vec<WaitingEdit> {
         if let Some(last_write) = last_write {
-            sleep_until(last_write + PAUSE).await;
+            sleep_until(last_write + DELAY).await;
         }
         let mut earlier = 0;
-        for _ in 0..MAX_PAUSES {
+        for _ in 0..MAX_DELAYS {
             let count = self.waiting.lock().len();
             if count == earlier || !GROWING_BATCH.contains(&count) {
                 break;
             }
             earlier = count;
-            sleep(PAUSE).await;
+            sleep(DELAY).await;
         }
         let mut waiting = self.waiting.lock();
         let count = waiting.len().min(MAX_EDITS);
@@ -306,16 +306,16 @@ mod tests {
         let began = Instant::now();
         let count = || writes.load(Ordering::Relaxed);
         edit("a", 0).await.unwrap();
-        assert!(began.elapsed() < PAUSE, "the first change does not wait");
+        assert!(began.elapsed() < DELAY, "the first change does not wait");
         let soon = [("b", 0), ("c", 100), ("d", 300)];
         for outcome in join_all(soon.map(|(node, after)| edit(node, after))).await {
             outcome.unwrap();
         }
-        assert!(began.elapsed() >= PAUSE);
+        assert!(began.elapsed() >= DELAY);
         assert_eq!(count(), 2);
         edit("e", 2_000).await.unwrap();
         assert_eq!(count(), 3);
-        assert!(began.elapsed() < PAUSE + Duration::from_millis(2_300));
+        assert!(began.elapsed() < DELAY + Duration::from_millis(2_300));
 
         // 50 nodes arrive in each second, and none waits for the end of the whole rollout.
         let began = Instant::now();

@@ -22,8 +22,8 @@ use crate::{
     },
 };
 
-/// The pause before the next look at a Node that its watch shows late.
-const STALE_NODE_PAUSE: Duration = Duration::from_secs(2);
+/// The delay before the next look at a Node that its watch shows late.
+const STALE_NODE_DELAY: Duration = Duration::from_secs(2);
 
 /// A wait that has not ended.
 struct RunningWait {
@@ -138,7 +138,7 @@ impl PolicyController {
                 if self.read_labels(name).await?.as_ref() == Some(labels) {
                     return Ok(None);
                 }
-                Some(STALE_NODE_PAUSE)
+                Some(STALE_NODE_DELAY)
             }
             Some(end) => {
                 if self.waits.is_listed_since(end) {

@@ -41,9 +41,9 @@ use crate::{
     },
 };
 
-/// The pause after the API server has denied the mark of a canary.
+/// The backoff after the API server has denied the mark of a canary.
 const MARK_RETRY: Duration = Duration::from_secs(10);
-/// The pause between two decisions while not all nodes are compared.
+/// The delay between two decisions while not all nodes are compared.
 const INCOMPLETE_CHECK: Duration = Duration::from_secs(3);
 /// Up to this number, node states are read one by one.
 const MAX_SINGLE_READS: usize = 10;
@@ -156,9 +156,9 @@ impl PolicyController {
             .requeue_within(is_provisional.then_some(INCOMPLETE_CHECK))
             .requeue_within(denial.is_some().then_some(MARK_RETRY));
         match (denial, outcome) {
-            (Some(error), ReconcileOutcome::RequeueAfter(pause)) if !error.is_outdated() => {
+            (Some(error), ReconcileOutcome::RequeueAfter(delay)) if !error.is_outdated() => {
                 // The backoff after the error must not delay the other pools.
-                self.queue.decide_after(pause);
+                self.queue.decide_after(delay);
                 Err(error.into())
             }
             _ => Ok(outcome),

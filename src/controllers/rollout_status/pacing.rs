@@ -21,9 +21,9 @@ use crate::rules::rollout::stored::StoredStatus;
 
 /// The interval of the checks for the end of a backlog of specs.
 const BACKLOG_CHECK: Duration = Duration::from_secs(1);
-/// The pause between two counts of a policy or pool grows by one second with this many nodes.
-const NODES_PER_PAUSE_SECOND: u64 = 500;
-const LONGEST_PAUSE: Duration = Duration::from_secs(20);
+/// The delay between two counts of a policy or pool grows by one second with this many nodes.
+const NODES_PER_DELAY_SECOND: u64 = 500;
+const LONGEST_DELAY: Duration = Duration::from_secs(20);
 
 /// The nodes whose conditions wait for the end of a backlog of specs.
 #[derive(Default)]
@@ -55,34 +55,34 @@ pub(super) struct CountTimes(Mutex<HashMap<Box<str>, Instant>>);
 impl CountTimes {
     /// Returns how long an object keeps its status, or `None` if its nodes are counted now.
     pub(super) fn time_left(&self, uid: &str, stored: &StoredStatus) -> Option<Duration> {
-        let pause = pause_between_counts(stored)?;
+        let delay = delay_between_counts(stored)?;
         let counted_at = *self.0.lock().get(uid)?;
-        let left = pause.saturating_sub(counted_at.elapsed());
+        let left = delay.saturating_sub(counted_at.elapsed());
         (!left.is_zero()).then_some(left)
     }
 
-    /// Records that the API server has this status. Only then may a pause begin, because a count
+    /// Records that the API server has this status. Only then may a delay begin, because a count
     /// must be repeated soon if it has found pending nodes, or if its write has failed.
     pub(super) fn record(&self, uid: &str, stored: &StoredStatus) {
-        if pause_between_counts(stored).is_none() {
+        if delay_between_counts(stored).is_none() {
             return;
         }
         let mut times = self.0.lock();
-        times.retain(|_, counted_at| counted_at.elapsed() < LONGEST_PAUSE);
+        times.retain(|_, counted_at| counted_at.elapsed() < LONGEST_DELAY);
         times.insert(uid.into(), Instant::now());
     }
 }
 
-/// Returns the pause between two counts. An edited or finished object has none, so that an old
+/// Returns the delay between two counts. An edited or finished object has none, so that an old
 /// status never claims a success.
-fn pause_between_counts(stored: &StoredStatus) -> Option<Duration> {
+fn delay_between_counts(stored: &StoredStatus) -> Option<Duration> {
     let is_current = stored.conditions.verdict.generation == stored.generation;
     let is_unfinished = stored.ready_nodes < stored.matched_nodes;
-    let seconds = stored.matched_nodes?.unsigned_abs() / NODES_PER_PAUSE_SECOND;
+    let seconds = stored.matched_nodes?.unsigned_abs() / NODES_PER_DELAY_SECOND;
     if !is_current || !is_unfinished || seconds == 0 {
         return None;
     }
-    Some(Duration::from_secs(seconds).min(LONGEST_PAUSE))
+    Some(Duration::from_secs(seconds).min(LONGEST_DELAY))
 }
 
 #[cfg(test)]
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_edit_ends_the_pause() {
+    async fn an_edit_ends_the_delay() {
         let times = CountTimes::default();
         times.record("a", &status(0, 5000));
         let edited = StoredStatus {

@@ -238,8 +238,8 @@ impl RolloutStatusController {
         if let Some(left) = self.settles_in(&stored.conditions) {
             return Ok((ReconcileOutcome::RequeueAfter(left), None));
         }
-        if let Some(pause) = self.pending_pause(key, selection.has_pending) {
-            return Ok((ReconcileOutcome::RequeueAfter(pause), None));
+        if let Some(delay) = self.pending_delay(key, selection.has_pending) {
+            return Ok((ReconcileOutcome::RequeueAfter(delay), None));
         }
         let outcome = if selection.has_pending {
             ReconcileOutcome::RequeueAfter(BATCH_DELAY)
@@ -284,7 +284,7 @@ impl RolloutStatusController {
 
     /// Returns the time until the next count, if the status waits for pending nodes. Most of them
     /// need no change, and the status should not change meanwhile.
-    fn pending_pause(&self, key: &StatusKey, has_pending: bool) -> Option<Duration> {
+    fn pending_delay(&self, key: &StatusKey, has_pending: bool) -> Option<Duration> {
         let has_backlog = self.has_backlog();
         let mut since = self.pending_since.lock();
         if !has_pending {

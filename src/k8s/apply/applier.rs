@@ -74,8 +74,8 @@ pub struct Applier {
     calls: ApplierCalls,
     installation: Mutex<Installation>,
     known: Arc<KnownObjects>,
-    /// Each change of an object has its own pause, so that a contested field delays no other
-    /// repair.
+    /// The backoff of each kind of damage to an object. If another program keeps changing one
+    /// field, the operator still repairs the other fields at once.
     repairs: Mutex<BTreeMap<ObjectRef, Repairs<Damage>>>,
     _deployed: Vec<Subscription>,
     /// The subscriptions to objects of others that have the names of the operator's objects.
@@ -311,12 +311,12 @@ impl Applier {
     }
 
     /// Returns the conflict about a harmless change that another field manager keeps making. It
-    /// lasts for the whole pause after a repair, so that it does not end with each repair. The
-    /// object needs another apply after the pause.
+    /// lasts for the whole backoff after a repair, so that it does not end with each repair. The
+    /// object needs another apply after the backoff.
     pub(crate) fn harmless_conflict(&self, object: &ObjectRef) -> Option<FieldManagerConflict> {
         let repairs = self.repairs.lock();
-        let paused = repairs.get(object)?.paused(Instant::now().into_std());
-        let harmless = paused.filter(|(damage, _)| damage.is_harmless);
+        let delayed = repairs.get(object)?.delayed(Instant::now().into_std());
+        let harmless = delayed.filter(|(damage, _)| damage.is_harmless);
         harmless
             .map(|(_, conflict)| conflict)
             .min_by_key(|conflict| conflict.retry_in)

@@ -5,11 +5,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The number of times that an object is repaired without a pause.
+/// The number of times that an object is repaired without a backoff.
 const REPAIRS_AT_ONCE: u32 = 5;
-/// The first pause between two repairs. It doubles up to [`LONGEST_PAUSE`].
-const FIRST_PAUSE: Duration = Duration::from_secs(2);
-const LONGEST_PAUSE: Duration = Duration::from_secs(300);
+/// The first backoff between two repairs. It doubles up to [`LONGEST_BACKOFF`].
+const FIRST_BACKOFF: Duration = Duration::from_secs(2);
+const LONGEST_BACKOFF: Duration = Duration::from_secs(300);
 /// After this time without a repair, the count begins again.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
@@ -51,10 +51,10 @@ impl<K: Clone + Ord> Repairs<K> {
             return Ok(());
         }
         let doublings = (repaired.count - REPAIRS_AT_ONCE).min(16);
-        let pause = FIRST_PAUSE
+        let backoff = FIRST_BACKOFF
             .saturating_mul(1 << doublings)
-            .min(LONGEST_PAUSE);
-        if passed >= pause {
+            .min(LONGEST_BACKOFF);
+        if passed >= backoff {
             return Ok(());
         }
         Err(FieldManagerConflict {
@@ -62,12 +62,12 @@ impl<K: Clone + Ord> Repairs<K> {
                 .manager
                 .clone()
                 .unwrap_or_else(|| "(unknown)".to_owned()),
-            retry_in: pause.saturating_sub(passed),
+            retry_in: backoff.saturating_sub(passed),
         })
     }
 
     /// Returns the subjects whose next repair has to wait.
-    pub(crate) fn paused(&self, now: Instant) -> impl Iterator<Item = (&K, FieldManagerConflict)> {
+    pub(crate) fn delayed(&self, now: Instant) -> impl Iterator<Item = (&K, FieldManagerConflict)> {
         self.0
             .keys()
             .filter_map(move |key| Some((key, self.check_repair(key, now).err()?)))
@@ -115,14 +115,14 @@ mod tests {
                 retry_in,
             })
         };
-        assert_eq!(repairs.check_repair(&1, start), conflict(FIRST_PAUSE));
+        assert_eq!(repairs.check_repair(&1, start), conflict(FIRST_BACKOFF));
         assert_eq!(repairs.check_repair(&2, start), Ok(()));
-        assert!(repairs.paused(start).map(|(key, _)| key).eq([&1]));
-        assert_eq!(repairs.paused(start + FIRST_PAUSE).count(), 0);
-        let later = start + FIRST_PAUSE;
+        assert!(repairs.delayed(start).map(|(key, _)| key).eq([&1]));
+        assert_eq!(repairs.delayed(start + FIRST_BACKOFF).count(), 0);
+        let later = start + FIRST_BACKOFF;
         assert_eq!(repairs.check_repair(&1, later), Ok(()));
         repairs.record_repair(&1, None, later);
-        assert_eq!(repairs.check_repair(&1, later), conflict(FIRST_PAUSE * 2));
+        assert_eq!(repairs.check_repair(&1, later), conflict(FIRST_BACKOFF * 2));
         let forgotten = later + FORGOTTEN_AFTER * 2;
         repairs.record_repair(&1, None, forgotten);
         assert_eq!(repairs.check_repair(&1, forgotten), Ok(()));

@@ -70,7 +70,7 @@ pub(super) struct TrialChecks(Vec<Trial>);
 impl TrialChecks {
     pub(super) fn check_write(&mut self, world: &World, activity: &Activity, write: &ObjectChange) {
         if write.manager == "kubectl" {
-            self.follow_person(world, write);
+            self.forget_abandoned_canaries(world, write);
         }
         for trial in self.0.iter_mut().filter(|trial| !trial.is_proven) {
             trial.follow_servers(world, activity);
@@ -99,7 +99,7 @@ impl TrialChecks {
     }
 
     /// Frees the places of the canaries that a person gives up.
-    fn follow_person(&mut self, world: &World, write: &ObjectChange) {
+    fn forget_abandoned_canaries(&mut self, world: &World, write: &ObjectChange) {
         let is_restore = write.after.is_null() && world.api.read(CONFIGS, "default").is_none();
         for trial in &mut self.0 {
             let key = trial.group.key();

@@ -1,4 +1,4 @@
-//! A scripted test of the pause between two counts of a large pool. Its nodes have no servers, so
+//! A scripted test of the delay between two counts of a large pool. Its nodes have no servers, so
 //! they never become ready.
 
 use std::time::Duration;
@@ -20,9 +20,9 @@ use crate::simulation::{
     world::World,
 };
 
-/// The smallest pool whose pause is longer than the second in which a controller collects changes.
+/// The smallest pool whose delay is longer than the second in which a controller collects changes.
 const NODE_COUNT: usize = 1000;
-const PAUSE: Duration = Duration::from_secs(2);
+const DELAY: Duration = Duration::from_secs(2);
 const STEP: Duration = Duration::from_millis(50);
 /// The end of the path of a write of the pool's status.
 const STATUS_PATH: &str = "/all/status";
@@ -55,7 +55,7 @@ async fn time_until_counted(world: &World, nodes: usize) -> Duration {
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn only_a_stored_count_begins_the_pause_of_a_large_pool() {
+fn only_a_stored_count_begins_the_delay_of_a_large_pool() {
     in_virtual_time(async {
         let mut intent = Intent::default();
         intent.pools.insert("all", Pool::default());
@@ -73,7 +73,7 @@ fn only_a_stored_count_begins_the_pause_of_a_large_pool() {
 
         add_node(&world, NODE_COUNT + 1);
         let waited = time_until_counted(&world, NODE_COUNT + 2).await;
-        assert!(waited.abs_diff(PAUSE) < PAUSE / 4, "{waited:?}");
+        assert!(waited.abs_diff(DELAY) < DELAY / 4, "{waited:?}");
 
         let writes = || world.api.requests(STATUS_PATH).len();
         let before = writes();
@@ -82,6 +82,6 @@ fn only_a_stored_count_begins_the_pause_of_a_large_pool() {
         time_until("a failed write", || writes() > before).await;
         world.api.fail(STATUS_PATH, None);
         let waited = time_until_counted(&world, NODE_COUNT + 3).await;
-        assert!(waited < PAUSE / 2, "{waited:?}");
+        assert!(waited < DELAY / 2, "{waited:?}");
     });
 }

@@ -8,7 +8,7 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
     let scene = configured(&["one", "two"], &[]).await?;
     let admin = scene.admin();
     set_drain_request(admin, "one", REBOOT).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "two", DRAIN).await?;
     set_ready(admin, "one", false).await?;
     set_driver(admin, "one", "loading").await?;
@@ -22,15 +22,15 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
     .await?;
     set_ready(admin, "one", true).await?;
     throughout(A_WHILE, "the drain to last", async || {
-        is(admin, "one", COMPLETE, true).await?;
-        is(admin, "two", IDLE, false).await
+        has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
+        has_drain_state(admin, "two", IDLE, SCHEDULABLE).await
     })
     .await?;
 
     set_driver(admin, "one", "ready").await?;
-    is(admin, "one", COMPLETE, true).await?;
+    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "two", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "two", COMPLETE, UNSCHEDULABLE).await?;
 
     set_driver(admin, "two", "removed").await?;
     let expired =
@@ -42,6 +42,6 @@ async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone(
             &json!({ "metadata": { "annotations": expired } }),
         )
         .await?;
-    wait_for_drain_state(admin, "two", IDLE, false).await?;
+    wait_for_drain_state(admin, "two", IDLE, SCHEDULABLE).await?;
     scene.was_allowed_everything()
 }

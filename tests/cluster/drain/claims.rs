@@ -127,7 +127,7 @@ async fn a_drain_and_the_commands_find_the_pods_with_claimed_vfs() -> Result<()>
     admin.delete(POD, "default/router").await?;
 
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     for pod in with_vfs {
         ensure!(is_deleted(admin, pod).await?, "{pod} is not evicted");
     }
@@ -202,7 +202,7 @@ async fn a_drain_of_pods_without_claims_reads_no_claims() -> Result<()> {
         admin.create(&pod).await?;
     }
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "vf").await? && !is_deleted(admin, "plain").await?);
     let requests = claim_requests(&scene)?;
     ensure!(requests.is_empty(), "{requests:?}");

@@ -52,7 +52,7 @@ async fn a_new_device_plugin_starts_during_a_pause_if_pods_can_use_the_vfs() -> 
     )
     .await?;
     ensure!(waits(admin, "second").await?);
-    is(admin, "one", IDLE, false).await?;
+    has_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 

@@ -82,14 +82,14 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
         "similar",
     ];
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "plain", "similar"]);
     has_event(admin, "one", "Warning", "PodsNotDrained", ": default/agent").await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
 
     set_drain_request(admin, "one", REBOOT).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(remaining(admin, &all).await? == ["agent", "elsewhere"]);
     for (kind, reason) in [
         ("Normal", "DrainStarted"),
@@ -169,7 +169,7 @@ async fn a_denied_eviction_is_repeated_and_recorded_as_an_event() -> Result<()> 
         (2..=4).contains(&tries),
         "the operator tried to evict the pod {tries} times"
     );
-    is(admin, "one", DRAINING, true).await?;
+    has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     let held = is_draining(admin, "True", "DrainBlocked").await?;
     ensure!(
         held.contains("one: pod default/guarded is not evicted"),
@@ -179,11 +179,11 @@ async fn a_denied_eviction_is_repeated_and_recorded_as_an_event() -> Result<()> 
     admin
         .merge_status(DISRUPTION_BUDGET, "default/always-one", &allowed(1))
         .await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "guarded").await?);
     is_draining(admin, "True", "DrainsInProgress").await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     is_draining(admin, "False", "NoDrains").await?;
     has_event(admin, "one", "Normal", "DrainCompleted", "").await?;
     scene.was_allowed_everything()
@@ -211,7 +211,7 @@ async fn undecodable_managed_fields_neither_block_a_drain_nor_hide_a_pod() -> Re
         ensure!(answer.allowed(), "{name}: {}", answer.message());
     }
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     let left = remaining(admin, &pods.map(|(name, ..)| name)).await?;
     ensure!(left.is_empty(), "these pods were not evicted: {left:?}");
     Ok(())
@@ -236,11 +236,11 @@ async fn a_drain_neither_evicts_a_finished_pod_nor_waits_for_its_finalizer() -> 
     admin
         .merge_status(POD, "default/running", &json!({ "phase": "Failed" }))
         .await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     set_drain_request(admin, "one", REBOOT).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     let done = admin.must_get(POD, "default/done").await?;
     ensure!(done["metadata"]["deletionTimestamp"].is_null(), "{done}");
     let events = events(admin, "one").await?;

@@ -54,12 +54,12 @@ async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Resu
         )
         .await?;
     }
-    wait_for_drain_state(admin, "empty", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "empty", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "empty", IDLE).await?;
-    wait_for_drain_state(admin, "empty", IDLE, false).await?;
+    wait_for_drain_state(admin, "empty", IDLE, SCHEDULABLE).await?;
     for node in ["reboots", "used"] {
         is_degraded_and_held(&scene, node, "maintenance window").await?;
-        is(admin, node, IDLE, false).await?;
+        has_drain_state(admin, node, IDLE, SCHEDULABLE).await?;
     }
     ensure!(!is_deleted(admin, "app").await? && !is_deleted(admin, "plain").await?);
     scene.was_allowed_everything()
@@ -70,7 +70,7 @@ async fn each_output_names_the_pause_that_holds_a_drained_and_failed_node() -> R
     let scene = configured(&["one"], &[]).await?;
     let admin = scene.admin();
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     annotate_config(admin, "rollout-paused", "true").await?;
     report(admin, "one", "Failed", &json!({})).await?;
     prints(&scene, &["explain", "node/one"], "has failed").await?;
@@ -86,5 +86,5 @@ async fn no_drain_begins_after_the_deletion_of_the_config() -> Result<()> {
     scene.is_deleted(CONFIG, "default").await?;
     set_drain_request(admin, "one", DRAIN).await?;
     has_event(admin, "one", "Normal", "DrainWaiting", "is deleted").await?;
-    is(admin, "one", IDLE, false).await
+    has_drain_state(admin, "one", IDLE, SCHEDULABLE).await
 }

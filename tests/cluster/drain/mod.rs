@@ -34,6 +34,8 @@ use crate::support::wait::{eventually, throughout};
 
 const DRAINING: &str = "Draining";
 
+const SCHEDULABLE: bool = false;
+const UNSCHEDULABLE: bool = true;
 const EXTERNAL: &str = "sriovnetwork.openshift.io/use-external-drainer";
 const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
 const STARTED: &str = "sriovnetwork.openshift.io/drain-started";
@@ -102,12 +104,12 @@ async fn wait_for_drain_state(
     cordoned: bool,
 ) -> Result<()> {
     eventually(PATIENCE, &format!("{node} to be {wanted}"), async || {
-        is(admin, node, wanted, cordoned).await
+        has_drain_state(admin, node, wanted, cordoned).await
     })
     .await
 }
 
-async fn is(admin: &User, node: &str, wanted: &str, cordoned: bool) -> Result<()> {
+async fn has_drain_state(admin: &User, node: &str, wanted: &str, cordoned: bool) -> Result<()> {
     let now = current(admin, node).await?;
     ensure!(now == wanted, "{node} is {now}, not {wanted}");
     ensure!(

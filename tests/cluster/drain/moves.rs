@@ -226,10 +226,10 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     );
     let classes = has_objects(admin, DEVICE_CLASS, 1).await?;
     ensure!(classes[0]["spec"]["extendedResourceName"] == RESOURCE);
-    is(admin, "one", COMPLETE, true).await?;
+    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
 
     publish(admin, "one").await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     eventually(PATIENCE, "the node to be ready", async || {
         let ready = condition(&admin.must_get(NODE_STATE, "one").await?, "Ready")?;
         ensure!(
@@ -253,14 +253,14 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     admin.must_get(DAEMON_SET, "sriov-dra-driver").await?;
     admin.delete(SLICE, "one").await?;
     reaches(admin, "one", ["", "Start", "Enabled"]).await?;
-    is(admin, "one", COMPLETE, true).await?;
+    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     offer(admin, "one", "4").await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     for kind in [DEVICE_CLASS, DEVICE_ATTRIBUTES, RESOURCE_POLICY] {
         has_objects(admin, kind, 0).await?;
     }
     scene.is_deleted(DAEMON_SET, "sriov-dra-driver").await?;
-    is(admin, "two", IDLE, false).await?;
+    has_drain_state(admin, "two", IDLE, SCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 
@@ -279,7 +279,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     annotate_config(admin, "rollout-paused", "true").await?;
     let leaves = json!({ "spec": { "nodeSelector": { "matchLabels": { "kubernetes.io/hostname": "two" } } } });
     admin.merge(POOL, "workers", &leaves).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     is_at(admin, "one", ["", "", "Enabled"]).await?;
 
     has_objects(admin, DEVICE_CLASS, 1).await?;
@@ -297,7 +297,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     let driver = User::new(client(&kubeconfig).await?);
     chart::ensure_denied(publish(&driver, "one").await, "only change its own slices")?;
     publish(&driver, "two").await?;
-    wait_for_drain_state(admin, "two", IDLE, false).await?;
+    wait_for_drain_state(admin, "two", IDLE, SCHEDULABLE).await?;
 
     scene.operator.stop().await?;
     cli::run(&scene.cluster.admin_kubeconfig(), &["cleanup"])
@@ -361,9 +361,9 @@ async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Re
     scene.operator.argument("--node-progress-timeout=2s");
     scene.operator.start()?;
     stays_at(admin, "one", ["dra", "", "DRA"]).await?;
-    is(admin, "one", COMPLETE, true).await?;
+    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await
 }
 
 /// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
@@ -376,7 +376,7 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
     let admin = &scene.admin().clone();
     start_driver(admin).await?;
     publish(admin, "one").await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     admin
         .merge(
             CONFIG,
@@ -393,7 +393,7 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
     )
     .await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     device_plugin::new_plugin(admin, "driver").await?;
     device_plugin::starts(admin, "driver").await?;
     let driver = format!("{NAMESPACE}/driver");

@@ -24,9 +24,9 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     let drains = async || {
         report(admin, "one", "InProgress", &json!({})).await?;
         set_drain_request(admin, "one", DRAIN).await?;
-        wait_for_drain_state(admin, "one", DRAINING, true).await?;
+        wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
         throughout(A_WHILE, "the drain to last", async || {
-            is(admin, "one", DRAINING, true).await
+            has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await
         })
         .await
     };
@@ -45,7 +45,7 @@ async fn a_blocked_drain_is_canceled_once_after_a_revert() -> Result<()> {
     // The DaemonSet replaces the pod. If the cancellation has met another write, its retry needs a
     // config daemon.
     admin.create(&component_pod("new", "one", DAEMON)).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     has_event(
         admin,
         "one",
@@ -78,7 +78,7 @@ async fn a_node_that_has_lost_its_vfs_does_not_wait_for_a_blocked_drain() -> Res
         has_spec(admin, node, "/numVfs", &json!(8)).await?;
         report(admin, node, "InProgress", &json!({})).await?;
         set_drain_request(admin, node, DRAIN).await?;
-        wait_for_drain_state(admin, "blocked", DRAINING, true).await?;
+        wait_for_drain_state(admin, "blocked", DRAINING, UNSCHEDULABLE).await?;
     }
     has_event(admin, "rebooted", "Normal", "DrainWaiting", "drain limit").await?;
     ensure!(has_daemon(admin, "old").await?);
@@ -102,7 +102,7 @@ async fn a_node_that_has_lost_its_vfs_does_not_wait_for_a_blocked_drain() -> Res
     .await?;
     throughout(A_WHILE, "the request to wait", async || {
         ensure!(has_daemon(admin, "new").await?);
-        is(admin, "rebooted", IDLE, false).await
+        has_drain_state(admin, "rebooted", IDLE, SCHEDULABLE).await
     })
     .await?;
     scene.was_allowed_everything()

@@ -102,20 +102,20 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
         .await?;
     scene.operator.start()?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", DRAINING, false).await?;
+    wait_for_drain_state(&admin, "one", DRAINING, SCHEDULABLE).await?;
     has_event(&admin, "one", "Normal", "DrainWaiting", "rendered-2").await?;
     pool_is(&admin, "", false).await?;
     reached(&admin, "workers", "rendered-2").await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     pool_is(&admin, "Paused", true).await?;
 
     // The last node resumes the pool, even if the node is deleted.
     set_drain_request(&admin, "two", DRAIN).await?;
-    wait_for_drain_state(&admin, "two", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "two", COMPLETE, UNSCHEDULABLE).await?;
     scene.operator.kill();
     scene.operator.start()?;
     set_drain_request(&admin, "one", IDLE).await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
     pool_is(&admin, "Paused", true).await?;
     leave(&admin, &["two"]).await?;
     eventually(PATIENCE, "the pool to be resumed", async || {
@@ -129,10 +129,10 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
         .merge(MACHINE_CONFIG_POOL, "workers", &pause(true))
         .await?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     pool_is(&admin, IDLE, true).await?;
     set_drain_request(&admin, "one", IDLE).await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
     pool_is(&admin, IDLE, true).await?;
 
     // The update of a paused pool never ends, so the administrator has to resume the pool.
@@ -141,9 +141,9 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
     set_drain_request(&admin, "one", DRAIN).await?;
     has_event(&admin, "one", "Warning", "DrainBlocked", "spec.paused").await?;
     reached(&admin, "workers", "rendered-3").await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(&admin, "one", IDLE).await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
 
     // A hosted control plane has no MachineConfigPools.
     admin
@@ -157,7 +157,7 @@ async fn the_pool_of_a_node_is_paused_during_its_drain() -> Result<()> {
     scene.operator.kill();
     scene.operator.start()?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     pool_is(&admin, IDLE, false).await?;
     scene.was_allowed_everything()
 }
@@ -169,7 +169,7 @@ async fn a_node_without_the_config_daemon_does_not_keep_the_pool_paused() -> Res
     workers(&admin).await?;
     scene.operator.start()?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     let stale = json!({ "sriovnetwork.openshift.io/keep-state-until": "2999-01-01T00:00:00Z" });
     admin
         .merge(
@@ -178,7 +178,7 @@ async fn a_node_without_the_config_daemon_does_not_keep_the_pool_paused() -> Res
             &json!({ "metadata": { "annotations": stale } }),
         )
         .await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -192,7 +192,7 @@ async fn a_held_drain_does_not_keep_the_pool_paused() -> Result<()> {
         .await?;
     scene.operator.start()?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(&admin, "two", DRAIN).await?;
     let pause = |value| json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": value } } });
     admin.merge(POOL, "all", &pause("true")).await?;
@@ -212,7 +212,7 @@ async fn a_held_drain_does_not_keep_the_pool_paused() -> Result<()> {
     .await?;
 
     admin.merge(POOL, "all", &pause("false")).await?;
-    wait_for_drain_state(&admin, "two", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "two", COMPLETE, UNSCHEDULABLE).await?;
     pool_is(&admin, "Paused", true).await
 }
 
@@ -224,7 +224,7 @@ async fn the_cleanup_ends_a_drain() -> Result<()> {
     workers(&admin).await?;
     scene.operator.start()?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     pool_is(&admin, "Paused", true).await?;
     scene.operator.kill();
     let kubeconfig = scene.cluster.admin_kubeconfig();
@@ -278,12 +278,12 @@ async fn a_node_with_our_cordon_does_not_wait_for_an_update_of_its_pool() -> Res
     admin.merge(MACHINE_CONFIG_POOL, "workers", &pause).await?;
     scene.operator.start()?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
 
     let update = json!({ "spec": { "paused": false, "configuration": { "name": "rendered-2" } } });
     admin.merge(MACHINE_CONFIG_POOL, "workers", &update).await?;
     admin.delete(DISRUPTION_BUDGET, "default/guard").await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await
 }
 
 #[tokio::test]
@@ -309,9 +309,9 @@ async fn a_node_pauses_only_its_own_pool_and_only_with_a_drain() -> Result<()> {
     pool_is(&admin, "", false).await?;
 
     admin.merge(NODE, "one", &role("workers")).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(&admin, "one", IDLE).await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -324,12 +324,12 @@ async fn a_node_that_may_not_drain_does_not_keep_its_pool_paused() -> Result<()>
     let limit = |nodes: u8| json!({ "spec": { "maxUnavailable": nodes } });
     admin.merge(POOL, "all", &limit(1)).await?;
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     admin.merge(POOL, "all", &limit(0)).await?;
     set_drain_request(&admin, "two", DRAIN).await?;
     has_event(&admin, "two", "Warning", "DrainBlocked", "maxUnavailable").await?;
     set_drain_request(&admin, "one", IDLE).await?;
-    wait_for_drain_state(&admin, "one", IDLE, false).await?;
+    wait_for_drain_state(&admin, "one", IDLE, SCHEDULABLE).await?;
     pool_is(&admin, IDLE, false).await
 }
 
@@ -345,13 +345,13 @@ async fn a_pause_holds_a_drain_that_has_waited_for_its_pool() -> Result<()> {
     has_event(admin, "one", "Normal", "DrainWaiting", "rendered-0").await?;
     let pause = |value| json!({ "metadata": { "annotations": { "sriovnetwork.openshift.io/rollout-paused": value } } });
     admin.merge(POOL, "all", &pause("true")).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     reached(admin, "workers", "rendered-1").await?;
     throughout(A_WHILE, "the hold", async || {
-        is(admin, "one", IDLE, false).await
+        has_drain_state(admin, "one", IDLE, SCHEDULABLE).await
     })
     .await?;
     ensure!(!is_deleted(admin, "app").await?);
     admin.merge(POOL, "all", &pause("false")).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await
 }

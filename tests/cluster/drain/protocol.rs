@@ -26,7 +26,7 @@ async fn finish_drain(admin: &User, nodes: &[&str]) -> Result<()> {
         set_drain_request(admin, node, IDLE).await?;
     }
     for node in nodes {
-        wait_for_drain_state(admin, node, IDLE, false).await?;
+        wait_for_drain_state(admin, node, IDLE, SCHEDULABLE).await?;
     }
     Ok(())
 }
@@ -54,7 +54,7 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
     .await?;
     set_drain_request(admin, "one", DRAIN).await?;
     throughout(A_WHILE, "no change of the node", async || {
-        is(admin, "one", IDLE, false).await
+        has_drain_state(admin, "one", IDLE, SCHEDULABLE).await
     })
     .await?;
     set_drain_request(admin, "one", IDLE).await?;
@@ -63,11 +63,11 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
 
     // The operator cordons the only node of a cluster for a drain, but not for a reboot.
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     finish_drain(admin, &["one"]).await?;
     admin.create(&plain_pod("stays", "one")).await?;
     set_drain_request(admin, "one", REBOOT).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, false).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, SCHEDULABLE).await?;
     ensure!(
         !is_deleted(admin, "stays").await?,
         "the only node is not emptied"
@@ -77,7 +77,7 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
     // With two nodes, the operator cordons and drains the one that needs a reboot.
     join(admin, "two", &json!({})).await?;
     set_drain_request(admin, "one", REBOOT).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "stays").await?, "the pod is still there");
     finish_drain(admin, &["one"]).await?;
 
@@ -94,12 +94,12 @@ async fn without_pools_nodes_drain_one_at_a_time() -> Result<()> {
     };
     has_event(admin, second, "Normal", "DrainWaiting", "draining now").await?;
     finish_drain(admin, &[first]).await?;
-    wait_for_drain_state(admin, second, COMPLETE, true).await?;
+    wait_for_drain_state(admin, second, COMPLETE, UNSCHEDULABLE).await?;
     // A deleted node no longer counts as a drain.
     set_drain_request(admin, "three", DRAIN).await?;
     settles(admin, &["three"], IDLE, 1).await?;
     leave(admin, &[second]).await?;
-    wait_for_drain_state(admin, "three", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "three", COMPLETE, UNSCHEDULABLE).await?;
     finish_drain(admin, &["three"]).await?;
     scene.was_allowed_everything()
 }
@@ -150,7 +150,7 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     admin
         .merge(POOL, "bm", &json!({ "spec": { "maxUnavailable": "1%" } }))
         .await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     finish_drain(admin, &["one"]).await?;
 
     // A blocked node in one pool does not affect another pool.
@@ -167,10 +167,10 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
             .await?;
     }
     set_drain_request(admin, "two", REBOOT).await?;
-    wait_for_drain_state(admin, "two", DRAINING, true).await?;
+    wait_for_drain_state(admin, "two", DRAINING, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
-    is(admin, "two", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
+    has_drain_state(admin, "two", DRAINING, UNSCHEDULABLE).await?;
     finish_drain(admin, &["one"]).await?;
     // If the config daemon cancels a drain, the operator uncordons the node.
     finish_drain(admin, &["two"]).await?;
@@ -184,7 +184,7 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     settles(admin, &["two", "three"], DRAINING, 2).await?;
     for node in ["two", "three"] {
         let_go(admin, &format!("on-{node}")).await?;
-        wait_for_drain_state(admin, node, COMPLETE, true).await?;
+        wait_for_drain_state(admin, node, COMPLETE, UNSCHEDULABLE).await?;
     }
     finish_drain(admin, &["two", "three"]).await?;
     scene.was_allowed_everything()
@@ -202,7 +202,7 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     admin.merge(NODE, "unmanaged", &cordon(true)).await?;
     for node in ["unmanaged", "managed", "deselected"] {
         set_drain_request(admin, node, DRAIN).await?;
-        wait_for_drain_state(admin, node, COMPLETE, true).await?;
+        wait_for_drain_state(admin, node, COMPLETE, UNSCHEDULABLE).await?;
     }
     // If another user removes and sets the cordon again, the cordon belongs to that user.
     admin.merge(NODE, "managed", &cordon(false)).await?;
@@ -215,7 +215,7 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     admin.merge(NODE, "managed", &cordon(true)).await?;
     for node in ["unmanaged", "managed"] {
         set_drain_request(admin, node, IDLE).await?;
-        wait_for_drain_state(admin, node, IDLE, true).await?;
+        wait_for_drain_state(admin, node, IDLE, UNSCHEDULABLE).await?;
     }
     // If a node state is deleted, the operator removes its cordon.
     admin.delete(NODE_STATE, "deselected").await?;
@@ -239,14 +239,14 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
     admin.merge(NODE_STATE, "reference", &complete).await?;
     scene.operator.start()?;
     throughout(A_WHILE, "waiting for the daemon", async || {
-        is(admin, "reference", COMPLETE, true).await
+        has_drain_state(admin, "reference", COMPLETE, UNSCHEDULABLE).await
     })
     .await?;
     finish_drain(admin, &["reference"]).await?;
     // Invalid states: one counts as Idle, and the other causes an Event.
     let odd = json!({ "metadata": { "annotations": { CURRENT: "Unheard" } } });
     admin.merge(NODE_STATE, "reference", &odd).await?;
-    wait_for_drain_state(admin, "reference", IDLE, false).await?;
+    wait_for_drain_state(admin, "reference", IDLE, SCHEDULABLE).await?;
     set_drain_request(admin, "reference", "Unheard_Of").await?;
     has_event(admin, "reference", "Warning", "DrainBlocked", "Unheard_Of").await?;
     scene.was_allowed_everything()
@@ -301,7 +301,7 @@ async fn the_first_request_of_a_node_outlasts_a_late_watch_of_the_nodes() -> Res
     // A new leader lists the Nodes again before its first drain, which would show the request.
     join(admin, "other", &json!({})).await?;
     set_drain_request(admin, "other", DRAIN).await?;
-    wait_for_drain_state(admin, "other", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "other", COMPLETE, UNSCHEDULABLE).await?;
     finish_drain(admin, &["other"]).await?;
 
     gateway.make(Trouble::StaleWatch(&["nodes"]));
@@ -317,7 +317,7 @@ async fn the_first_request_of_a_node_outlasts_a_late_watch_of_the_nodes() -> Res
     })
     .await?;
     gateway.make(Trouble::None);
-    wait_for_drain_state(admin, "a", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "a", COMPLETE, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 
@@ -332,7 +332,7 @@ async fn a_new_node_does_not_inherit_the_request_in_its_node_state() -> Result<(
     eventually(PATIENCE, "the reset", async || {
         ensure!(annotation(&admin.must_get(NODE, "a").await?, STATE) == IDLE);
         ensure!(annotation(&admin.must_get(NODE_STATE, "a").await?, DESIRED) == IDLE);
-        is(admin, "a", IDLE, false).await
+        has_drain_state(admin, "a", IDLE, SCHEDULABLE).await
     })
     .await?;
     scene.was_allowed_everything()

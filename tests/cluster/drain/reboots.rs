@@ -11,23 +11,23 @@ async fn a_spec_with_a_reboot_takes_a_finished_drain_back_across_a_failover() ->
     plain["metadata"]["finalizers"] = json!(["example.com/hold"]);
     admin.create(&plain).await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     change_policy(admin, &json!({ "mtu": 9000 })).await?;
     has_spec(admin, "one", "/mtu", &json!(9000)).await?;
-    is(admin, "one", COMPLETE, true).await?;
+    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
 
     change_policy(admin, &json!({ "deviceType": "vfio-pci" })).await?;
     has_spec(admin, "one", "/vfGroups/0/deviceType", &json!("vfio-pci")).await?;
     scene.operator.kill();
-    is(admin, "one", DRAINING, true).await?;
+    has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     admin.create(&plain_pod("second", "one")).await?;
     scene.operator.start()?;
     scene.is_deleted(POD, "default/second").await?;
-    is(admin, "one", DRAINING, true).await?;
+    has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     let_go(admin, "plain").await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, false).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 
@@ -39,7 +39,7 @@ async fn a_firmware_change_evicts_all_pods_despite_an_old_request_and_an_uncordo
     let connectx = json!({ "vendor": "15b3", "deviceID": "1017", "totalvfs": 8 });
     report(admin, "one", "InProgress", &connectx).await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "plain").await?);
 
     admin.create(&plain_pod("late", "one")).await?;
@@ -47,7 +47,7 @@ async fn a_firmware_change_evicts_all_pods_despite_an_old_request_and_an_uncordo
         .merge(NODE, "one", &json!({ "spec": { "unschedulable": false } }))
         .await?;
     scene.is_deleted(POD, "default/late").await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 
@@ -70,7 +70,7 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
             .merge(NODE, "server", &json!({ "spec": { "taints": taints } }))
             .await?;
         set_drain_request(admin, "worker", REBOOT).await?;
-        wait_for_drain_state(admin, "worker", COMPLETE, true).await?;
+        wait_for_drain_state(admin, "worker", COMPLETE, UNSCHEDULABLE).await?;
         let mut left = 0;
         for name in ["a", "b"] {
             left += usize::from(
@@ -83,7 +83,7 @@ async fn the_last_replica_stays_only_if_no_other_node_can_run_it() -> Result<()>
         ensure!(left == expected, "{left} replicas are left");
         ensure!(is_deleted(admin, "other").await?);
         set_drain_request(admin, "worker", IDLE).await?;
-        wait_for_drain_state(admin, "worker", IDLE, false).await?;
+        wait_for_drain_state(admin, "worker", IDLE, SCHEDULABLE).await?;
     }
     scene.was_allowed_everything()
 }
@@ -108,10 +108,10 @@ async fn request_reboots_with_replicas(admin: &User) -> Result<(&'static str, &'
     } else {
         ("b", "a")
     };
-    is(admin, first, COMPLETE, true).await?;
-    wait_for_drain_state(admin, second, DRAINING, true).await?;
+    has_drain_state(admin, first, COMPLETE, UNSCHEDULABLE).await?;
+    wait_for_drain_state(admin, second, DRAINING, UNSCHEDULABLE).await?;
     throughout(A_WHILE, "the second node to wait", async || {
-        is(admin, second, DRAINING, true).await
+        has_drain_state(admin, second, DRAINING, UNSCHEDULABLE).await
     })
     .await?;
     Ok((first, second))
@@ -124,8 +124,8 @@ async fn no_node_waits_for_the_reboot_of_one_that_its_config_daemon_has_left() -
     let (first, second) = request_reboots_with_replicas(admin).await?;
 
     set_driver(admin, first, "removed").await?;
-    wait_for_drain_state(admin, second, COMPLETE, true).await?;
-    is(admin, first, COMPLETE, true).await?;
+    wait_for_drain_state(admin, second, COMPLETE, UNSCHEDULABLE).await?;
+    has_drain_state(admin, first, COMPLETE, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
 }
 
@@ -143,6 +143,6 @@ async fn two_nodes_that_each_keep_a_replica_reboot_in_turn() -> Result<()> {
         .merge_status(POD, &format!("{NAMESPACE}/{first}"), &ready)
         .await?;
     set_drain_request(admin, first, IDLE).await?;
-    wait_for_drain_state(admin, second, COMPLETE, true).await?;
+    wait_for_drain_state(admin, second, COMPLETE, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
 }

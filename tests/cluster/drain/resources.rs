@@ -59,7 +59,7 @@ async fn a_drain_evicts_the_pods_of_former_policies_and_no_pod_with_only_a_gpu()
     })
     .await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "first").await? && is_deleted(admin, "renamed").await?);
     ensure!(
         !is_deleted(admin, "gpu").await?,

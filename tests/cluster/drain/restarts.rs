@@ -223,7 +223,7 @@ async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
 
     has_event(&admin, "a", "Normal", "DrainWaiting", "").await?;
     ensure!(current(&admin, "b").await? == COMPLETE);
-    is(&admin, "a", IDLE, false).await
+    has_drain_state(&admin, "a", IDLE, SCHEDULABLE).await
 }
 
 /// With `PREVIOUS_OPERATOR`, the restart is an upgrade. One node evicts its pod, and one waits.
@@ -242,7 +242,7 @@ async fn a_restart_during_a_drain_changes_no_spec() -> Result<()> {
         report(admin, node, "InProgress", &json!({})).await?;
     }
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     set_drain_request(admin, "two", DRAIN).await?;
     let generations = async || -> Result<Vec<Value>> {
         let generation = |it: &Value| json!([it["metadata"]["uid"], it["metadata"]["generation"]]);
@@ -259,15 +259,15 @@ async fn a_restart_during_a_drain_changes_no_spec() -> Result<()> {
     scene.operator.start()?;
     scene.operator.ready().await?;
     throughout(A_WHILE, "the drain to last", async || {
-        is(admin, "one", DRAINING, true).await?;
-        is(admin, "two", IDLE, false).await
+        has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
+        has_drain_state(admin, "two", IDLE, SCHEDULABLE).await
     })
     .await?;
     let_go(admin, "slow").await?;
     for node in nodes {
-        wait_for_drain_state(admin, node, COMPLETE, true).await?;
+        wait_for_drain_state(admin, node, COMPLETE, UNSCHEDULABLE).await?;
         set_drain_request(admin, node, IDLE).await?;
-        wait_for_drain_state(admin, node, IDLE, false).await?;
+        wait_for_drain_state(admin, node, IDLE, SCHEDULABLE).await?;
     }
     let after = generations().await?;
     ensure!(after == before, "{before:?} became {after:?}");

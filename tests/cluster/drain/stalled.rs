@@ -62,7 +62,7 @@ async fn a_node_without_progress_is_reported_with_the_nodes_that_wait_for_it() -
 
     // The node is drained, and its config daemon does not finish.
     set_drain_request(&admin, "one", DRAIN).await?;
-    wait_for_drain_state(&admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(&admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     for node in nodes {
         report(&admin, node, "InProgress").await?;
     }

@@ -64,7 +64,7 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
         Ok(())
     })
     .await?;
-    is(admin, "one", DRAINING, true).await?;
+    has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
 
     // Another replica continues to count.
     let started = admin.must_get(NODE_STATE, "one").await?;
@@ -73,7 +73,7 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
     let other = annotations("2s", Some("delete-pods"));
     admin.merge(POOL, "all", &other).await?;
     scene.operator.start()?;
-    wait_for_drain_state(admin, "one", COMPLETE, true).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     ensure!(is_deleted(admin, "guarded").await?, "the pod still exists");
     let state = admin.must_get(NODE_STATE, "one").await?;
     ensure!(annotation(&state, STARTED) == started, "{state}");
@@ -107,9 +107,9 @@ async fn an_event_names_an_invalid_time_limit() -> Result<()> {
     join(admin, "one", &json!({})).await?;
     guarded_pod(admin, "one").await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     throughout(Duration::from_secs(2), "the drain", async || {
-        is(admin, "one", DRAINING, true).await
+        has_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await
     })
     .await?;
     scene.was_allowed_everything()
@@ -138,6 +138,6 @@ async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<(
     })
     .await?;
     set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, true).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
 }

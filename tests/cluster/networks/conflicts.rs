@@ -7,8 +7,8 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    KINDS, LAST, OWNER, config, has_nad, has_no_nad, has_own_nad, is, is_deleted, is_provisioned,
-    migration::create_as_upstream, namespace, network, owner, resident, scene, stays,
+    KINDS, LAST, OWNER, config, has_nad, has_no_nad, has_own_nad, is_deleted, is_provisioned,
+    migration::create_as_upstream, namespace, network, owner, resident, scene, stays, until_reason,
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{IB_NETWORK, NAD, NETWORK, VALIDATING, text};
@@ -32,7 +32,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         let mut later = resident(kind, &name, "a");
         later["spec"]["resourceName"] = "others".into();
         admin.create(&later).await?;
-        is(admin, kind, &there, INVALID, &first).await?;
+        until_reason(admin, kind, &there, INVALID, &first).await?;
         let nad = has_own_nad(admin, &there, &first).await?;
         stays(admin, &there, &nad).await?;
 
@@ -41,7 +41,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         is_deleted(admin, kind, &there).await?;
         stays(admin, &there, &nad).await?;
         admin.create(&later).await?;
-        is(admin, kind, &there, INVALID, &first).await?;
+        until_reason(admin, kind, &there, INVALID, &first).await?;
 
         admin.delete(kind, &name).await?;
         is_provisioned(admin, kind, &there).await?;
@@ -53,7 +53,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
     admin.create(&network(NETWORK, "net", "a")).await?;
     is_provisioned(admin, NETWORK, "net").await?;
     admin.create(&network(IB_NETWORK, "net", "a")).await?;
-    is(
+    until_reason(
         admin,
         IB_NETWORK,
         "net",
@@ -82,7 +82,7 @@ async fn the_second_of_two_networks_gets_the_name_after_the_first_is_deleted() -
         (IB_NETWORK, NETWORK)
     };
     is_provisioned(admin, won, "race").await?;
-    is(admin, lost, "race", INVALID, &owner(won, NAMESPACE, "race")).await?;
+    until_reason(admin, lost, "race", INVALID, &owner(won, NAMESPACE, "race")).await?;
     scene.was_allowed_everything()
 }
 
@@ -126,7 +126,7 @@ async fn a_nad_of_a_user_does_not_change() -> Result<()> {
             } else {
                 said
             };
-            let stored = is(admin, NETWORK, &own, INVALID, said).await?;
+            let stored = until_reason(admin, NETWORK, &own, INVALID, said).await?;
             let message = condition(&stored, "Ready")?["message"].to_string();
             ensure!(message.contains(&there), "{message}");
             admin.delete(NETWORK, &own).await?;
@@ -137,7 +137,7 @@ async fn a_nad_of_a_user_does_not_change() -> Result<()> {
 
     // The network gets its own NetworkAttachmentDefinition as soon as the name is free.
     admin.create(&network(NETWORK, "plain", "a")).await?;
-    is(admin, NETWORK, "plain", INVALID, unmanaged).await?;
+    until_reason(admin, NETWORK, "plain", INVALID, unmanaged).await?;
     admin.delete(NAD, "a/plain").await?;
     is_provisioned(admin, NETWORK, "plain").await?;
 

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use http::Method;
 use serde_json::json;
 
-use super::{has_no_nad, is, is_provisioned, network, resident, scene};
+use super::{has_no_nad, is_provisioned, network, resident, scene, until_reason};
 use crate::support::{
     kinds::{NAD, NETWORK, NEW_EVENT, text},
     scene::PATIENCE,
@@ -52,7 +52,7 @@ async fn a_restored_copy_is_named_in_an_event_or_a_condition() -> Result<()> {
     restore(admin, "own").await?;
     admin.create(&resident(NETWORK, "own", "copy")).await?;
     let invalid = "NetworkAttachmentDefinitionInvalid";
-    is(admin, NETWORK, "copy/own", invalid, "delete the copy").await?;
+    until_reason(admin, NETWORK, "copy/own", invalid, "delete the copy").await?;
     admin.delete(NAD, "copy/own").await?;
     is_provisioned(admin, NETWORK, "copy/own").await.map(drop)
 }

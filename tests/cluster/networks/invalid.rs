@@ -4,7 +4,8 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::{
-    KINDS, has_own_nad, is, is_deleted, is_provisioned, network, owner, resident, scene, stays,
+    KINDS, has_own_nad, is_deleted, is_provisioned, network, owner, resident, scene, stays,
+    until_reason,
 };
 use crate::support::NAMESPACE;
 use crate::support::kinds::{NAD, NETWORK};
@@ -82,7 +83,7 @@ async fn an_invalid_stored_network_changes_nothing_until_it_is_corrected() -> Re
             let mut object = network(kind, "net", "a");
             object["spec"][field] = value;
             admin.create(&object).await?;
-            is(admin, kind, "net", INVALID, error).await?;
+            until_reason(admin, kind, "net", INVALID, error).await?;
             ensure!(admin.get(NAD, "a/net").await?.is_none());
             admin.delete(kind, "net").await?;
             is_deleted(admin, kind, "net").await?;
@@ -95,7 +96,7 @@ async fn an_invalid_stored_network_changes_nothing_until_it_is_corrected() -> Re
     let before = admin.must_get(NAD, "a/net").await?;
     let bad = json!({ "spec": { "ipam": "{", "vlan": 7 } });
     admin.merge(NETWORK, "net", &bad).await?;
-    is(admin, NETWORK, "net", INVALID, "spec.ipam").await?;
+    until_reason(admin, NETWORK, "net", INVALID, "spec.ipam").await?;
     stays(admin, "a/net", &before).await?;
     let good = json!({ "spec": { "ipam": "{}" } });
     admin.merge(NETWORK, "net", &good).await?;
@@ -109,7 +110,7 @@ async fn an_invalid_stored_network_changes_nothing_until_it_is_corrected() -> Re
     outside["spec"]["networkNamespace"] = "a".into();
     outside["metadata"]["finalizers"] = json!([super::FINALIZER]);
     admin.create(&outside).await?;
-    is(
+    until_reason(
         admin,
         NETWORK,
         "default/out",

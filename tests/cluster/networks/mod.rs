@@ -119,7 +119,13 @@ async fn stays(admin: &User, name: &str, nad: &Value) -> Result<()> {
 }
 
 /// Waits until the condition of the current generation of a network has this reason and message.
-async fn is(admin: &User, kind: Kind, name: &str, reason: &str, part: &str) -> Result<Value> {
+async fn until_reason(
+    admin: &User,
+    kind: Kind,
+    name: &str,
+    reason: &str,
+    part: &str,
+) -> Result<Value> {
     eventually(PATIENCE, &format!("{name} to be {reason}"), async || {
         let network = admin.must_get(kind, name).await?;
         let ready = world::condition(&network, "Ready")?;
@@ -142,7 +148,7 @@ async fn is(admin: &User, kind: Kind, name: &str, reason: &str, part: &str) -> R
 
 async fn is_provisioned(admin: &User, kind: Kind, name: &str) -> Result<Value> {
     let part = "NetworkAttachmentDefinition is provisioned";
-    is(admin, kind, name, "NetworkReady", part).await
+    until_reason(admin, kind, name, "NetworkReady", part).await
 }
 
 /// Replaces the spec and the annotations, like a tool that does not know the annotations of the

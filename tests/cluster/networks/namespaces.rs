@@ -5,9 +5,9 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use super::{
-    A_WHILE, KINDS, LAST, has_no_nad, has_own_nad, in_operator_namespace, is, is_deleted,
+    A_WHILE, KINDS, LAST, has_no_nad, has_own_nad, in_operator_namespace, is_deleted,
     is_provisioned, migration::create_as_upstream, namespace, network, owner, replace, resident,
-    scene,
+    scene, until_reason,
 };
 use crate::support::NAMESPACE;
 use crate::support::cluster::Cluster;
@@ -31,7 +31,7 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
     }
     for kind in KINDS {
         let name = kind.name.to_lowercase();
-        is(admin, kind, &name, "NamespaceNotFound", "does not exist").await?;
+        until_reason(admin, kind, &name, "NamespaceNotFound", "does not exist").await?;
     }
     namespace(admin, "late").await?;
     for kind in KINDS {
@@ -56,7 +56,7 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
     let stored = is_provisioned(admin, NETWORK, "net").await?;
     ensure!(stored["metadata"]["annotations"][LAST] == "b");
     admin.merge(NETWORK, "net", &to("c")).await?;
-    is(
+    until_reason(
         admin,
         NETWORK,
         "net",
@@ -70,7 +70,7 @@ async fn a_network_waits_for_its_namespace_and_follows_it() -> Result<()> {
 
     // After a typo and its correction, the operator creates the object again. This is no repair.
     admin.merge(NETWORK, "net", &to("typo")).await?;
-    is(admin, NETWORK, "net", "NamespaceNotFound", "typo").await?;
+    until_reason(admin, NETWORK, "net", "NamespaceNotFound", "typo").await?;
     admin.merge(NETWORK, "net", &to("c")).await?;
     has_own_nad(admin, "c/net", &mine).await?;
     scene.settled_writes().await?;
@@ -136,7 +136,7 @@ async fn the_annotation_about_the_last_namespace_does_not_affect_objects_of_othe
     admin
         .create(&network(NETWORK, "adopted", "nowhere"))
         .await?;
-    is(admin, NETWORK, "adopted", "NamespaceNotFound", "").await?;
+    until_reason(admin, NETWORK, "adopted", "NamespaceNotFound", "").await?;
     let mut plain = users.clone();
     plain["metadata"] = json!({ "name": "adopted", "namespace": "b" });
     create_as_upstream(admin, &plain).await?;
@@ -181,7 +181,7 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     is_provisioned(admin, NETWORK, "net").await?;
     is_provisioned(admin, OVS_NETWORK, "team/own").await?;
     admin.delete(NAMESPACES, "team").await?;
-    is(admin, NETWORK, "net", "NamespaceNotFound", "").await?;
+    until_reason(admin, NETWORK, "net", "NamespaceNotFound", "").await?;
     has_no_nad(admin, "team/net").await?;
     throughout(A_WHILE, "no NAD", async || {
         ensure!(
@@ -195,7 +195,7 @@ async fn a_network_waits_for_the_deletion_of_its_namespace() -> Result<()> {
     admin
         .merge(crate::support::kinds::CONFIG_MAP, "team/blocker", &free)
         .await?;
-    is(admin, NETWORK, "net", "NamespaceNotFound", "does not exist").await?;
+    until_reason(admin, NETWORK, "net", "NamespaceNotFound", "does not exist").await?;
     namespace(admin, "team").await?;
     // An Event can arrive too late for its namespace, so that the API server denies some requests.
     is_provisioned(admin, NETWORK, "net").await.map(drop)
@@ -211,7 +211,7 @@ async fn networks_of_users_can_be_turned_off() -> Result<()> {
     admin.create(&network(NETWORK, "of-admin", "a")).await?;
     is_provisioned(admin, NETWORK, "of-admin").await?;
     let reason = "NetworkAttachmentDefinitionInvalid";
-    is(
+    until_reason(
         admin,
         NETWORK,
         "a/of-user",

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use serde_json::Value;
 
-use super::{is, is_provisioned, network};
+use super::{is_provisioned, network, until_reason};
 use crate::support::kinds::{NAD, NETWORK, text};
 use crate::support::scene::{Scene, both_webhooks};
 use crate::support::wait::{PATIENCE, eventually};
@@ -29,7 +29,7 @@ async fn the_operator_becomes_ready_and_each_error_names_multus() -> Result<()> 
     admin.create(&network(NETWORK, "net", "default")).await?;
     let message = format!("the CRD {CRD} is not installed. Install Multus");
     let reason = "NetworkAttachmentDefinitionInvalid";
-    is(admin, NETWORK, "net", reason, &message).await?;
+    until_reason(admin, NETWORK, "net", reason, &message).await?;
     for command in [
         &["status"][..],
         &["explain", "pod/default/early"],
@@ -48,7 +48,7 @@ async fn the_operator_becomes_ready_and_each_error_names_multus() -> Result<()> 
     ensure!(scene.operator.said("page not found")? == 0);
 
     admin.create(&network(NETWORK, "other", "default")).await?;
-    is(admin, NETWORK, "other", reason, &message).await?;
+    until_reason(admin, NETWORK, "other", reason, &message).await?;
     admin.delete(NETWORK, "other").await?;
     scene.is_deleted(NETWORK, "other").await?;
 

@@ -15,9 +15,9 @@ use crate::{
 };
 
 impl Cleaner {
-    /// Returns false if the role does not name the further ConfigMaps of the device plugin. Only a
-    /// large cluster needs them, and the garbage collector deletes them with the config too.
-    pub(super) async fn may_read_further_maps(&self) -> bool {
+    /// Returns false if the role names only the first ConfigMap of the device plugin. Only a large
+    /// cluster needs the others, and the garbage collector deletes them with the config too.
+    pub(super) async fn can_read_all_plugin_config_maps(&self) -> bool {
         let map = ObjectRef {
             kind: &Kind::CONFIG_MAP,
             name: PLUGIN_MAPS[1].into(),
@@ -42,7 +42,7 @@ impl Cleaner {
             Ok(_) => {}
             Err(error) => problems.push(error.into()),
         }
-        let with_further_maps = self.may_read_further_maps().await;
+        let with_further_maps = self.can_read_all_plugin_config_maps().await;
         let objects = Component::ALL
             .into_iter()
             .flat_map(|component| {

@@ -41,7 +41,7 @@ impl Cleaner {
     pub(super) async fn tear_down(&mut self) -> Vec<CleanupProblem> {
         self.applier.forget();
         let mut problems = Vec::new();
-        let with_further_maps = self.may_read_further_maps().await;
+        let with_further_maps = self.can_read_all_plugin_config_maps().await;
         let removals = Component::ALL.map(|component| {
             let objects =
                 ObjectRef::all(inventory::objects_to_clean_up(component, with_further_maps));

@@ -123,7 +123,7 @@ impl RolloutStatusCommand {
             }
             lines.extend(failure.take());
             progress.show_all(lines);
-            if !polling.pause().await {
+            if !polling.delay().await {
                 return Ok(report);
             }
             let read_at = Instant::now();

@@ -123,7 +123,7 @@ impl StatusCommand {
                 continue;
             }
             progress.show(format!("waiting: {}", report.summary));
-            if !polling.pause().await {
+            if !polling.delay().await {
                 drop(progress);
                 let limit = format_duration(self.timeout);
                 print_to_stderr(format_args!(

@@ -198,7 +198,8 @@ impl PoolHold {
         holds
     }
 
-    /// Returns the pause of the nodes without a pool, for which this pool can be meant.
+    /// Returns a pause for the nodes without a pool, if this pool has holds and an invalid
+    /// selector. The administrator may have meant the pool to protect those nodes.
     fn of_invalid_selector(pool: &Pool) -> Option<Self> {
         (pool.selector_error().is_some() && pool.can_hold()).then(|| Self {
             kind: HoldKind::Pause,

@@ -1,11 +1,11 @@
-//! The pauses and the time limit of a command that reads a cluster again and again.
+//! The delays and the time limit of a command that reads a cluster again and again.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-const MIN_PAUSE: Duration = Duration::from_secs(1);
-const MAX_PAUSE: Duration = Duration::from_secs(30);
+const MIN_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(30);
 
 pub(crate) struct Polling {
     started: Instant,
@@ -26,16 +26,16 @@ impl Polling {
 
     /// Waits until the next read. Returns false if the time limit has expired.
     ///
-    /// The pause grows with the time of the last read, so that the command does not keep the API
+    /// The delay grows with the time of the last read, so that the command does not keep the API
     /// server of a large cluster busy.
-    pub(crate) async fn pause(&mut self) -> bool {
-        let mut pause = (self.read_started.elapsed() * 4).clamp(MIN_PAUSE, MAX_PAUSE);
+    pub(crate) async fn delay(&mut self) -> bool {
+        let mut delay = (self.read_started.elapsed() * 4).clamp(MIN_DELAY, MAX_DELAY);
         if !self.limit.is_zero() {
-            pause = pause.min(self.limit.saturating_sub(self.started.elapsed()));
+            delay = delay.min(self.limit.saturating_sub(self.started.elapsed()));
         }
-        sleep(pause).await;
+        sleep(delay).await;
         self.read_started = Instant::now();
-        !pause.is_zero()
+        !delay.is_zero()
     }
 }
 
@@ -44,12 +44,12 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn slow_reads_get_long_pauses_and_the_last_read_is_at_the_limit() {
+    async fn slow_reads_get_long_delays_and_the_last_read_is_at_the_limit() {
         let mut polling = Polling::start(Duration::from_secs(25));
         let mut reads = vec![0];
         loop {
             sleep(Duration::from_secs(2)).await;
-            if !polling.pause().await {
+            if !polling.delay().await {
                 break;
             }
             reads.push(polling.started.elapsed().as_secs());

@@ -26,7 +26,7 @@ use crate::{
     rules::render::Component,
 };
 
-/// The pause after a failed patch.
+/// The backoff after a failed patch.
 const PATCH_INTERVAL: Duration = Duration::from_secs(5);
 
 impl WebhookPlanner {

@@ -53,7 +53,7 @@ use crate::{
     settings::CertificateMode,
 };
 
-/// The pause between two calls through the Service, and between two checks if this process is
+/// The delay between two calls through the Service, and between two checks if this process is
 /// ready.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -73,9 +73,9 @@ impl WebhookPlan {
         self.step == BackendStep::Done
     }
 
-    pub(super) fn requeue_within(&mut self, pause: Duration) {
-        let before = self.requeue_after.unwrap_or(pause);
-        self.requeue_after = Some(before.min(pause));
+    pub(super) fn requeue_within(&mut self, delay: Duration) {
+        let before = self.requeue_after.unwrap_or(delay);
+        self.requeue_after = Some(before.min(delay));
     }
 
     pub(super) fn wait_for(&mut self, missing: impl Into<String>) {

@@ -41,8 +41,10 @@ impl<'a> PluginMaps<'a> {
         PLUGIN_MAPS[self.index_of(node).unwrap_or_default()]
     }
 
-    /// Returns true if a node has no key, or an old one that lacks one of these resources. An old
-    /// key in the first ConfigMap counts again if somebody deletes a further one.
+    /// Returns true if a node has no key, or an outdated one that lacks one of these resources.
+    ///
+    /// When a key moves to another ConfigMap, the first one can keep an outdated copy. The device
+    /// plugin reads that copy if somebody deletes the other ConfigMap.
     pub(crate) fn has_lost_key<'r>(
         &self,
         node: &str,

@@ -29,12 +29,12 @@ use crate::{
     },
 };
 
-/// The pause before each attempt, in which the API server reads a changed configuration.
+/// The delay before each attempt, in which the API server reads a changed configuration.
 const SETTLE_TIME: Duration = Duration::from_millis(250);
-/// The longest pause between the attempts for a webhook that fails.
-const PAUSE_WHILE_FAILING: Duration = Duration::from_secs(5);
-/// The longest pause between attempts that prove nothing.
-const PAUSE_WHILE_UNTESTED: Duration = Duration::from_secs(60);
+/// The longest backoff between the attempts for a webhook that fails.
+const BACKOFF_WHILE_FAILING: Duration = Duration::from_secs(5);
+/// The longest backoff between attempts that prove nothing.
+const BACKOFF_WHILE_UNTESTED: Duration = Duration::from_secs(60);
 /// The time after which such attempts end until the webhook changes. It covers a slow upgrade.
 const UNTESTED_LIMIT: Duration = Duration::from_secs(30 * 60);
 /// The time after which a bad result counts. A Service can lack its new endpoints for a moment.
@@ -109,13 +109,13 @@ impl WebhookTester {
         loop {
             let is_registered =
                 matches!(*subject.borrow_and_update(), TestSubject::Registered { .. });
-            let mut pause = None;
+            let mut backoff = None;
             if is_registered {
                 sleep(SETTLE_TIME).await;
                 let test = run(configuration).await;
                 debug!(%configuration, ?test, "tested the webhook");
                 let age = attempts.record(test.result);
-                pause = pause_after(test.result, age);
+                backoff = backoff_after(test.result, age);
                 let counts = test.result == TestResult::Passed || age >= LASTING_AFTER;
                 if counts {
                     let is_new = self.store(configuration, &test);
@@ -127,13 +127,13 @@ impl WebhookTester {
                 self.results.lock().remove(&configuration);
                 on_change();
             }
-            if pause.is_none() {
+            if backoff.is_none() {
                 attempts = Attempts::default();
             }
             tokio::select! {
                 biased;
                 _ = subject.changed() => {}
-                () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
+                () = sleep(backoff.unwrap_or_default()), if backoff.is_some() => {}
             }
         }
     }
@@ -207,12 +207,12 @@ impl Attempts {
     }
 }
 
-/// Returns the pause before the next attempt, which grows with the age of the result.
-fn pause_after(result: TestResult, age: Duration) -> Option<Duration> {
+/// Returns the backoff before the next attempt, which grows with the age of the result.
+fn backoff_after(result: TestResult, age: Duration) -> Option<Duration> {
     match result {
         TestResult::Passed => None,
-        TestResult::Failed => Some(age.min(PAUSE_WHILE_FAILING)),
+        TestResult::Failed => Some(age.min(BACKOFF_WHILE_FAILING)),
         TestResult::NotTested if age >= UNTESTED_LIMIT => None,
-        TestResult::NotTested => Some(age.min(PAUSE_WHILE_UNTESTED)),
+        TestResult::NotTested => Some(age.min(BACKOFF_WHILE_UNTESTED)),
     }
 }

@@ -118,7 +118,7 @@ async fn an_old_replica_is_no_failure_and_its_successor_is_tested() {
     assert_eq!(leader.reason_after(UNTESTED_LIMIT / 2).await, NOT_TESTED);
     *leader.answer.lock() = WebhookTest::passed();
     assert_eq!(
-        leader.reason_after(PAUSE_WHILE_UNTESTED * 2).await,
+        leader.reason_after(BACKOFF_WHILE_UNTESTED * 2).await,
         AS_EXPECTED
     );
 }
