@@ -6,9 +6,9 @@ use tokio::time::Instant;
 use tracing::debug;
 
 use super::{
-    RETRY_INTERVAL, WebhookPlanner,
+    WebhookPlanner,
     backend::LiveService,
-    plan::{BackendStep, WebhookPlan},
+    plan::{BackendStep, RETRY_INTERVAL, WebhookPlan},
     registration::DeployedWebhook,
     state::WebhookState,
 };
@@ -73,7 +73,8 @@ impl WebhookPlanner {
             if let Err(missing) = certificate_check {
                 return Some(missing.clone());
             }
-            if let Some(missing) = self.missing_backend(webhook, None, plan).await {
+            if let Some(missing) = self.backends.missing(webhook.component, None).await {
+                plan.requeue_within(RETRY_INTERVAL);
                 return Some(missing);
             }
             // Somebody has deleted a configuration. The repair does not wait for another call.

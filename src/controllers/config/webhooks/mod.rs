@@ -9,17 +9,20 @@
 //!   the backend and of the port.
 //! - A dry run proves that the API server reaches a registered webhook, see [`tester`].
 //!
+//! [`mod@next_step`] puts the steps of such a change in order.
+//!
 //! Caches show the live objects. So if nothing changes, this sends no request.
 
 mod backend;
 mod bundle_patches;
 mod creation;
+mod next_step;
 mod plan;
 mod registration;
 mod state;
 mod tester;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -27,7 +30,8 @@ use tokio::time::Instant;
 use tracing::info;
 
 use self::{
-    backend::{Backends, LiveService},
+    backend::Backends,
+    next_step::{NewBackend, NextStep, StepInput, next_step},
     plan::{BackendStep, find_configuration},
     registration::DeployedWebhook,
     state::WebhookState,
@@ -52,10 +56,6 @@ use crate::{
     rules::render::Component,
     settings::CertificateMode,
 };
-
-/// The delay between two calls through the Service, and between two checks if this process is
-/// ready.
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct WebhookPlanner {
@@ -214,19 +214,35 @@ impl WebhookPlanner {
         let old_backend = service.filter(|service| {
             webhook.registered().next().is_some() && self.backends.is_other(service)
         });
-        if let Some(service) = old_backend {
-            self.plan_backend_migration(
-                webhook,
-                service,
-                &certificate_check,
-                settles_in,
-                state,
-                plan,
-            )
-            .await;
-        } else {
-            self.plan_end_of_migration(webhook, &mut inherited, settles_in, state, plan)
-                .await;
+        let missing_pods = match old_backend {
+            Some(old) => self.backends.missing(webhook.component, Some(old)).await,
+            None => None,
+        };
+        let step = next_step(StepInput {
+            new_backend: old_backend.map(|_| NewBackend {
+                missing_certificate: certificate_check.as_ref().err().map(String::as_str),
+                can_change_issuer_first: self.can_change_issuer_first(webhook),
+                missing_pods: missing_pods.as_deref(),
+            }),
+            settles_in,
+            has_old_cas: !inherited.is_empty(),
+            since_move: state.moved_at.map(|at| at.elapsed()),
+            settle_time,
+            shutdown_delay: self.context.settings.process.shutdown_delay,
+        });
+        let is_own = webhook.ca_bundle.is_own();
+        plan.follow(step, is_own);
+        // If the operator writes the bundles, the next apply removes the CAs.
+        if step == NextStep::RemoveOldCas
+            && (is_own || self.remove_cas(webhook.component, &inherited, plan).await)
+        {
+            inherited = Bundle::default();
+            state.published = Bundle::default();
+            // An API server keeps its connections to the old backend until the bundle changes.
+            self.record_move(state, plan);
+        } else if step == NextStep::MoveService {
+            info!(component = %webhook.component, "the webhook changes to another backend");
+            self.record_move(state, plan);
         }
 
         self.plan_creation(webhook, service, &certificate_check, state, plan)
@@ -236,7 +252,7 @@ impl WebhookPlanner {
             // An old CA may have been removed in the meantime, and the apply must not restore it.
             let live = self.context.published.get(*configuration);
             let registration = webhook.registration(live.as_deref(), &inherited, is_working);
-            let is_copy = registration.ca_bundle.is_some() && !webhook.ca_bundle.is_own();
+            let is_copy = registration.ca_bundle.is_some() && !is_own;
             if let Some(live) = live
                 && is_copy
             {
@@ -254,83 +270,10 @@ impl WebhookPlanner {
         }
     }
 
-    /// Plans the last steps of a change, once the wanted backend answers. Removes the `inherited`
-    /// CAs when no replica needs them, and keeps an old backend for its last calls.
-    async fn plan_end_of_migration(
-        &self,
-        webhook: &DeployedWebhook<'_>,
-        inherited: &mut Bundle,
-        settles_in: Option<Duration>,
-        state: &mut WebhookState,
-        plan: &mut WebhookPlan,
-    ) {
-        let settings = &self.context.settings;
-        let moved_for = state.moved_at.map(|at| at.elapsed());
-        let remaining =
-            |time: Duration| moved_for.map_or(Duration::ZERO, |past| time.saturating_sub(past));
-        // Other replicas can still serve a certificate of the earlier issuer.
-        let rest = settles_in.map(|rest| rest.max(remaining(settings.lifetimes.settle_time)));
-        let mut old_backend_ends_in = remaining(settings.process.shutdown_delay);
-        if let Some(rest) = rest
-            && !inherited.is_empty()
-        {
-            // If the operator writes the bundles, the next apply removes the CAs.
-            let is_own = webhook.ca_bundle.is_own();
-            if !rest.is_zero() {
-                plan.requeue_within(rest);
-            } else if is_own || self.remove_cas(webhook.component, inherited, plan).await {
-                *inherited = Bundle::default();
-                state.published = Bundle::default();
-                // An API server keeps its connections to the old backend until the bundle changes.
-                state.moved_at = Some(Instant::now());
-                old_backend_ends_in = settings.process.shutdown_delay;
-            }
-        }
-        if !old_backend_ends_in.is_zero() {
-            plan.requeue_within(old_backend_ends_in);
-        }
-        if !(old_backend_ends_in.is_zero() && inherited.is_empty()) {
-            plan.step = BackendStep::Moved;
-        }
-    }
-
-    /// Plans the change from another backend to the wanted one.
-    async fn plan_backend_migration(
-        &self,
-        webhook: &DeployedWebhook<'_>,
-        service: &LiveService,
-        certificate_check: &Result<(), String>,
-        settles_in: Option<Duration>,
-        state: &mut WebhookState,
-        plan: &mut WebhookPlan,
-    ) {
-        plan.step = BackendStep::Preparing;
-        let missing = if let Err(missing) = certificate_check {
-            if !self.can_change_issuer_first(webhook) {
-                plan.step = BackendStep::Blocked;
-            }
-            Some(missing.clone())
-        } else if settles_in.is_none_or(|rest| !rest.is_zero()) {
-            if let Some(rest) = settles_in {
-                plan.requeue_within(rest);
-            }
-            // The bundle of another issuer may never come.
-            let has_end = settles_in.is_some() || matches!(webhook.ca_bundle, CaBundle::Own(_));
-            plan.is_settling = has_end && plan.waiting_for.is_none();
-            Some("every API server to know the CA bundle of the new backend".to_owned())
-        } else {
-            self.missing_backend(webhook, Some(service), plan).await
-        };
-        if let Some(missing) = missing {
-            plan.wait_for(format!(
-                "{missing}, before the webhook changes to the new backend"
-            ));
-            return;
-        }
-        info!(component = %webhook.component, "the webhook changes to another backend");
-        plan.step = BackendStep::Moved;
-        plan.requeue_within(self.context.settings.process.shutdown_delay);
+    /// Begins the time in which the old backend answers its last calls.
+    fn record_move(&self, state: &mut WebhookState, plan: &mut WebhookPlan) {
         state.moved_at = Some(Instant::now());
+        plan.requeue_within(self.context.settings.process.shutdown_delay);
     }
 
     /// Returns true if the configurations can change while the new backend lacks its certificate.
@@ -346,19 +289,6 @@ impl WebhookPlanner {
                     && webhook.registered().any(|(_, live)| live.is_own)
             }
         }
-    }
-
-    /// Returns what the operator waits for before the wanted backend can answer calls, and requeues
-    /// the component meanwhile.
-    async fn missing_backend(
-        &self,
-        webhook: &DeployedWebhook<'_>,
-        old: Option<&LiveService>,
-        plan: &mut WebhookPlan,
-    ) -> Option<String> {
-        let missing = self.backends.missing(webhook.component, old).await?;
-        plan.requeue_within(RETRY_INTERVAL);
-        Some(missing)
     }
 }
 

@@ -3,11 +3,16 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use super::next_step::NextStep;
 use crate::{
     certs::published::WebhookConfiguration,
     k8s::apply::{Kind, ObjectRef},
     rules::render::WebhookRegistration,
 };
+
+/// The delay between two calls through the Service, and between two checks if this process is
+/// ready.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The changes to the webhook of a component that are possible now.
 #[derive(Debug, Default)]
@@ -71,6 +76,36 @@ impl WebhookPlan {
     /// Returns whether the objects that the component no longer has can be deleted.
     pub(crate) fn can_delete_old_objects(&self) -> bool {
         self.step == BackendStep::Done
+    }
+
+    /// Sets which objects can change during a step, and what the webhook waits for.
+    pub(super) fn follow(&mut self, next: NextStep<'_>, has_own_bundle: bool) {
+        use BackendStep::{Blocked, Done, Moved, Preparing};
+        let (step, missing, delay) = match next {
+            NextStep::Block(missing) => (Blocked, Some(missing), None),
+            NextStep::WaitForCertificate(missing) => (Preparing, Some(missing), None),
+            NextStep::WaitForBundle(rest) => {
+                // The bundle of another issuer may never come.
+                let has_end = rest.is_some() || has_own_bundle;
+                self.is_settling = has_end && self.waiting_for.is_none();
+                let missing = "every API server to know the CA bundle of the new backend";
+                (Preparing, Some(missing), rest)
+            }
+            NextStep::WaitForBackend(missing) => (Preparing, Some(missing), Some(RETRY_INTERVAL)),
+            NextStep::MoveService | NextStep::RemoveOldCas => (Moved, None, None),
+            NextStep::KeepOldCas(rest) => (Moved, None, rest),
+            NextStep::KeepOldBackend(rest) => (Moved, None, Some(rest)),
+            NextStep::Done => (Done, None, None),
+        };
+        self.step = step;
+        if let Some(missing) = missing {
+            self.wait_for(format!(
+                "{missing}, before the webhook changes to the new backend"
+            ));
+        }
+        if let Some(delay) = delay {
+            self.requeue_within(delay);
+        }
     }
 
     pub(super) fn requeue_within(&mut self, delay: Duration) {
