@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
-    api::SriovOperatorConfig,
+    api::{SriovOperatorConfig, condition::READY},
     caches::{Cache, CacheChange, Caches},
     controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
@@ -103,8 +103,9 @@ impl DrainCaches {
                 let requesting = all_nodes.find_names(has_request);
                 outdated.lock().extend(requesting);
             }
-            if let Some(config) = change.after {
-                let uses_systemd = DaemonSettings::from(&config.spec).uses_systemd;
+            if let Some(config) = change.after
+                && let Some(uses_systemd) = systemd_mode(config)
+            {
                 add_nodes(queue, &shared_budget.lock().set_systemd_mode(uses_systemd));
             }
             queue.add_after(DrainKey::Conditions, BATCH_DELAY);
@@ -246,6 +247,19 @@ fn has_other_daemon(change: &CacheChange<'_, SriovOperatorConfig>) -> bool {
     })
 }
 
+/// Returns true for systemd mode, and `None` while the config daemons can still have their earlier
+/// mode, for example because they wait for a new device plugin.
+fn systemd_mode(config: &SriovOperatorConfig) -> Option<bool> {
+    let uses_systemd = DaemonSettings::from(&config.spec).uses_systemd;
+    let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
+    let is_applied = conditions.any(|it| {
+        it.type_ == READY
+            && it.status == "True"
+            && it.observed_generation == config.metadata.generation
+    });
+    (uses_systemd || is_applied).then_some(uses_systemd)
+}
+
 fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {
     for node in nodes {
         queue.add(DrainKey::Node((**node).into()));
@@ -332,5 +346,32 @@ pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &Queue<DrainKey>) {
     }
     if change.concerns(|node| node.verdict.phase == NodePhase::RebootLoop) {
         queue.add(DrainKey::Held);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{api::Condition, testing::object};
+
+    #[test]
+    fn failures_count_until_the_config_daemons_have_left_systemd_mode() {
+        for (mode, status, generation, expected) in [
+            ("systemd", "False", 1, Some(true)),
+            ("daemon", "True", 1, None),
+            ("daemon", "False", 2, None),
+            ("daemon", "True", 2, Some(false)),
+        ] {
+            let now = Timestamp::UNIX_EPOCH;
+            let ready = Condition::new(&[], READY, status, "Reason", "", Some(generation), now);
+            let config = object(json!({
+                "metadata": {"generation": 2},
+                "spec": {"configurationMode": mode},
+                "status": {"conditions": [ready]},
+            }));
+            assert_eq!(systemd_mode(&config), expected, "{mode} {status}");
+        }
     }
 }

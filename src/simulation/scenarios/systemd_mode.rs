@@ -8,8 +8,8 @@ use tokio::time::sleep;
 use super::{
     incidents::{edit, set_limit},
     script::{
-        add_pool, assert_no_harm, assert_stays, commands, has_message, is_idle, is_rolled_out,
-        minutes, ready_cluster, wait_for,
+        POOL, add_pool, assert_no_harm, assert_stays, commands, has_message, is_idle,
+        is_rolled_out, minutes, ready_cluster, wait_for,
     },
 };
 use crate::simulation::{
@@ -25,7 +25,7 @@ use crate::simulation::{
 
 fn set_mode(world: &World, uses_systemd: bool) {
     act(world, "change the mode", |_, intent| {
-        intent.uses_systemd = uses_systemd
+        intent.uses_systemd = uses_systemd;
     });
 }
 
@@ -77,9 +77,7 @@ fn a_failed_node_stops_its_pool_until_daemon_mode_repairs_it_without_a_drain() {
 fn a_higher_limit_or_the_exclusion_of_the_failed_node_lets_one_more_node_drain() {
     let ways_out: [fn(&World); 2] = [
         |world| {
-            assert!(act(world, "raise the limit", |_, intent| set_limit(
-                intent, 2
-            )))
+            act(world, "raise the limit", |_, it| set_limit(it, 2));
         },
         |world| without_vfs(world)[0].change(|truth| truth.is_excluded = true),
     ];
@@ -105,9 +103,7 @@ fn a_revert_repairs_a_pool_with_two_failed_nodes() {
             sleep(minutes(20)).await;
             assert_eq!(without_vfs(&world).len(), 2);
 
-            act(&world, "set the limit", |_, intent| {
-                set_limit(intent, limit)
-            });
+            act(&world, "set the limit", |_, it| set_limit(it, limit));
             edit(&world, |settings| settings.mtu = None);
             wait_for(&world, "the repair", || {
                 let drained = world
@@ -120,6 +116,24 @@ fn a_revert_repairs_a_pool_with_two_failed_nodes() {
             assert_no_harm(&world);
         });
     }
+}
+
+#[test]
+fn a_failed_node_gets_a_correction_without_waiting_for_the_canary_that_it_blocks() {
+    in_virtual_time(async {
+        let world = ready_cluster(3, |intent| add_pool(intent, 1)).await;
+        set_mode(&world, true);
+        sleep(minutes(20)).await;
+        edit(&world, |settings| settings.mtu = Some(MAX_MTU + 1));
+        sleep(minutes(20)).await;
+        assert_eq!(without_vfs(&world).len(), 1);
+        act(&world, "use a canary", |_, intent| {
+            intent.pools.get_mut(POOL).unwrap().holds.canaries = Some((1, "2m"));
+        });
+        edit(&world, |settings| settings.mtu = Some(4000));
+        wait_for(&world, "the correction", || is_rolled_out(&world)).await;
+        assert_no_harm(&world);
+    });
 }
 
 #[test]

@@ -45,7 +45,7 @@ async fn the_config_names_each_node_until_it_is_back_or_retired() -> Result<()> 
     );
 
     admin.delete(NODE_STATE, "w-0").await?;
-    label("w-1", WORKER, "no longer").await?;
+    label("w-1", WORKER, "no-longer").await?;
     names(Some("w-2")).await?;
     label("w-2", "kubernetes.io/os", "linux").await?;
     names(None).await

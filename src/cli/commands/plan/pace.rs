@@ -8,7 +8,10 @@ use super::nodes::PlannedNode;
 use crate::{
     base::text::ShortList,
     cli::snapshot::api_server::cluster_state::ClusterState,
-    rules::{drain::queue::drain_queues, node::config_daemon::NodeEffect},
+    rules::{
+        drain::{NodeResult, queue::drain_queues},
+        node::config_daemon::NodeEffect,
+    },
 };
 
 const WITHOUT_DRAINS: &str = "with spec.disableDrain, the nodes reboot with their pods, and \
@@ -41,6 +44,41 @@ fn find_lack_of_control(state: &ClusterState, node: &str) -> Option<&'static str
     let is_external = state.settings.components.use_external_drainer
         || state.node_state(node).is_some_and(|it| it.view().external);
     is_external.then_some(EXTERNAL_DRAINER)
+}
+
+/// Names the failed nodes that the plan does not drain, and that can therefore stop other drains.
+pub(super) fn describe_failed_nodes(
+    state: &ClusterState,
+    drains: &[PlannedDrains],
+) -> Option<String> {
+    if !state.cluster.daemon_settings().uses_systemd {
+        return None;
+    }
+    let nodes = state.cluster.nodes();
+    let has_failed = |name: &&str| {
+        state
+            .node_state(name)
+            .is_some_and(|it| it.result() == Some(NodeResult::Failed))
+    };
+    let failed = nodes.names().filter(has_failed).collect();
+    let mut blocking = ShortList::default();
+    for queue in drain_queues(&state.pools(), nodes, &failed) {
+        let of_pool = |it: &&PlannedDrains| {
+            it.unlimited.is_none() && it.pool.as_deref() == queue.pool.as_deref()
+        };
+        let Some(planned) = drains.iter().find(of_pool) else {
+            continue;
+        };
+        for name in queue.nodes {
+            if planned.nodes.iter().all(|drained| drained != name) {
+                blocking.add(|| name.to_owned());
+            }
+        }
+    }
+    (!blocking.is_empty()).then(|| {
+        let names = blocking.join(", ");
+        format!("in systemd mode, failed nodes count toward maxUnavailable: {names}")
+    })
 }
 
 /// Returns the pace of the drains and reboots that the config daemons request.

@@ -129,6 +129,7 @@ impl PlanReport {
         warnings.extend(lost_resources::warnings(state, &preview));
         warnings.extend(pace::describe_unheld(state, &nodes));
         let drains = pace::drains(state, &nodes);
+        warnings.extend(pace::describe_failed_nodes(state, &drains));
         let shrinking_resources = resources::find_shrinking(state, &preview, &nodes);
         // OpenShift sets the pace of its own reboots, so they are no part of the drains.
         let machine_configs = before

@@ -198,11 +198,12 @@ impl RolloutStatusCommand {
                 bail!(reason);
             }
         }
+        report.wait_for_held_daemons();
         if report.state != RolloutPhase::Waiting {
             match add_daemons(&mut report, &reader).await {
                 // A role that was written for an earlier release lacks these permissions.
                 Err(error) if !is_temporary(&error) => {
-                    report.add_unchecked_daemons(&error.to_string())
+                    report.add_unchecked_daemons(&error.to_string());
                 }
                 added => added?,
             }

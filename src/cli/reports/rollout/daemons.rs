@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use super::{RolloutPhase, RolloutReport};
 use crate::{
+    api::condition_reason::WAITING_FOR_DEVICE_PLUGIN,
     base::time::span,
     cli::snapshot::cluster::{listed_state::ListedNodeState, node::NodesByName},
     k8s::{
@@ -124,6 +125,18 @@ impl RolloutReport {
         }
     }
 
+    /// Lets a failed rollout wait while the config daemons wait for their update, which can be the
+    /// repair.
+    pub(crate) fn wait_for_held_daemons(&mut self) {
+        if self
+            .objects
+            .iter()
+            .any(|it| it.reason == WAITING_FOR_DEVICE_PLUGIN)
+        {
+            self.state = RolloutPhase::Waiting;
+        }
+    }
+
     /// Says that the result does not cover the config daemons.
     pub(crate) fn add_unchecked_daemons(&mut self, reason: &str) {
         let message = format!("not checked: {reason}");
@@ -225,6 +238,17 @@ mod tests {
                 let expected = if waits { Waiting } else { state };
                 assert_eq!(cluster.report(state).state, expected, "{report:?}");
             }
+        }
+    }
+
+    #[test]
+    fn a_failure_is_not_final_while_the_config_daemons_wait_for_the_device_plugin() {
+        for (reason, expected) in [(WAITING_FOR_DEVICE_PLUGIN, Waiting), ("Other", Failed)] {
+            let mut report = RolloutReport::default();
+            report.add("config/default".to_owned(), Waiting, reason, "");
+            report.add("policy/fast".to_owned(), Failed, "SomeNodesFailed", "");
+            report.wait_for_held_daemons();
+            assert_eq!(report.state, expected);
         }
     }
 

@@ -14,7 +14,6 @@ use std::{
 
 use jiff::Timestamp;
 
-pub(crate) use self::node_result::NodeResult;
 use crate::{
     base::field_error::FieldError,
     rules::model::{
@@ -148,6 +147,17 @@ impl DrainGroup<'_> {
         };
         self.draining.len() + without_drain
     }
+}
+
+/// The result that the config daemon of a node has reported.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum NodeResult {
+    /// The node has succeeded, or no longer has a config daemon.
+    #[default]
+    Settled,
+    /// The node was drained, and has reported no result since.
+    Awaited,
+    Failed,
 }
 
 impl DrainBudget {

@@ -4,19 +4,8 @@
 //! and reports the failure only afterwards. So there, a node counts toward `maxUnavailable` until
 //! it reports a success. Otherwise, a bad change would reach one node after another.
 
-use super::{DrainBudget, DrainNode, LISTED_NAMES, SharedName};
+use super::{DrainBudget, DrainNode, LISTED_NAMES, NodeResult, SharedName};
 use crate::base::text::ShortList;
-
-/// The result that the config daemon of a node has reported.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum NodeResult {
-    /// The node has succeeded, or no longer has a config daemon.
-    #[default]
-    Settled,
-    /// The node was drained, and has reported no result since.
-    Awaited,
-    Failed,
-}
 
 impl DrainBudget {
     /// Records the mode of the config daemons. Returns the nodes to reconcile.

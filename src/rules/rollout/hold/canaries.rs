@@ -43,7 +43,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             let unproven = find_unproven(member, trials);
             // The node may need the change to end its drain, and the canaries may need its share of
             // `maxUnavailable`.
-            let is_exempt = member.node.is_draining_or_drained;
+            let is_exempt = member.node.is_draining_or_drained || member.has_failed_in_systemd_mode;
             if !is_exempt && !unproven.is_empty() && is_down_before_trial(member, trials) {
                 decisions.nodes.insert(name, self.hold_while_down());
                 continue;

@@ -38,6 +38,8 @@ pub(crate) struct RolloutMember<'a> {
     /// True if the drain of the node leaves the pods without VFs. A change then needs a drain only
     /// if it reboots the node.
     pub(crate) has_partial_drain: bool,
+    /// True if the node counts toward `maxUnavailable` without a drain.
+    pub(crate) has_failed_in_systemd_mode: bool,
     /// True if the node runs no config daemon, or if its pool is missing.
     pub(crate) is_outside: bool,
     /// True if the Node is not ready.

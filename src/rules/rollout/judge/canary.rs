@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::verdict::NodeVerdict;
 use crate::rules::{
+    drain::NodeResult,
     model::{Cluster, NodeSummary},
     rollout::{
         hold::{CanaryProgress, RolloutMember, RolloutNode},
@@ -34,6 +35,8 @@ impl NodeVerdict {
             is_down: node.is_down,
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),
+            has_failed_in_systemd_mode: cluster.daemon_settings().uses_systemd
+                && state.result() == Some(NodeResult::Failed),
             origin: Arc::clone(&state.origin),
             mode: node.allocation().target(),
             ..RolloutMember::default()

@@ -349,3 +349,34 @@ fn vfs_that_leave_their_resource_without_a_drain_are_named() {
         );
     }
 }
+
+#[test]
+fn in_systemd_mode_the_plan_names_a_failed_node_that_can_stop_its_drains() {
+    for (mode, is_named) in [("systemd", true), ("daemon", false)] {
+        let change = |items: &mut Vec<Value>| {
+            each(
+                items,
+                "SriovOperatorConfig",
+                &config(json!({"configurationMode": mode})),
+            );
+            for item in items {
+                if item["kind"] == "Node" {
+                    item["metadata"]["labels"]["name"] = item["metadata"]["name"].clone();
+                } else if item["metadata"]["name"] == "worker-0" {
+                    item["status"]["syncStatus"] = "Failed".into();
+                    item["status"]["lastSyncError"] = "no script".into();
+                }
+            }
+        };
+        let mut other = policy(&json!({"numVfs": 8, "priority": 1, "resourceName": "other"}));
+        other["spec"]["nicSelector"] = json!({"vendor": "8086"});
+        other["spec"]["nodeSelector"] = json!({"name": "worker-1"});
+        other["metadata"]["name"] = "other".into();
+        let text = words(&report(change, &[], &[other]));
+        assert_eq!(
+            text.contains("toward maxUnavailable: worker-0"),
+            is_named,
+            "{text}"
+        );
+    }
+}
