@@ -94,7 +94,9 @@ pub(crate) fn validate_with_former(
     let result = &mut validation;
     mtu::check(subject, result);
     match subject.kind {
-        ResourceKind::OperatorConfig => operator_config::validate(subject, view, settings, result),
+        ResourceKind::OperatorConfig => {
+            operator_config::validate(subject, view, former, settings, result)
+        }
         ResourceKind::NodePolicy => node_policy::validate(subject, view, former, settings, result),
         ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
         ResourceKind::Network => {

@@ -22,7 +22,7 @@ use crate::{
         text::{ShortList, quote},
     },
     rules::model::{
-        ClusterView, Node, Nodes,
+        Cluster, ClusterView, Node, Nodes,
         daemon_nodes::{default_daemon_nodes, describe_empty_selection},
         daemon_settings::DaemonSettings,
         node_policy::has_bridge,
@@ -32,6 +32,7 @@ use crate::{
 pub(crate) fn validate(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
+    former: Option<&Cluster>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
@@ -46,7 +47,7 @@ pub(crate) fn validate(
         );
         check_no_drain_in_progress(subject, view, validation);
     }
-    warn_about_nodes(subject, &spec, view, validation);
+    warn_about_nodes(subject, &spec, view, former, validation);
     let disables_drain = spec.disable_drain == Some(true);
     for gap in Protections::new(view).of_config(subject.annotations, disables_drain) {
         validation.add_warning_of(WarningKind::Protection, gap.to_string());
@@ -90,6 +91,7 @@ fn warn_about_nodes(
     subject: &ValidationSubject<'_>,
     spec: &SriovOperatorConfigSpec,
     view: ClusterView<'_>,
+    former: Option<&Cluster>,
     validation: &mut Validation,
 ) {
     let old = subject
@@ -104,7 +106,9 @@ fn warn_about_nodes(
     let before = settings(&old);
     let after = settings(spec);
     if after.replaces_daemon(before) {
-        Rollout::of_config(view, before, after).report(validation);
+        let mut rollout = Rollout::of_config(view, before, after);
+        rollout.former = former;
+        rollout.report(validation);
     }
     if after.uses_systemd {
         let nodes = view.cluster.nodes();

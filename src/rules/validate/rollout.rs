@@ -245,40 +245,40 @@ impl<'a> GroupChange<'a> {
                 policies.extend(own);
                 node_state::nic_settings(nics, &policies, settings)
             };
+        let [before, after] = self.others(former);
         (
-            spec(self.former_others(former), self.old, settings_before),
-            spec(self.group.others.clone(), self.new, settings),
+            spec(before, self.old, settings_before),
+            spec(after, self.new, settings),
         )
     }
 
-    /// Returns the other policies before the change. Those that share a NIC with this one have
-    /// their former versions. Otherwise, two policies that raise `numVfs` together would each find
-    /// that the other one has done it.
-    fn former_others(&self, former: Option<&'a Cluster>) -> Vec<&'a ParsedPolicy> {
-        let mut others = self.group.others.clone();
+    /// Returns the other policies before and after the change.
+    ///
+    /// In a preview, the policies of one NIC change together, and all others keep their former
+    /// versions. So a policy neither hides the drain of another one, nor gets the warning for it.
+    fn others(&self, former: Option<&'a Cluster>) -> [Vec<&'a ParsedPolicy>; 2] {
+        let mut after = self.group.others.clone();
         let Some((former, node)) = former.zip(self.group.nodes.first()) else {
-            return others;
+            return [after.clone(), after];
         };
         let nics = self.group.nics.unwrap_or_default();
+        let own = || self.old.iter().chain(&self.new);
         let shares_nic = |other: &ParsedPolicy| {
-            self.old.iter().chain(&self.new).any(|own| {
-                own.name() != other.name()
-                    && nics
-                        .iter()
-                        .any(|nic| own.nics().is_match(nic) && other.nics().is_match(nic))
-            })
+            let mut of_other = nics.iter().filter(|nic| other.nics().is_match(nic));
+            of_other.any(|nic| own().any(|own| own.nics().is_match(nic)))
         };
-        let mut neighbors: Vec<&ParsedPolicy> = former
-            .policies_of(node)
-            .into_iter()
-            .map(AsRef::as_ref)
-            .collect();
-        neighbors.retain(|other| shares_nic(other) && other.name() != DEFAULT_POLICY_NAME);
-        others.retain(|other| {
-            !shares_nic(other) && neighbors.iter().all(|it| it.name() != other.name())
+        let stored = former.policies_of(node).into_iter();
+        let mut before: Vec<&ParsedPolicy> = stored.map(AsRef::as_ref).collect();
+        before.retain(|it| {
+            it.name() != DEFAULT_POLICY_NAME && own().all(|own| own.name() != it.name())
         });
-        others.extend(neighbors);
-        others
+        after.retain(|other| shares_nic(other));
+        for other in &before {
+            if !shares_nic(other) && after.iter().all(|it| it.name() != other.name()) {
+                after.push(other);
+            }
+        }
+        [before, after]
     }
 
     fn has_vfs(&self) -> bool {

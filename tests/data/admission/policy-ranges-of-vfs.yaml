@@ -11,7 +11,7 @@ spec:
 
 # Output:
 # -: SriovNetworkNodePolicy sriov-network-operator/nics: denied
-#   line 10: spec.nicSelector.pfNames[0]: Invalid value: "ens1f0#4-8": the last VF is 7, because numVfs is 8
+#   line 10: spec.nicSelector.pfNames[0]: Invalid value: "ens1f0#4-8": the last VF must be at most 7, because numVfs is 8
 #   NODE      NIC     PCI ADDRESS   VFS
 #   worker-0  ens1f0  0000:18:00.0  4-8
 #   worker-1  ens1f0  0000:18:00.0  4-8

@@ -18,7 +18,11 @@ use crate::{
     base::{text::ShortList, time},
     cli::snapshot::{
         api_server::{checker::FileFindings, cluster_state::ClusterState, deletions::PrunedObject},
-        preview::{cluster_preview::ClusterPreview, held_nodes::HeldGroup, lost_resources},
+        preview::{
+            cluster_preview::{ClusterPreview, NodeOutcome},
+            held_nodes::HeldGroup,
+            lost_resources,
+        },
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained},
@@ -111,6 +115,15 @@ impl PlanReport {
         if effects.needs_pause {
             notes.push(TWO_STEPS.to_owned());
         }
+        if preview
+            .nodes
+            .values()
+            .any(|it| matches!(it.outcome, NodeOutcome::Ignored))
+        {
+            notes.push("no node changes while configDaemonNodeSelector is invalid".to_owned());
+        }
+        let shrinking_resources = resources::find_shrinking(state, &preview, &nodes);
+        resources::add_moved_vfs(&shrinking_resources, &mut nodes);
         let moved = nodes.iter().flat_map(|node| &node.moved_resources);
         for resource in moved.collect::<BTreeSet<_>>() {
             notes.push(format!(
@@ -130,7 +143,6 @@ impl PlanReport {
         warnings.extend(pace::describe_unheld(state, &nodes));
         let drains = pace::drains(state, &nodes);
         warnings.extend(pace::describe_failed_nodes(state, &drains));
-        let shrinking_resources = resources::find_shrinking(state, &preview, &nodes);
         // OpenShift sets the pace of its own reboots, so they are no part of the drains.
         let machine_configs = before
             .machine_configs

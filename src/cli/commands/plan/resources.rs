@@ -1,7 +1,7 @@
 //! The resources of which a node offers fewer VFs after the change. A pod that requests such a
 //! resource may not start again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
@@ -14,9 +14,12 @@ use crate::{
     },
     rules::{
         model::vf_range::VfRange,
-        node::device_plugin::{
-            DeviceFilter,
-            selection::{ConfiguredNic, ParsedSelectors, Selectors},
+        node::{
+            config_daemon::NodeEffect,
+            device_plugin::{
+                DeviceFilter,
+                selection::{ConfiguredNic, ParsedSelectors, Selectors},
+            },
         },
         node_state::NodePlan,
     },
@@ -56,6 +59,19 @@ struct VfCounts {
 }
 
 type CountsByResource<'a> = BTreeMap<&'a str, VfCounts>;
+
+/// Records that VFs leave each resource that shrinks without a drain. The specs do not show this
+/// for the spare VFs of an externally managed NIC.
+pub(super) fn add_moved_vfs(shrinking: &[ShrinkingResource], nodes: &mut [PlannedNode]) {
+    for row in shrinking.iter().filter(|row| row.is_certain) {
+        let names: BTreeSet<&str> = row.nodes.iter().map(|node| &*node.name).collect();
+        for node in nodes.iter_mut().filter(|it| names.contains(&*it.name)) {
+            if node.effect == NodeEffect::Configure && !node.disturbs_pods && !node.loses_programs {
+                node.moved_resources.insert(row.resource.clone());
+            }
+        }
+    }
+}
 
 /// Returns the resources that shrink, sorted by name. `nodes` also has the nodes without a change.
 pub(super) fn find_shrinking(

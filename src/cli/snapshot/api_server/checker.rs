@@ -353,6 +353,7 @@ impl Checker {
                     rules: &self.rules,
                     networks: &self.networks,
                     webhook: self.webhook,
+                    stores_invalid: self.shows_effects,
                 };
                 self.after_toggle.extend(check.after_toggle(kind, &object));
                 check.run(kind, &mut object, &mut checked);

@@ -28,6 +28,8 @@ pub(super) struct ResourceCheck<'a> {
     pub(super) rules: &'a ValidationSettings,
     pub(super) networks: &'a NetworkSettings,
     pub(super) webhook: OperatorWebhook,
+    /// True if the caller shows the effect of an invalid object that the cluster would store.
+    pub(super) stores_invalid: bool,
 }
 
 impl ResourceCheck<'_> {
@@ -76,6 +78,12 @@ impl ResourceCheck<'_> {
         } else if known.is_empty() {
             checked.gap = self.webhook.gap();
             checked.warnings.extend(checked.gap.map(str::to_owned));
+            if checked.gap.is_some() && self.stores_invalid {
+                // The error stands for the warnings about the definition.
+                let count = checked.warnings.len();
+                checked.nad = self.derive_nad(kind, object, checked);
+                checked.warnings.truncate(count);
+            }
         }
         let is_used = self.state.has_nodes && checked.namespace == self.rules.namespace;
         if kind == ResourceKind::NodePolicy && is_used {

@@ -105,7 +105,9 @@ pub(super) fn kept_mtus<'a>(view: &'a RolloutView<'_>) -> impl Iterator<Item = N
         let after = settings_of(view.after, pf)?;
         let loses_setting = |old: &&VfGroup| {
             let is_unset = |new: &VfGroup| {
-                new.policy_name == old.policy_name && new.mtu.is_none() && is_netdevice(new)
+                let ranges = VfRange::of_group(old).zip(VfRange::of_group(new));
+                let shares_vfs = ranges.is_some_and(|(old, new)| old.common(new).is_some());
+                shares_vfs && new.mtu.is_none() && is_netdevice(new)
             };
             is_netdevice(old) && after.groups().any(is_unset)
         };

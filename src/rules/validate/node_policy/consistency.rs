@@ -214,7 +214,7 @@ fn check_ranges(
             if claim.range.end() >= policy.vf_count() {
                 validation.add_error_with(|| {
                     let detail = format!(
-                        "the last VF is {}, because numVfs is {}",
+                        "the last VF must be at most {}, because numVfs is {}",
                         spec.num_vfs - 1,
                         spec.num_vfs
                     );

@@ -189,7 +189,9 @@ impl NicLimits {
 
     fn report(&self, policy: &ParsedPolicy, validation: &mut Validation) {
         for (limit, nics) in &self.exceeded {
-            validation.add_error(limit.error(policy.into(), &nics.join("; ")));
+            if *limit != PfLimit::ExternalMtu || !validation.has_error_at("spec.mtu") {
+                validation.add_error(limit.error(policy.into(), &nics.join("; ")));
+            }
         }
         if !self.vdpa_type.is_empty() {
             validation.add_error(vdpa_error(policy, &self.vdpa_type.join("; ")));

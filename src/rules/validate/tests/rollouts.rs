@@ -167,22 +167,24 @@ fn a_deletion_counts_the_nodes_that_it_drains() {
         pool[0].starts_with("3 nodes will reboot one at a time (rdmaMode: exclusive -> none"),
         "{pool:?}"
     );
-    for harmless in [
-        json!("no spec"),
-        Value::Null,
-        spec(&json!({"externallyManaged": true})),
-    ] {
+    for harmless in [json!("no spec"), Value::Null] {
         assert_eq!(
             deleted(&cluster, ResourceKind::NodePolicy, harmless),
             [""; 0]
         );
     }
+    let moved = "VFs leave their resource on 3 nodes without a drain, so delete the pods of r after the change";
+    let external = spec(&json!({"externallyManaged": true}));
+    assert_eq!(
+        deleted(&cluster, ResourceKind::NodePolicy, external),
+        [moved]
+    );
     // Another policy keeps the virtual functions.
     let other = TestObject::create(ResourceKind::NodePolicy, "other", part("ens1f0#4-7"));
     cluster.insert_object(&other.object, NAMESPACE);
     assert_eq!(
         deleted(&cluster, ResourceKind::NodePolicy, part("ens1f0#0-3")),
-        [""; 0]
+        [moved]
     );
 }
 

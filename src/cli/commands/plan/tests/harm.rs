@@ -380,3 +380,30 @@ fn in_systemd_mode_the_plan_names_a_failed_node_that_can_stop_its_drains() {
         );
     }
 }
+
+#[test]
+fn a_renamed_policy_without_an_mtu_leaves_the_mtu_of_its_vfs() {
+    let mut file = policy(&json!({}));
+    file["metadata"]["name"] = "renamed".into();
+    let jumbo = |items: &mut Vec<Value>| apply_setting(items, "mtu", &json!(9000));
+    let text = words(&report(jumbo, &["--delete", "fast"], &[file]));
+    assert!(text.contains("mtu stays 9000"), "{text}");
+}
+
+#[test]
+fn spare_vfs_that_leave_their_resource_are_named() {
+    let with_spare_vfs = |items: &mut Vec<Value>| {
+        apply_setting(items, "externallyManaged", &json!(true));
+        let offers = json!({"allocatable": {"openshift.io/fast_nics": "8"}});
+        each(items, "Node", &json!({"status": offers}));
+        for count in items
+            .iter_mut()
+            .filter_map(|it| it.pointer_mut("/status/interfaces/0/numVfs"))
+        {
+            *count = 8.into();
+        }
+    };
+    let range = json!({"externallyManaged": true, "nicSelector": {"pfNames": ["ens1f0#0-3"]}});
+    let text = words(&report(with_spare_vfs, &[], &[policy(&range)]));
+    assert!(text.contains("Delete the pods of fast_nics"), "{text}");
+}

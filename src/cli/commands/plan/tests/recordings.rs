@@ -266,7 +266,10 @@ fn the_deletion_of_one_of_two_policies_needs_no_drain() {
         [&first.node["effect"], &first.node["devicePlugin"]],
         ["configure", "restart"]
     );
-    assert_eq!(first.warnings, "");
+    assert_eq!(
+        first.warnings,
+        "VFs leave their resource on 1 node without a drain, so delete the pods of second after the change"
+    );
 }
 
 #[test]

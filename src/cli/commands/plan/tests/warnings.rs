@@ -172,6 +172,65 @@ fn check_names_the_drains_of_two_policies_with_the_pace_of_a_later_pool() {
 }
 
 #[test]
+fn check_gives_each_policy_the_drains_of_its_own_nic() {
+    let state = cluster(true, &halves(&json!({})));
+    let second = |change| {
+        part(
+            "c",
+            "",
+            &merged(json!({"nicSelector": {"pfNames": ["ens1f1"]}}), change),
+        )
+    };
+    let warned = |files: &[Value], about| {
+        let mut warnings = of_check(&state, files).unwrap();
+        warnings.retain(|it| it.contains(about));
+        warnings.iter().map(|it| &it[..1]).collect::<String>()
+    };
+    let vfio = json!({"deviceType": "vfio-pci"});
+    assert_eq!(
+        warned(&[part("a", "0-1", &vfio), second(&vfio)], "may reboot"),
+        "ac"
+    );
+    let gate = json!({"spec": {"featureGates": {"parallelNicConfig": true}}});
+    let usual = json!({});
+    let files = [
+        part("a", "0-1", &json!({"numVfs": 8})),
+        second(&usual),
+        merged(config(true), &gate),
+    ];
+    assert_eq!(warned(&files, "drained"), "a");
+}
+
+#[test]
+fn an_invalid_object_that_the_cluster_stores_has_one_error_and_its_effects() {
+    let state = cluster(false, &halves(&json!({})));
+    let plan = |files: &[Value]| {
+        command(&[])
+            .unwrap()
+            .plan(state.clone(), &documents(files))
+            .unwrap()
+    };
+    let huge = merged(
+        network("a"),
+        &json!({"kind": "OVSNetwork", "spec": {"mtu": 90_000}}),
+    );
+    let findings = plan(&[huge, pod("a", "a")]).findings;
+    assert_eq!(findings.errors.len(), 1);
+    assert!(
+        !findings.warnings.concat().contains("not exist"),
+        "{findings:?}"
+    );
+
+    let external = json!({"externallyManaged": true, "mtu": 90_000});
+    let errors = plan(&[part("a", "0-1", &external)]).findings.errors;
+    assert_eq!(errors[0].matches("spec.mtu:").count(), 1, "{errors:?}");
+
+    let selector = json!({"spec": {"configDaemonNodeSelector": {"a b": "c"}}});
+    let notes = plan(&[merged(config(false), &selector)]).notes;
+    assert!(notes[0].starts_with("no node changes"), "{notes:?}");
+}
+
+#[test]
 fn without_the_injector_only_a_pod_that_lacks_vfs_gets_a_warning() {
     let stored = [halves(&json!({})), vec![network("a")]].concat();
     for (has_webhooks, namespace) in [(false, "default"), (true, "kube-system")] {

@@ -157,8 +157,11 @@ fn ranges_are_checked() {
         );
     }
     for (invalid, says) in [
-        ("ens1f0#0-4", "the last VF is 3, because numVfs is 4"),
-        ("ens1f0#4-9", "the last VF is 3"),
+        (
+            "ens1f0#0-4",
+            "the last VF must be at most 3, because numVfs is 4",
+        ),
+        ("ens1f0#4-9", "the last VF must be at most 3"),
         ("ens1f0#2-1", "last VF 1 is before its first 2"),
         ("ens1f0#1", "for one VF write ens1f0#1-1"),
         ("ens1f0#", "such as ens1f0#0-3"),
