@@ -13,7 +13,7 @@ all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
 # `sriov-operator version` prints the commit. Only install, image and release set it, because a new value compiles the crate again.
 commit = SRIOV_OPERATOR_COMMIT=$(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=8 --exclude '*'))
 # Incremental data pays off only after an edit, so only the loop with SUBJECT writes it.
-demo test test-all test-oldest test-argocd test-cert-manager: export CARGO_INCREMENTAL ?= $(if $(SUBJECT),1,0)
+demo test test-all test-oldest test-argocd test-cert-manager generate fuzz simulate soak long: export CARGO_INCREMENTAL ?= $(if $(SUBJECT),1,0)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

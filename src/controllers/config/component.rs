@@ -224,7 +224,7 @@ impl ComponentDeployer {
         }
         match &webhook.waiting_for {
             Some(missing) if webhook.is_settling => {
-                report.wait_as_planned(WAITING_FOR_CA_BUNDLE, component, missing)
+                report.wait_as_planned(WAITING_FOR_CA_BUNDLE, component, missing);
             }
             Some(missing) => report.wait_for(component, missing),
             None => {}

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The API server counts the templates of a DaemonSet in this annotation. The other source, the
-/// ControllerRevisions, would need a permission.
+/// `ControllerRevision` objects, would need a permission.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 /// Lets the device plugin try its new template before the config daemons get theirs.

@@ -95,7 +95,7 @@ pub(crate) fn validate_with_former(
     mtu::check(subject, result);
     match subject.kind {
         ResourceKind::OperatorConfig => {
-            operator_config::validate(subject, view, former, settings, result)
+            operator_config::validate(subject, view, former, settings, result);
         }
         ResourceKind::NodePolicy => node_policy::validate(subject, view, former, settings, result),
         ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),

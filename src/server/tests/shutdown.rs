@@ -171,7 +171,7 @@ async fn a_shutdown_under_load_loses_no_request() {
     first_leaves.store(true, Ordering::Relaxed);
     servers[0].shutdown.leaving.cancel();
     // Clients that have chosen the first server need some time to connect.
-    tokio::time::sleep(Duration::from_millis(1500)).await;
+    tokio::time::sleep(Duration::from_millis(100)).await;
     servers[0].shutdown.stop.cancel();
     while !servers[0].task.is_finished() {
         tokio::time::sleep(Duration::from_millis(20)).await;

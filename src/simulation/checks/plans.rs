@@ -98,7 +98,7 @@ fn check_effects(world: &World, plan: &Value, server: &Server, harm: &Harm) {
     let fail = |rule| {
         world
             .journal
-            .fail(Check::Plans, rule, format_args!("{name}: {node}"))
+            .fail(Check::Plans, rule, format_args!("{name}: {node}"));
     };
     let names = |effect: &str| {
         let mut changes = node["changes"].items().iter();

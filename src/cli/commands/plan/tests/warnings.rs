@@ -68,6 +68,14 @@ fn cluster(has_webhooks: bool, stored: &[Value]) -> ClusterState {
             "SriovNetworkNodeState",
             &json!({"spec": {"interfaces": null}}),
         );
+        for nics in items
+            .iter_mut()
+            .filter_map(|it| it.pointer_mut("/status/interfaces"))
+        {
+            let second =
+                json!({"name": "ens1f1", "pciAddress": "0000:99:00.0", "numVfs": 0, "Vfs": null});
+            *nics = json!([nics[0], merged(nics[0].clone(), &second)]);
+        }
     })
     .unwrap();
     let mut checker = Checker::new(state);
