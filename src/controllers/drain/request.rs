@@ -170,7 +170,7 @@ impl DrainController {
         }
     }
 
-    /// Returns the note for a node that its pool denies, and true if only a person can end the wait.
+    /// Returns the note for a node that its pool denies, and true if the wait needs a person.
     fn describe_denial(&self, name: &str, denial: &DrainDenial) -> (String, bool) {
         if let DrainDenial::Full { draining, .. } = denial
             && let Some(failed) = self

@@ -47,6 +47,7 @@ async fn failed_pool() -> Rc<World> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_failed_node_stops_its_pool_until_daemon_mode_repairs_it_without_a_drain() {
     in_virtual_time(async {
         let world = failed_pool().await;
@@ -74,6 +75,7 @@ fn a_failed_node_stops_its_pool_until_daemon_mode_repairs_it_without_a_drain() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_higher_limit_or_the_exclusion_of_the_failed_node_lets_one_more_node_drain() {
     let ways_out: [fn(&World); 2] = [
         |world| {
@@ -92,6 +94,7 @@ fn a_higher_limit_or_the_exclusion_of_the_failed_node_lets_one_more_node_drain()
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_revert_repairs_a_pool_with_two_failed_nodes() {
     for limit in [2, 1] {
         in_virtual_time(async {
@@ -119,6 +122,7 @@ fn a_revert_repairs_a_pool_with_two_failed_nodes() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn a_failed_node_gets_a_correction_without_waiting_for_the_canary_that_it_blocks() {
     in_virtual_time(async {
         let world = ready_cluster(3, |intent| add_pool(intent, 1)).await;

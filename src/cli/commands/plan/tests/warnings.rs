@@ -307,6 +307,7 @@ fn objects() -> impl Strategy<Value = Vec<Value>> {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
 fn each_accepted_order_of_the_documents_gives_the_same_warnings() {
     let stored = [halves(&json!({})), vec![network("b")]].concat();
     let states = [true, false].map(|has_webhooks| cluster(has_webhooks, &stored));
