@@ -117,7 +117,9 @@ async fn the_nodes_keep_their_settings_without_the_crd_of_policies() -> Result<(
     rollout
         .run_until("the condition must name the CRD", async |rollout| {
             let state = rollout.admin.must_get(NODE_STATE, "w-0").await?;
-            let message = condition(&state, "Progressing")?["message"].to_string();
+            // The API server can stop before the first condition of this node state.
+            let progressing = condition(&state, "Progressing").unwrap_or_default();
+            let message = progressing["message"].to_string();
             Ok(message.contains("apply the CRDs"))
         })
         .await?;
