@@ -31,8 +31,20 @@ pub(crate) struct MergedNic<'a> {
 pub(crate) struct MergedVfGroup<'a> {
     pub(crate) policy: &'a ParsedPolicy,
     pub(crate) range: VfRange,
-    /// The range after the `#` of its entry, if there is one. Some of these VFs may not exist.
-    pub(crate) explicit_range: Option<VfRange>,
+    /// The entry of the NIC selector that names the NIC, if there is one.
+    entry: Option<NicEntry>,
+}
+
+impl MergedVfGroup<'_> {
+    /// Returns the range of an entry such as `ens1#0-3`, or `None` if the policy names the whole
+    /// NIC. Some of these VFs may not exist.
+    pub(crate) fn explicit_range(&self) -> Option<VfRange> {
+        let NicEntry::PfName(index) = self.entry? else {
+            return None;
+        };
+        let names = self.policy.spec().nic_selector.pf_names.as_ref()?;
+        PfName::parse(names.get(index)?).ok()?.range
+    }
 }
 
 /// A part of a policy that has no effect on a node.
@@ -72,10 +84,10 @@ fn groups<'a>(
     nic: &Nic,
     problems: &mut Vec<PolicyProblem>,
 ) -> Vec<MergedVfGroup<'a>> {
-    let group = |range, explicit_range| MergedVfGroup {
+    let group = |range, entry| MergedVfGroup {
         policy,
         range,
-        explicit_range,
+        entry,
     };
     let mut groups: Vec<MergedVfGroup<'a>> = Vec::new();
     match policy.nics().claimed_vfs(nic) {
@@ -95,22 +107,13 @@ fn groups<'a>(
                         )),
                     });
                 } else {
-                    groups.push(group(claim.range, explicit_range(policy, claim.entry)));
+                    groups.push(group(claim.range, Some(claim.entry)));
                 }
             }
             groups.sort_unstable_by_key(|group| group.range);
         }
     }
     groups
-}
-
-/// Returns the range of an entry such as `ens1#0-3`, or `None` if the entry names a whole NIC.
-fn explicit_range(policy: &ParsedPolicy, entry: NicEntry) -> Option<VfRange> {
-    let NicEntry::PfName(index) = entry else {
-        return None;
-    };
-    let text = policy.spec().nic_selector.pf_names.as_ref()?.get(index)?;
-    PfName::parse(text).ok()?.range
 }
 
 impl<'a> MergedNic<'a> {

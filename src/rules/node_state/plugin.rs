@@ -143,7 +143,7 @@ impl NodeDevices<'_> {
         let external = self.settings(nic).filter(|it| it.externally_managed)?;
         let groups = external.groups.iter();
         let own = groups.filter(|group| group.policy.spec().resource_name == resource);
-        let ranges: Option<Vec<VfRange>> = own.map(|group| group.explicit_range).collect();
+        let ranges: Option<Vec<VfRange>> = own.map(MergedVfGroup::explicit_range).collect();
         ranges.map(normalized)
     }
 

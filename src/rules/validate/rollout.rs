@@ -241,27 +241,31 @@ impl<'a> GroupChange<'a> {
         let nics = self.group.nics.unwrap_or_default();
         let spec =
             |mut policies: Vec<&'a ParsedPolicy>, own: Option<&'a ParsedPolicy>, settings| {
-                remove_refused(&mut policies, nics, settings_before);
                 policies.extend(own);
                 node_state::nic_settings(nics, &policies, settings)
             };
-        let [before, after] = self.others(former);
+        let [before, after] = self.others(former, settings_before);
         (
             spec(before, self.old, settings_before),
             spec(after, self.new, settings),
         )
     }
 
-    /// Returns the other policies before and after the change.
+    /// Returns the other policies that the NICs can get, before and after the change.
     ///
     /// In a preview, the policies of one NIC change together, and all others keep their former
     /// versions. So a policy neither hides the drain of another one, nor gets the warning for it.
-    fn others(&self, former: Option<&'a Cluster>) -> [Vec<&'a ParsedPolicy>; 2] {
+    fn others(
+        &self,
+        former: Option<&'a Cluster>,
+        settings: DaemonSettings,
+    ) -> [Vec<&'a ParsedPolicy>; 2] {
+        let nics = self.group.nics.unwrap_or_default();
         let mut after = self.group.others.clone();
         let Some((former, node)) = former.zip(self.group.nodes.first()) else {
+            remove_refused(&mut after, nics, settings);
             return [after.clone(), after];
         };
-        let nics = self.group.nics.unwrap_or_default();
         let own = || self.old.iter().chain(&self.new);
         let shares_nic = |other: &ParsedPolicy| {
             let mut of_other = nics.iter().filter(|nic| other.nics().is_match(nic));
@@ -278,6 +282,8 @@ impl<'a> GroupChange<'a> {
                 after.push(other);
             }
         }
+        remove_refused(&mut before, nics, settings);
+        remove_refused(&mut after, nics, settings);
         [before, after]
     }
 
