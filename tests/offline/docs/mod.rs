@@ -1,6 +1,7 @@
 //! Tests of the documentation: generated parts are up to date, commands are valid, and examples
 //! have the shown output. `make generate` updates the generated parts and the outputs.
 
+mod architecture;
 mod commands;
 mod custom_resources;
 mod e2e;
