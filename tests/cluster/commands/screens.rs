@@ -25,6 +25,9 @@ const PODS: &str = "docs/troubleshooting/pods.md";
 const NO_KUBELET: &str = "\nNot checked: failed to get pods/log in namespace \
     sriov-network-operator: no preferred addresses found; known addresses: []\n";
 
+/// The width of a screen in a page.
+const COLUMNS: usize = 90;
+
 /// The number of VFs that the config daemons fail to create.
 const TOO_MANY: i64 = 16;
 
@@ -128,7 +131,7 @@ impl Terminal {
             let output = self.run(command).await?.out;
             ensure!(without_times(&output) == words, "it changes: {words:?}");
 
-            let wanted = fenced("text", &output.replace(NO_KUBELET, ""));
+            let wanted = fenced("text", &wrap(&output.replace(NO_KUBELET, "")));
             let mut page = Page::read(page)?;
             let shown = &page.text[page.find_part(command)?];
             if without_times(shown) == without_times(&wanted) {
@@ -139,6 +142,32 @@ impl Terminal {
         })
         .await
     }
+}
+
+/// Breaks the long lines of a screen, because the commands wrap their output only on a terminal. A
+/// line with a command stays whole.
+fn wrap(screen: &str) -> String {
+    let mut wrapped = String::new();
+    for line in screen.lines() {
+        // A row of a table continues below its last cell.
+        let cell = line.rfind("  ").map_or(2, |gap| gap + 2);
+        let indentation = if line.starts_with(' ') {
+            cell + 2
+        } else {
+            cell
+        };
+        let (mut rest, mut room) = (line, COLUMNS);
+        while rest.len() > room && !line.contains("kubectl ") {
+            let Some((end, _)) = rest.rmatch_indices(' ').find(|(at, _)| *at <= room) else {
+                break;
+            };
+            wrapped.extend([&rest[..end], "\n", " ".repeat(indentation).as_str()]);
+            rest = &rest[end + 1..];
+            room = COLUMNS.saturating_sub(indentation);
+        }
+        wrapped.extend([rest, "\n"]);
+    }
+    wrapped
 }
 
 /// Returns the words of each line, except timestamps and durations such as `5 s` or `1m 5s`.
