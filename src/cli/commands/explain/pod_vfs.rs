@@ -42,9 +42,11 @@ pub(super) fn explain(
         .spec
         .iter()
         .flat_map(|spec| spec.resource_claims.iter().flatten());
-    let requested = match claims.next() {
-        Some(_) => DeviceCounts::new(),
-        None => requested_devices(pod),
+    let has_claim = claims.next().is_some();
+    let requested = if has_claim {
+        DeviceCounts::new()
+    } else {
+        requested_devices(pod)
     };
     let mut addresses = attached.iter().filter_map(Attachment::pci_address);
     let (address, fault) =
@@ -52,6 +54,8 @@ pub(super) fn explain(
     let namespace = pod.namespace().unwrap_or_default();
     let name = pod.name_any();
     let (text, reported) = match fault {
+        // The device of this pod comes from another device plugin.
+        VfFault::Lost if !has_claim && !has_our_resource(&requested, &node) => return None,
         VfFault::Lost => (
             "has lost its VF".to_owned(),
             "on the host, or missing".to_owned(),
@@ -78,6 +82,20 @@ pub(super) fn explain(
         ],
         format!("kubectl -n {namespace} delete pod {name}"),
     ))
+}
+
+/// Returns true if a pod requests a resource that the spec of its node has, or has had.
+fn has_our_resource(requested: &DeviceCounts, node: &NodeWithVerdict) -> bool {
+    let state = &node.state;
+    let mut ours = state
+        .written
+        .resources
+        .with_former(&state.origin.former_resources);
+    ours.any(|name| {
+        requested
+            .keys()
+            .any(|it| it.rsplit('/').next() == Some(name))
+    })
 }
 
 /// Returns the problems of all pods of a node.
@@ -200,5 +218,41 @@ mod tests {
             found[0].text.starts_with("The pod default/p keeps a VF"),
             "{found:?}"
         );
+    }
+
+    #[test]
+    fn a_lost_vf_needs_our_resource_or_a_claim_and_more_than_the_bus_of_a_virtual_machine() {
+        let mut state = state("22-daemonset-pod-loses-vf", "before");
+        let is_lost = |pod: &Value, state: &SriovNetworkNodeState| {
+            let pod = serde_json::from_value(pod.clone()).unwrap();
+            explain(&pod, state, NOW.parse().unwrap()).is_some()
+        };
+        let ours = pod("0000:01:1f.0", "07:00:00");
+        let mut other = ours.clone();
+        other["spec"]["containers"][0]["resources"] = json!({"requests": {"example.com/nic": "1"}});
+        let mut claiming = other.clone();
+        claiming["spec"]["resourceClaims"] = json!([{"name": "vf"}]);
+        assert_eq!(
+            [&ours, &other, &claiming].map(|pod| is_lost(pod, &state)),
+            [true, false, true]
+        );
+
+        let origin = json!({"formerResources": "nic"}).to_string();
+        state
+            .annotations_mut()
+            .insert(crate::api::annotations::SPEC_ORIGIN.to_owned(), origin);
+        assert!(is_lost(&other, &state));
+
+        for nic in state
+            .status
+            .as_mut()
+            .unwrap()
+            .interfaces
+            .iter_mut()
+            .flatten()
+        {
+            nic.net_filter = Some("openstack/NetworkID:n1".to_owned());
+        }
+        assert!(!is_lost(&ours, &state));
     }
 }
