@@ -74,8 +74,13 @@ reasons! {
     DrainGivenUp: Warning DrainNode,
     /// A node is drained, so that its config daemon can continue.
     DrainCompleted: Normal DrainNode,
-    /// Pods with VFs stay on a drained node, or return to it. Delete them after the drain.
+    /// Pods with VFs stay on a drained node, or return to it. Delete them after the drain, or give
+    /// them the annotation `restart-after-drain`.
     PodsNotDrained: Warning DrainNode,
+    /// The operator has deleted the pods with the annotation `restart-after-drain`.
+    PodsRestarted: Normal CompleteDrain,
+    /// The operator has failed to delete such pods. Delete them yourself.
+    PodsNotRestarted: Warning CompleteDrain,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
     /// The operator has reset a drain request whose cause can have gone.

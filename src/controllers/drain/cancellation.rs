@@ -53,6 +53,7 @@ impl DrainController {
         let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
             self.histories.lock().remove(name);
             self.canceled_boots.lock().remove(name);
+            self.seen_drains.lock().remove(name);
             return Ok(None);
         };
         let progress = state.drain_progress();

@@ -7,7 +7,7 @@ use tracing::info;
 
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
-    api::event_reason::Reason,
+    api::{annotations::RESTART_AFTER_DRAIN, event_reason::Reason},
     base::text::ShortList,
     caches::Cached,
     controllers::{
@@ -95,7 +95,9 @@ impl DrainEvents {
         }
         let note = format!(
             "these pods stay on the drained node or return to it, and can lose their VFs: {}. After \
-             the drain, delete those that kubectl sriov explain node/{node} names",
+             the drain, delete those that kubectl sriov explain node/{node} names. The operator \
+             deletes a pod for you if it has a controller and the annotation \
+             {RESTART_AFTER_DRAIN}=true",
             names.join(", ")
         );
         let about = self.reference(node, state);

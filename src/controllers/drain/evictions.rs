@@ -44,7 +44,7 @@ const READ_TIME: Duration = Duration::from_secs(1);
 /// server needs seconds to evict.
 const EVICTION_TIME: Duration = Duration::from_secs(5);
 /// The number of evictions of one node that run at the same time.
-const PARALLEL: usize = 8;
+pub(super) const PARALLEL: usize = 8;
 /// The number of pods that a message names.
 const LISTED_PODS: usize = 3;
 
@@ -244,7 +244,7 @@ impl Evictions {
         }
         let returning = pods
             .iter()
-            .filter(|pod| pod.tolerates_cordon && pod.has_late_successor);
+            .filter(|pod| pod.tolerates_cordon && pod.has_late_successor && !pod.asks_for_restart);
         self.returning.extend(
             returning.map(|pod| format!("the successor of {}/{}", pod.namespace, pod.name)),
         );
@@ -255,7 +255,8 @@ impl Evictions {
         self.progress(&pods, exceeded.is_some())
     }
 
-    /// Returns the names of the pods that can have a VF although the node is drained.
+    /// Returns the names of the pods that can have a VF although the node is drained, and that
+    /// the operator will not restart.
     pub(super) async fn remaining_users(&mut self, calls: &PodCalls) -> BTreeSet<String> {
         let mut names = self.returning.clone();
         let read_until = Instant::now() + READ_TIME;
@@ -267,7 +268,7 @@ impl Evictions {
                     self.has_claimed_vf(calls, &pod, read_until).await,
                     Ok(Some(false))
                 );
-            if has_vf && !view.is_finished {
+            if has_vf && !view.is_finished && !pod.asks_for_restart {
                 names.insert(format!("{}/{}", pod.namespace, pod.name));
             }
         }

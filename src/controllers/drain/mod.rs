@@ -33,6 +33,7 @@ mod machine_pools;
 mod moves;
 mod node;
 mod pod_calls;
+mod pod_restarts;
 mod reboot_loops;
 mod reboots;
 mod replicas;
@@ -73,7 +74,7 @@ use super::{
 use crate::{
     caches::{Cache, ClusterStores},
     k8s::call::CallSlots,
-    rules::model::allocation::NodeAllocation,
+    rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain},
 };
 
 /// The controller of drains.
@@ -94,6 +95,7 @@ pub struct DrainController {
     _reader: TableReader,
     evictions: Mutex<HashMap<Box<str>, Evictions>>,
     histories: Mutex<HashMap<Box<str>, DrainHistory>>,
+    seen_drains: Mutex<HashMap<Box<str>, SeenDrain>>,
     /// The boot in which this leader has last canceled the request of each node.
     canceled_boots: Mutex<HashMap<Box<str>, Option<u64>>>,
     /// The step in which this leader has last seen each drained node that moves.
@@ -168,6 +170,7 @@ impl Controller for DrainController {
             _reader: reader,
             evictions: Mutex::default(),
             histories: Mutex::default(),
+            seen_drains: Mutex::default(),
             canceled_boots: Mutex::default(),
             move_steps: Mutex::default(),
             component_pods,

@@ -39,6 +39,8 @@ impl DrainController {
             }
             return Ok(ReconcileOutcome::Done);
         };
+        // This precedes the uncordon, so that the limit of the pool also applies to these pods.
+        self.restart_pods_if_due(name, &node, state).await;
         if state.view().started_by_operator
             && state.drain_left_pool().is_none()
             && let Some(pool) = self.caches.budget(|budget| budget.left_pool(name))

@@ -49,7 +49,7 @@ impl DrainController {
         Ok(pods)
     }
 
-    async fn has_vf(&self, pod: &DrainedPod) -> Result<bool, Error> {
+    pub(super) async fn has_vf(&self, pod: &DrainedPod) -> Result<bool, Error> {
         for claim in &pod.claims {
             if self.pod_calls.has_claimed_vf(&pod.namespace, claim).await? {
                 return Ok(true);

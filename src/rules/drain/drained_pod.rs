@@ -2,7 +2,7 @@
 
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
-    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME},
+    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME, annotations::RESTART_AFTER_DRAIN},
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
     rules::{
         model::{
@@ -22,6 +22,7 @@ use crate::{
 pub(crate) struct DrainedPod {
     pub(crate) namespace: Box<str>,
     pub(crate) name: Box<str>,
+    pub(crate) uid: Box<str>,
     pub(crate) node: Box<str>,
     /// The name of the DaemonSet that controls the pod, as the creator of the pod says. The
     /// DaemonSet may not exist.
@@ -37,6 +38,10 @@ pub(crate) struct DrainedPod {
     pub(crate) tolerates_cordon: bool,
     /// True if the successor can appear after the pod is gone, as for a `StatefulSet` or a Job.
     pub(crate) has_late_successor: bool,
+    /// True if the pod has [`RESTART_AFTER_DRAIN`], and a controller would create it again.
+    pub(crate) asks_for_restart: bool,
+    /// True if the pod has got its devices. Its init containers can still be running.
+    has_started: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
@@ -74,6 +79,7 @@ impl DrainedPod {
             PodDeletion::Running
         };
         let mut owners = metadata.owner_references.iter().flatten();
+        let has_controller = owners.clone().any(|owner| owner.controller == Some(true));
         let has_late_successor =
             owners.any(|owner| !["ReplicaSet", "DaemonSet"].contains(&&*owner.kind));
         let daemon_set = metadata
@@ -115,9 +121,14 @@ impl DrainedPod {
         if has_virtual_functions {
             claims.clear();
         }
+        let is_mirror = annotations.contains_key(MIRROR_ANNOTATION);
+        let has_annotation = annotations
+            .get(RESTART_AFTER_DRAIN)
+            .is_some_and(|it| it == "true");
         Self {
             namespace: metadata.namespace.into(),
             name: metadata.name.into(),
+            uid: metadata.uid.into(),
             node: spec.node_name.unwrap_or_default().into(),
             daemon_set: daemon_set.map(|owner| owner.name.into()),
             deletion,
@@ -132,10 +143,20 @@ impl DrainedPod {
                 .is_some_and(|app| app == DEVICE_PLUGIN_APP),
             tolerates_cordon: NodeTaint::of_cordon().allows(&spec.tolerations.unwrap_or_default()),
             has_late_successor,
-            is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
+            asks_for_restart: has_annotation && has_controller && !is_mirror,
+            has_started: has_pci_nic || status.phase.as_deref() == Some("Running"),
+            is_mirror,
             is_finished,
             has_virtual_functions,
         }
+    }
+
+    /// Returns true if the end of a drain deletes the pod, provided that it has a VF.
+    pub(crate) fn is_due_for_restart(&self) -> bool {
+        self.asks_for_restart
+            && self.has_started
+            && !self.is_finished
+            && self.deletion == PodDeletion::None
     }
 
     /// Returns the pod as the rules for evictions see it. `has_daemon_set` says if the DaemonSet of
@@ -287,5 +308,39 @@ mod tests {
 
         pod["status"]["phase"] = "Succeeded".into();
         assert!(!decode(pod).view_with_claims(false).has_virtual_functions);
+    }
+
+    #[test]
+    fn only_a_running_pod_with_the_annotation_and_a_controller_is_restarted() {
+        let owners = |is_controller: bool| json!([{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": is_controller}]);
+        let attached = json!({"annotations": {NETWORK_STATUS: r#"[{"pci-address": "1"}]"#}});
+        for (patch, phase, is_due) in [
+            (json!({}), "Running", true),
+            (json!({}), "Pending", false),
+            (attached.clone(), "Pending", true),
+            (attached, "Succeeded", false),
+            (json!({"annotations": null}), "Running", false),
+            (
+                json!({"annotations": {RESTART_AFTER_DRAIN: "false"}}),
+                "Running",
+                false,
+            ),
+            (
+                json!({"annotations": {MIRROR_ANNOTATION: "1"}}),
+                "Running",
+                false,
+            ),
+            (json!({"ownerReferences": owners(false)}), "Running", false),
+            (
+                json!({"deletionTimestamp": "2027-01-01T00:00:00Z"}),
+                "Running",
+                false,
+            ),
+        ] {
+            let metadata = json!({"annotations": {RESTART_AFTER_DRAIN: "true"}, "ownerReferences": owners(true)});
+            let metadata = crate::testing::merged(metadata, &patch);
+            let pod = decode(json!({"metadata": metadata, "status": {"phase": phase}}));
+            assert_eq!(pod.is_due_for_restart(), is_due, "{patch} {phase}");
+        }
     }
 }

@@ -25,6 +25,7 @@ pub(crate) struct PodFields {
 pub(crate) struct PodMetadataFields {
     pub(crate) namespace: String,
     pub(crate) name: String,
+    pub(crate) uid: String,
     pub(crate) labels: Option<PodLabelFields>,
     pub(crate) annotations: Option<BTreeMap<String, String>>,
     pub(crate) owner_references: Option<Vec<OwnerReference>>,

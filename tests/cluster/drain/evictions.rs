@@ -8,14 +8,33 @@ use crate::support::kinds::{CONFIG, DAEMON_SET, DISRUPTION_BUDGET};
 use crate::support::world;
 
 /// Creates a pod that a DaemonSet controls.
-fn of_daemon_set(mut pod: Value, name: &str, uid: &str) -> Value {
+pub(super) fn of_daemon_set(mut pod: Value, name: &str, uid: &str) -> Value {
     pod["metadata"]["ownerReferences"] = json!([{
         "apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "uid": uid, "controller": true,
     }]);
     pod
 }
 
-async fn remaining(admin: &User, names: &[&str]) -> Result<Vec<String>> {
+/// Creates the DaemonSet `agent`.
+pub(super) async fn create_daemon_set(admin: &User) -> Result<Value> {
+    let labels = json!({ "app": "agent" });
+    admin
+        .create(&json!({
+            "apiVersion": DAEMON_SET.api_version,
+            "kind": DAEMON_SET.name,
+            "metadata": { "name": "agent", "namespace": "default" },
+            "spec": {
+                "selector": { "matchLabels": labels },
+                "template": {
+                    "metadata": { "labels": labels },
+                    "spec": { "containers": [{ "name": "app", "image": "example.com/agent:1" }] },
+                },
+            },
+        }))
+        .await
+}
+
+pub(super) async fn remaining(admin: &User, names: &[&str]) -> Result<Vec<String>> {
     let mut remaining = Vec::new();
     for name in names {
         if !is_deleted(admin, name).await? {
@@ -33,21 +52,7 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
     for node in ["one", "other"] {
         join(admin, node, &json!({})).await?;
     }
-    let labels = json!({ "app": "agent" });
-    let agent = admin
-        .create(&json!({
-            "apiVersion": DAEMON_SET.api_version,
-            "kind": DAEMON_SET.name,
-            "metadata": { "name": "agent", "namespace": "default" },
-            "spec": {
-                "selector": { "matchLabels": labels },
-                "template": {
-                    "metadata": { "labels": labels },
-                    "spec": { "containers": [{ "name": "app", "image": "example.com/agent:1" }] },
-                },
-            },
-        }))
-        .await?;
+    let agent = create_daemon_set(admin).await?;
     let uid = text(&agent, "/metadata/uid");
     let mut sidecar = plain_pod("sidecar", "one");
     sidecar["spec"]["initContainers"] = json!([{

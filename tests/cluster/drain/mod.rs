@@ -11,6 +11,7 @@ mod holds;
 mod moves;
 mod needless;
 pub(crate) mod openshift;
+mod pod_restarts;
 mod protocol;
 mod reboots;
 mod resources;

@@ -7,6 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
 
 use crate::{
+    api::annotations::RESTART_AFTER_DRAIN,
     cli::snapshot::cluster::{
         claims::{claims_of, drop_pods_without_vfs},
         reader::FactReader,
@@ -14,7 +15,7 @@ use crate::{
     k8s::collection::Collection,
     rules::{
         drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
-        model::pod_fields::PodFields,
+        model::{drainer::Drainer, pod_fields::PodFields},
     },
 };
 
@@ -32,6 +33,8 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
     /// True if a drain evicts the pod, but its successor can start on the cordoned node.
     pub(crate) can_return: bool,
+    /// True if the pod asks for a restart after the drain, and the operator drains the nodes.
+    pub(crate) restarts_after_drain: bool,
 }
 
 /// Returns the pods on these nodes, sorted by node.
@@ -39,6 +42,7 @@ pub(crate) async fn find(
     reader: &FactReader<'_>,
     nodes: &BTreeSet<&str>,
     resources: &BTreeMap<String, VfResources>,
+    drainer: Drainer,
 ) -> Vec<DaemonSetPod> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
@@ -65,6 +69,7 @@ pub(crate) async fn find(
                     name: pod.name.into(),
                     daemon_set: pod.daemon_set.map(String::from),
                     can_return: is_evicted,
+                    restarts_after_drain: pod.asks_for_restart && drainer == Drainer::Operator,
                 };
                 pods.push((pod, claims));
             }
@@ -74,4 +79,17 @@ pub(crate) async fn find(
     drop_pods_without_vfs(reader, &mut pods).await;
     pods.sort_unstable();
     pods.into_iter().map(|(pod, _)| pod).collect()
+}
+
+/// Names the annotation, if it would save the user from deleting one of these pods.
+pub(super) fn restart_advice(pods: &[DaemonSetPod], drainer: Drainer) -> Option<String> {
+    let lacks_it = |pod: &DaemonSetPod| {
+        !pod.restarts_after_drain && (pod.daemon_set.is_some() || pod.can_return)
+    };
+    (drainer == Drainer::Operator && pods.iter().any(lacks_it)).then(|| {
+        format!(
+            "To restart a pod, delete it after the drain, or give it the annotation \
+             {RESTART_AFTER_DRAIN}=true, so that the operator does it."
+        )
+    })
 }

@@ -167,8 +167,13 @@ impl PlanCommand {
         let reader = FactReader::new(cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
-        report.daemon_set_pods =
-            daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources).await;
+        report.daemon_set_pods = daemon_set_pods::find(
+            &reader,
+            &report.disturbed_nodes(),
+            &resources,
+            report.drainer,
+        )
+        .await;
         report.moved_vf_pods =
             moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
         let unknown = reader.unreadable().into_iter();

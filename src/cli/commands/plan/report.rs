@@ -26,7 +26,7 @@ use crate::{
     },
     rules::{
         drain::{DrainRequest, protocol::is_draining_or_drained},
-        model::ClusterView,
+        model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
         rollout::firmware_risks::FirmwareRisks,
         validate::node_policy::find_wait,
@@ -61,6 +61,8 @@ pub(crate) struct PlanReport {
     pub(crate) protected_pods: Vec<ProtectedPod>,
     /// The pods that keep running while their VFs change. Empty without a running cluster.
     pub(crate) daemon_set_pods: Vec<DaemonSetPod>,
+    #[serde(skip)]
+    pub(crate) drainer: Drainer,
     /// The pods that keep VFs which leave their resource, so that the user must delete them. Empty
     /// without a running cluster.
     pub(crate) moved_vf_pods: Vec<MovedVfPod>,
@@ -164,6 +166,7 @@ impl PlanReport {
             held: HeldGroup::all(preview.holds()),
             protected_pods: Vec::new(),
             daemon_set_pods: Vec::new(),
+            drainer: state.cluster.drainer(),
             moved_vf_pods: Vec::new(),
             notes,
             findings: FileFindings::default(),

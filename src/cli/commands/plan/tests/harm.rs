@@ -223,11 +223,48 @@ async fn a_pod_that_tolerates_the_cordon_is_listed() {
     let resources = dump_with(|_| {}).unwrap().1.vf_resources();
     let cluster = ConnectedCluster::fake(&api);
     let reader = FactReader::new(&cluster);
-    report.daemon_set_pods =
-        daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources).await;
+    report.daemon_set_pods = daemon_set_pods::find(
+        &reader,
+        &report.disturbed_nodes(),
+        &resources,
+        report.drainer,
+    )
+    .await;
     let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
     assert_eq!(names, ["all", "cordon"]);
     assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
+}
+
+#[tokio::test]
+async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
+    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
+    for (value, drainer, restarts, has_advice) in [
+        ("true", Drainer::Operator, true, false),
+        ("false", Drainer::Operator, false, true),
+        ("true", Drainer::External, false, false),
+        ("true", Drainer::Disabled, false, false),
+    ] {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
+        let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
+        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+        let spec = json!({"nodeName": "worker-1", "containers": [container]});
+        let api = FakeApi::default();
+        api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+        let cluster = ConnectedCluster::fake(&api);
+        let reader = FactReader::new(&cluster);
+        let resources = dump_with(|_| {}).unwrap().1.vf_resources();
+        let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
+        report.drainer = drainer;
+        report.daemon_set_pods =
+            daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources, drainer).await;
+        assert_eq!(
+            json!(report)["daemonSetPods"][0]["restartsAfterDrain"],
+            restarts
+        );
+        let text = words(&report);
+        assert_eq!(text.contains("needs your restart"), !restarts, "{text}");
+        assert_eq!(text.contains(annotation), has_advice, "{text}");
+    }
 }
 
 #[test]

@@ -26,6 +26,7 @@ use crate::{
     },
     k8s::fake_api::FakeApi,
     rules::drain::{DrainRequest, VfResources},
+    rules::model::drainer::Drainer,
     settings::GivenSettings,
     testing::{NAMESPACE, custom_resource, custom_resource_in, merged, node, policy_spec},
 };
@@ -374,7 +375,13 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .chain(["drained"])
             .collect();
         let cluster = ConnectedCluster::fake(&api);
-        let found = daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources).await;
+        let found = daemon_set_pods::find(
+            &FactReader::new(&cluster),
+            &nodes,
+            &resources,
+            Drainer::Operator,
+        )
+        .await;
         let found: Vec<_> = found
             .iter()
             .map(|it| (&*it.name, it.daemon_set.as_deref()))

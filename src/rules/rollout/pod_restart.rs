@@ -1,0 +1,127 @@
+//! Decides when the operator deletes the pods that have the annotation `restart-after-drain`: once,
+//! when the config daemon ends a completed drain without a reboot.
+//!
+//! The config daemon ends a drain by removing its request, so the leader remembers that request.
+
+use super::stored::NodeStateSummary;
+use crate::rules::{
+    drain::{
+        DRAIN_COMPLETE, IDLE, REBOOT_REQUIRED,
+        protocol::{has_drain_request, is_draining_or_drained},
+    },
+    model::NodeSummary,
+};
+
+/// The part of one drain that a leader has seen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum SeenDrain {
+    #[default]
+    Nothing,
+    /// The config daemon has a request, which the leader first saw during this boot.
+    Request { boot: Option<u64>, is_reboot: bool },
+    /// The pods are restarted, or need no restart.
+    Settled,
+}
+
+impl SeenDrain {
+    /// Records a version of the node. Returns true if the operator must restart the pods now.
+    pub(crate) fn record(&mut self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        let view = state.view();
+        if !is_draining_or_drained(view.current) || view.external || view.is_stale {
+            *self = Self::Nothing;
+            return false;
+        }
+        if has_drain_request(node.daemon_request()) {
+            self.record_request(node, state);
+            return false;
+        }
+        if node.drain_request() != Some(IDLE) {
+            // A move to DRA or back keeps the drain, and waits until no pod has a VF.
+            *self = Self::Settled;
+            return false;
+        }
+        let is_due = match std::mem::replace(self, Self::Settled) {
+            Self::Request { boot, is_reboot } => !is_reboot && boot == node.boot,
+            // For a new leader, only the return of the Node shows a reboot.
+            Self::Nothing => state
+                .drain_started()
+                .is_none_or(|at| node.ready_changed_at <= Some(at)),
+            Self::Settled => false,
+        };
+        is_due && view.current == Some(DRAIN_COMPLETE)
+    }
+
+    fn record_request(&mut self, node: &NodeSummary, state: &NodeStateSummary) {
+        let boot = match *self {
+            Self::Request { boot, .. } => boot,
+            Self::Nothing | Self::Settled => node.boot,
+        };
+        // The operator also raises the request for a reboot that is only possible. Then the boot
+        // decides, if the Node shows it.
+        let request = match boot {
+            Some(_) => node.daemon_request(),
+            None => state.drain_request(Some(node)),
+        };
+        let is_reboot = request == Some(REBOOT_REQUIRED);
+        *self = Self::Request { boot, is_reboot };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        rules::drain::{
+            CURRENT_STATE, DESIRED_STATE, DRAIN_REQUIRED, DRAIN_STARTED, DRAINING, STATE,
+        },
+        testing::object,
+    };
+
+    /// The requests on the Node and in the node state, the progress, and the hour of the last boot.
+    type Step = (&'static str, &'static str, &'static str, u8);
+
+    const EVICTING: Step = (DRAIN_REQUIRED, DRAIN_REQUIRED, DRAINING, 1);
+    const DRAINED: Step = (DRAIN_REQUIRED, DRAIN_REQUIRED, DRAIN_COMPLETE, 1);
+    const RAISED: Step = (DRAIN_REQUIRED, REBOOT_REQUIRED, DRAIN_COMPLETE, 1);
+    const REBOOTING: Step = (REBOOT_REQUIRED, REBOOT_REQUIRED, DRAIN_COMPLETE, 1);
+    const ENDED: Step = (IDLE, IDLE, DRAIN_COMPLETE, 1);
+    const ENDED_AFTER_BOOT: Step = (IDLE, IDLE, DRAIN_COMPLETE, 3);
+    const CANCELED: Step = (IDLE, IDLE, DRAINING, 1);
+    const GIVEN_UP: Step = (DRAIN_REQUIRED, DRAIN_REQUIRED, IDLE, 1);
+
+    fn count_restarts(steps: &[Step]) -> usize {
+        let mut seen = SeenDrain::default();
+        let restarts = |(request, copy, progress, boot): &&Step| {
+            let since = format!("2027-01-01T0{boot}:00:00Z");
+            let ready = json!({"type": "Ready", "status": "True", "lastTransitionTime": since});
+            let status = json!({"nodeInfo": {"bootID": since}, "conditions": [ready]});
+            let node = json!({"metadata": {"annotations": {STATE: request}}, "status": status});
+            let annotations = json!({
+                DESIRED_STATE: copy, CURRENT_STATE: progress, DRAIN_STARTED: "2027-01-01T02:00:00Z",
+            });
+            let state = NodeStateSummary::of(&json!({"metadata": {"annotations": annotations}}));
+            seen.record(&object(node), &state.unwrap())
+        };
+        steps.iter().filter(restarts).count()
+    }
+
+    #[test]
+    fn each_completed_drain_without_a_reboot_restarts_the_pods_once() {
+        for (steps, restarts) in [
+            (&[EVICTING, DRAINED][..], 0),
+            (&[EVICTING, DRAINED, ENDED, ENDED], 1),
+            (&[DRAINED, ENDED, EVICTING, DRAINED, ENDED], 2),
+            (&[EVICTING, CANCELED], 0),
+            (&[EVICTING, GIVEN_UP], 0),
+            (&[DRAINED, REBOOTING, ENDED], 0),
+            (&[DRAINED, RAISED, ENDED_AFTER_BOOT], 0),
+            (&[DRAINED, RAISED, ENDED], 1),
+            (&[ENDED, ENDED], 1),
+            (&[ENDED_AFTER_BOOT], 0),
+        ] {
+            assert_eq!(count_restarts(steps), restarts, "{steps:?}");
+        }
+    }
+}
