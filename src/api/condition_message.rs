@@ -14,6 +14,7 @@ const UNREACHABLE_WEBHOOK: &str = "the API server cannot call ";
 const NO_DAEMON_NODES: &str = "the config daemon runs on no node";
 const UNREADY_PODS: &str = " pods are not ready: ";
 const PAUSES: &str = " pauses the rollout";
+const POLICY_HOLD: &str = "the rollout waits until you correct or delete SriovNetworkNodePolicy ";
 
 /// Returns an entry about a node or a component. A message separates its entries with `; `.
 pub(crate) fn entry(subject: impl Display, text: impl Display) -> String {
@@ -24,6 +25,17 @@ pub(crate) fn entry(subject: impl Display, text: impl Display) -> String {
 pub(crate) fn has_entry(message: &str, subject: &str) -> bool {
     let mut entries = message.split("; ").filter_map(|it| it.split_once(": "));
     entries.any(|(name, _)| name == subject)
+}
+
+/// Describes the hold of a node whose policy cannot be applied.
+pub(crate) fn policy_hold(policy: &str, error: impl Display) -> String {
+    format!("{POLICY_HOLD}{policy}: {error}")
+}
+
+/// Returns the policy that a [`policy_hold`] names.
+pub(crate) fn holding_policy(message: &str) -> Option<&str> {
+    let (policy, _) = message.strip_prefix(POLICY_HOLD)?.split_once(": ")?;
+    check_dns_subdomain(policy).is_ok().then_some(policy)
 }
 
 /// Describes errors that keep the operator from its duties, such as `drain nodes`.

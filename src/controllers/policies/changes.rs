@@ -137,7 +137,8 @@ pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &Polic
     }) {
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
-    if change.has_changed(|state| &state.origin) {
+    // The first NIC that a policy matches ends the hold of its other nodes.
+    if change.has_changed(|state| (&state.origin, &state.nics)) {
         queue.decide_soon();
     }
 }

@@ -170,16 +170,23 @@ impl PolicyController {
             self.queue.record(RolloutEvent::Waits { node, wait });
             return None;
         }
+        let has_policy_hold = target.snapshot.has_policy_hold;
         if let Some(change) = next.pending()
-            && (compared.can_be_held || self.has_invalid_policy(node))
+            && (compared.can_be_held || has_policy_hold)
         {
             let state = target.state.map(|state| &state.body);
+            let content = self.cluster.read(|cluster| compared.content(next, cluster));
             self.queue.record(RolloutEvent::ChangeFound {
                 node,
                 spec_hash: self.fingerprint_change(compared.spec_hash, state),
                 change,
-                content: &self.cluster.read(|cluster| compared.content(next, cluster)),
+                content: &content,
             });
+            if has_policy_hold && !content.is_restoration {
+                // The holds can have released this change while the policy was briefly correct.
+                self.queue.decide_soon();
+                return None;
+            }
             return self.delays.get(node).release();
         }
         self.queue.record(RolloutEvent::NoChange(node));

@@ -55,15 +55,6 @@ impl PolicyController {
         state.or_else(|| self.deleted_states.get(node))
     }
 
-    /// Returns true if a policy that has VFs on a node cannot be applied.
-    pub(super) fn has_invalid_policy(&self, node: &str) -> bool {
-        let state = self.last_state(node).unwrap_or_else(unknown_state);
-        let policies = &state.written.policies;
-        self.cluster
-            .read(|cluster| policies.find_node_hold(cluster, node, &state.nics))
-            .is_some()
-    }
-
     /// Decides about all nodes.
     pub(super) async fn reconcile_rollout(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         match self.decide(None).await {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::PolicyController;
+use super::{PolicyController, deleted_states::unknown_state};
 use crate::{
     api::SriovOperatorConfig,
     caches::{Cached, node_selector},
@@ -15,6 +15,7 @@ use crate::{
         rollout::{
             change::waits::{Absence, CurrentObjects},
             hold::rollout_settings,
+            policy_hold::find_node_hold,
             stored::NodeStateSummary,
         },
     },
@@ -28,6 +29,8 @@ pub(super) struct NodeSnapshot {
     pub(super) selected: Box<SelectedNode>,
     pub(super) installation: Option<u32>,
     pub(super) absences: Vec<Absence>,
+    /// True if a policy that has VFs on the node cannot be applied.
+    pub(super) has_policy_hold: bool,
 }
 
 /// The node of one reconcile.
@@ -106,6 +109,10 @@ impl PolicyController {
                 };
                 absences = current.find_absences(&state.origin.selected_by);
             }
+            let policy_hold = match state {
+                Some(state) => find_node_hold(cluster, name, state),
+                None => find_node_hold(cluster, name, &unknown_state()),
+            };
             Ok(NodeSnapshot {
                 node,
                 config,
@@ -113,6 +120,7 @@ impl PolicyController {
                 selected,
                 installation,
                 absences,
+                has_policy_hold: policy_hold.is_some(),
             })
         })
     }

@@ -14,9 +14,10 @@ use crate::{
     k8s::apply::Kind,
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
-        node_state::{placement::daemon_selector, refusal::find_fault},
+        node_state::placement::daemon_selector,
         rollout::{
             change::origin::SelectedBy,
+            policy_hold::find_policy_fault,
             selection::{LabeledNode, SelectionSummary},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::{StoredPolicy, StoredPool, StoredStatus},
@@ -151,7 +152,15 @@ impl RolloutStatusController {
             .chain(kept.iter().map(AsRef::as_ref))
             .collect();
         let selection = self.selection(Some(policy), names, cluster);
-        let fault = find_fault(policy, &selected, cluster);
+        let judged: Vec<_> = selected
+            .iter()
+            .filter_map(|node| self.table.get(node.name()))
+            .collect();
+        let states = judged
+            .iter()
+            .filter(|node| node.verdict.is_in_rollout())
+            .map(|node| &node.state.body);
+        let fault = find_policy_fault(policy, &selected, states, cluster);
         let findings = PolicyFindings {
             selected: &selected,
             matched: selection.nodes.matched(),

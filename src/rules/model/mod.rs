@@ -20,6 +20,7 @@ pub mod maintenance_window;
 pub mod max_unavailable;
 mod namespace;
 pub mod net_filter;
+mod nic_search;
 pub mod nic_selector;
 pub(crate) mod nics;
 pub mod node_policy;
@@ -53,8 +54,9 @@ pub(crate) use self::nodes::SelectionIndex;
 pub(crate) use self::nodes::work;
 use self::{
     daemon_settings::DaemonSettings, drainer::Drainer, host_report::HostReport,
-    installation::Installation, nic_selector::Nic, operating_system::OperatingSystem,
-    policies::Policies, pool::Pool, pools::Pools, supported_nics::NicIds,
+    installation::Installation, nic_search::NicSearches, nic_selector::Nic,
+    operating_system::OperatingSystem, policies::Policies, pool::Pool, pools::Pools,
+    supported_nics::NicIds,
 };
 pub use self::{
     ignored_object::IgnoredObject,
@@ -110,6 +112,7 @@ pub struct Cluster {
     has_config_canaries: bool,
     policies: Policies,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
+    nic_searches: NicSearches,
     pools: Pools,
     nic_ids: NicIds,
     daemon_settings: DaemonSettings,
@@ -130,6 +133,7 @@ impl Cluster {
     /// Adds or replaces a node, and shares the text of its labels.
     pub(crate) fn set_node(&mut self, name: &str, labels: LabelList, provider_id: &str) {
         Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
+        self.update_searches(name);
     }
 
     /// Records the operating system of a node. Call this after [`Self::set_node`].
@@ -139,6 +143,7 @@ impl Cluster {
 
     pub fn remove_node(&mut self, name: &str) {
         Arc::make_mut(&mut self.nodes).remove(name);
+        self.update_searches(name);
     }
 
     /// Adds or replaces a node state.
@@ -181,6 +186,7 @@ impl Cluster {
             Some(known) => *known = Arc::clone(nics),
             None => drop(self.states.insert(name.into(), Arc::clone(nics))),
         }
+        self.update_searches(name);
     }
 
     /// Records the RDMA mode and the links that a node reports.
@@ -234,6 +240,7 @@ impl Cluster {
         self.set_externally_drained(name, false);
         self.set_host(name, &HostReport::default());
         self.states.remove(name);
+        self.update_searches(name);
         self.without_nics.remove(name);
         self.in_progress.remove(name);
     }
@@ -264,6 +271,7 @@ impl Cluster {
     pub fn remove_policy(&mut self, name: &str) {
         self.policies.remove(name);
         self.invalid_policies.remove(name);
+        self.nic_searches.forget_policy(name);
     }
 
     /// Returns the names of the policies that cannot be parsed, with their errors.
@@ -394,6 +402,32 @@ impl Cluster {
             .into_iter()
             .filter(|policy| node.has_labels(policy.node_selector()))
             .collect()
+    }
+
+    /// Returns true if a stored policy matches a reported NIC of a node that it selects.
+    pub(crate) fn has_nic_for(&self, policy: &str) -> bool {
+        self.nic_searches.has_node(policy, || {
+            let selection = self.nodes.selection(self.policy(policy)?.node_selector())?;
+            let mut names = self.nodes.selected(&selection).into_iter().map(Node::name);
+            names
+                .find(|node| self.selects_nic_of(policy, node))
+                .map(Box::from)
+        })
+    }
+
+    fn selects_nic_of(&self, policy: &str, node: &str) -> bool {
+        let mut nics = self.nics(node).unwrap_or_default().iter();
+        self.policy(policy)
+            .zip(self.nodes.get(node))
+            .is_some_and(|(policy, node)| {
+                node.has_labels(policy.node_selector())
+                    && nics.any(|nic| policy.nics().is_match(nic))
+            })
+    }
+
+    fn update_searches(&self, node: &str) {
+        self.nic_searches
+            .follow_node(node, |policy| self.selects_nic_of(policy, node));
     }
 
     /// Returns a pool, unless it has OVS hardware offload.

@@ -89,6 +89,10 @@ impl ParsedPolicy {
         self.spec().device_type.as_deref() == Some("vfio-pci")
     }
 
+    pub(crate) fn uses_vdpa(&self) -> bool {
+        non_empty(self.spec.vdpa_type.as_ref()).is_some()
+    }
+
     /// Returns a text that changes with the spec. A replaced policy with the same spec keeps it.
     pub(crate) fn version(&self) -> String {
         format!("{:08x}", self.spec_hash)

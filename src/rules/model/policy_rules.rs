@@ -8,14 +8,11 @@ use super::{
     nic_selector::MELLANOX,
     vf_range::{NicEntry, VfClaims, VfRange},
 };
-use crate::base::{
-    field_error::FieldError,
-    text::{non_empty, quote},
-};
+use crate::base::{field_error::FieldError, text::quote};
 
 /// Returns true if a policy needs vDPA, and the NICs of this vendor lack it.
 pub(crate) fn lacks_vdpa(policy: &ParsedPolicy, vendor: &str) -> bool {
-    non_empty(policy.spec().vdpa_type.as_ref()).is_some() && vendor != MELLANOX
+    policy.uses_vdpa() && vendor != MELLANOX
 }
 
 /// Returns the error for [`lacks_vdpa`]. `nics` names the NICs with their vendors.

@@ -65,12 +65,16 @@ impl ExpectedNic {
         (!is_virtual(nic) && !nic.name.is_empty()).then_some(&*nic.name)
     }
 
+    /// Returns true if a reported NIC has the address and the name of this one.
+    pub(crate) fn is_same(&self, nic: &Nic) -> bool {
+        fingerprint(&*nic.pci_address) == self.pci_address
+            && (is_virtual(nic) || self.name.as_ref().is_none_or(|name| *nic.name == **name))
+    }
+
     fn is_in(&self, reported: &[Nic]) -> bool {
-        reported.iter().any(|nic| {
-            fingerprint(&*nic.pci_address) == self.pci_address
-                && (is_virtual(nic) || self.name.as_ref().is_none_or(|name| *nic.name == **name))
-                && nic.num_vfs >= self.external_vfs
-        })
+        reported
+            .iter()
+            .any(|nic| self.is_same(nic) && nic.num_vfs >= self.external_vfs)
     }
 }
 
@@ -90,6 +94,11 @@ impl ConfiguredNics {
                     .collect(),
             });
         Self(nics.collect())
+    }
+
+    /// Returns the NIC at this position of the spec.
+    pub(crate) fn get(&self, position: usize) -> Option<&ExpectedNic> {
+        self.0.get(position)
     }
 
     /// Returns true if a report lacks one of the NICs, its name or its externally managed VFs. Then

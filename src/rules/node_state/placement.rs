@@ -106,6 +106,11 @@ impl SelectedNode {
         self.policies.iter().map(AsRef::as_ref)
     }
 
+    /// Returns true if a policy matches a NIC that the node reports.
+    pub(crate) fn has_nic_for(&self, policy: &ParsedPolicy) -> bool {
+        self.nics.iter().any(|nic| policy.nics().is_match(nic))
+    }
+
     /// Returns the policies that have an effect on a planned spec. A policy without VFs of its own
     /// still shares a NIC with a policy of the same priority.
     pub(crate) fn policies_in(&self, spec: &SriovNetworkNodeStateSpec) -> Vec<&ParsedPolicy> {

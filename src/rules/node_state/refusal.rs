@@ -5,7 +5,8 @@
 //!   daemon would block the resources of all policies. If the node has VFs of the policy, a hold
 //!   keeps them.
 //! - The same holds for a policy that may wait for nodes, and does not fit this one.
-//! - A policy that would stop the device plugin gets its VFs, but no resource.
+//! - A policy that would stop the device plugin gets its VFs, but no resource. If the node has
+//!   working VFs of the policy, a hold keeps them instead.
 
 use super::{
     merge::{MergedNic, PolicyProblem, merge},
@@ -13,7 +14,7 @@ use super::{
 };
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    base::{field_error::FieldError, names::check_resource_name, text::quote},
+    base::{field_error::FieldError, text::quote},
     rules::{
         model::{
             Cluster, ClusterView, Node, ParsedPolicy, daemon_settings::DaemonSettings,
@@ -21,13 +22,13 @@ use crate::{
         },
         node::{
             config_daemon::limits::{PfLimits, PfRequest},
-            device_plugin::{selector_error, socket_error},
+            device_plugin::rejection,
         },
     },
 };
 
 /// The effect of a policy that the device plugin rejects.
-const NOT_OFFERED: &str = "the virtual functions are created, but not offered";
+const NOT_OFFERED: &str = "virtual functions with this setting are created, but not offered";
 /// The effect of a policy that exceeds a limit of a NIC.
 const NOT_APPLIED: &str = "the policy is not applied to this node";
 
@@ -72,7 +73,8 @@ fn first_refused(
                 .is_some()
         })
     };
-    if !policies.iter().any(has_limit) {
+    // A policy that shares the NIC can take switchdev away from one with vDPA.
+    if !policies.iter().any(|it| it.uses_vdpa() || has_limit(it)) {
         return None;
     }
     // Only the merged settings count, because a stronger policy can replace those of a weaker one.
@@ -89,7 +91,7 @@ fn first_refused(
                 let mut exceeded = limits.exceeded(PfRequest::from(**policy));
                 policy.nics().is_match(nic) && exceeded.any(|own| own == limit)
             });
-            // An externally managed policy can inherit the setting from a weaker one.
+            // Otherwise, the strongest policy contradicts a setting that a weaker one adds.
             let policy = policy
                 .copied()
                 .or_else(|| Some(merged.groups.first()?.policy))?;
@@ -136,17 +138,7 @@ fn policies_of<'a>(cluster: &'a Cluster, node: &Node) -> Vec<&'a ParsedPolicy> {
 
 /// Returns why no device plugin offers the resource of a policy.
 pub(crate) fn resource_error(policy: &ParsedPolicy, prefix: &str) -> Option<FieldError> {
-    let spec = policy.spec();
-    let name = &spec.resource_name;
-    let invalid = check_resource_name(name).err();
-    let error = invalid
-        .map(|reason| FieldError::invalid("spec.resourceName", name, reason))
-        .or_else(|| socket_error(prefix, name));
-    Some(
-        error
-            .or_else(|| selector_error(spec))?
-            .with_effect(NOT_OFFERED),
-    )
+    Some(rejection(policy.spec(), prefix)?.with_effect(NOT_OFFERED))
 }
 
 /// The reason why a policy does not work on a node.
@@ -172,7 +164,8 @@ pub(crate) fn find_fault(
     }
     let settings = cluster.daemon_settings();
     let mut others = ClusterView::from(cluster).policies_except(policy.name());
-    let can_be_filtered = others.any(|other| filter_of(other, policy).is_some());
+    let depends_on_others =
+        others.any(|other| other.uses_vdpa() || filter_of(other, policy).is_some());
     nodes.iter().find_map(|node| {
         let nics = cluster.nics(node.name())?;
         let mut own = nics.iter().filter(|nic| policy.nics().is_match(nic));
@@ -180,7 +173,7 @@ pub(crate) fn find_fault(
             let mut exceeded = PfLimits::of_nic(nic, settings).exceeded(policy.into());
             policy.is_externally_managed() || exceeded.next().is_some()
         });
-        if !has_limit && !can_be_filtered && !policy.may_wait_for_nodes() {
+        if !has_limit && !depends_on_others && !policy.may_wait_for_nodes() {
             return None;
         }
         let mut policies = policies_of(cluster, node);

@@ -5,13 +5,12 @@
 use super::plugin::Resource;
 use crate::{
     api::{
-        SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec,
+        SriovNetworkNodeStateSpec,
         node_state::{Interface, VfGroup},
     },
-    base::names::check_resource_name,
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
-        node::device_plugin::selector_error,
+        node::device_plugin::rejects_group,
     },
 };
 
@@ -26,7 +25,7 @@ pub(super) fn spec_resources(
     for interface in spec.interfaces.iter().flatten() {
         for group in interface.groups() {
             let name = group.resource_name.as_deref().unwrap_or_default();
-            if check_resource_name(name).is_err() || is_rejected(group) {
+            if rejects_group(group) {
                 continue;
             }
             let policy = policies
@@ -47,16 +46,6 @@ pub(super) fn spec_resources(
         }
     }
     resources
-}
-
-/// Returns true if the device plugin would stop because of this group.
-fn is_rejected(group: &VfGroup) -> bool {
-    let settings = SriovNetworkNodePolicySpec {
-        is_rdma: group.is_rdma,
-        vdpa_type: group.vdpa_type.clone(),
-        ..SriovNetworkNodePolicySpec::default()
-    };
-    selector_error(&settings).is_some()
 }
 
 fn without_devices(name: &str, group: &VfGroup, policy: Option<&ParsedPolicy>) -> Resource {

@@ -18,6 +18,7 @@ pub(crate) mod moves;
 pub mod plan;
 pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
+pub(crate) mod policy_hold;
 pub(crate) mod selection;
 pub(crate) mod state_object;
 pub mod status;

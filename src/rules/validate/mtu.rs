@@ -7,11 +7,10 @@ use super::{
     subject::{ResourceKind, ValidationSubject},
     validation::Validation,
 };
-use crate::base::field_error::FieldError;
+use crate::{base::field_error::FieldError, rules::node::config_daemon::limits::MAX_MTU};
 
-/// `ETH_MIN_MTU` and `ETH_MAX_MTU` of Linux.
+/// `ETH_MIN_MTU` of Linux.
 const MIN_MTU: i64 = 68;
-const MAX_MTU: i64 = 65_535;
 
 pub(super) fn check(subject: &ValidationSubject<'_>, validation: &mut Validation) {
     let paths: &[&[&str]] = match subject.kind {

@@ -454,3 +454,38 @@ async fn a_mistake_in_a_policy_does_not_remove_its_virtual_functions() -> Result
         })
         .await
 }
+
+#[tokio::test]
+async fn without_the_webhook_a_slip_keeps_the_vfs_and_its_correction_arrives() -> Result<()> {
+    let mut rollout = Rollout::start().await?;
+    let drains = rollout.drains().await?;
+    let slip = json!({ "spec": { "numVfs": 8, "nicSelector": { "pfNames": ["ens1f00"] } } });
+    rollout.admin.merge(POLICY, "fast", &slip).await?;
+    let field = r#"spec.nicSelector.pfNames: Invalid value: ["ens1f00"]"#;
+    rollout.is_shown(&NODES, "Paused", field).await?;
+    rollout
+        .run_until(
+            "Ready must name the field and the way out",
+            async |rollout| {
+                let policy = rollout.admin.must_get(POLICY, "fast").await?;
+                let ready = condition(&policy, "Ready")?;
+                let message = text(&ready, "/message");
+                Ok(message.contains(field) && message.contains("correct or delete"))
+            },
+        )
+        .await?;
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    for command in [&["status"][..], &["explain", "node/w-0"]] {
+        let screen = cli::run(&kubeconfig, command).await?.out;
+        ensure!(
+            screen.contains("edit sriovnetworknodepolicy fast"),
+            "{screen}"
+        );
+    }
+    rollout.keeps(&[4; 5]).await?;
+    ensure!(rollout.drains().await? == drains);
+
+    rollout.admin.apply(&policy(8)).await?;
+    rollout.until(&[8; 5]).await?;
+    rollout.until_ready().await
+}

@@ -302,10 +302,13 @@ impl<'a> Predictor<'a> {
         let next = compared.next_change();
         let wanted_move = compared.wanted_move();
         self.add_change(&mut member, &compared, &next);
+        let needs_drain = member.node.change.and_then(|it| it.needs_drain) != Some(false);
         let hold = match &next {
-            NextChange::Nothing => None,
             NextChange::Wait(wait) => Some(wait.clone()),
-            _ => member.node.policy_hold.clone().map(NodeWait::from),
+            _ => member
+                .held_by_policy(needs_drain)
+                .cloned()
+                .map(NodeWait::from),
         };
         let problems = plan
             .problems

@@ -5,7 +5,10 @@
 
 use super::reported::ReportedPf;
 use crate::{
-    api::{node_policy::E_SWITCH_LEGACY, node_state::Interface},
+    api::{
+        node_policy::{E_SWITCH_LEGACY, E_SWITCH_SWITCHDEV},
+        node_state::Interface,
+    },
     base::{
         field_error::FieldError,
         text::{non_empty, quote},
@@ -17,6 +20,9 @@ use crate::{
     },
 };
 
+/// `ETH_MAX_MTU` of Linux.
+pub(crate) const MAX_MTU: i64 = 65_535;
+
 /// The settings that a policy or a node state requests for a PF.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PfRequest<'a> {
@@ -25,6 +31,8 @@ pub(crate) struct PfRequest<'a> {
     link_type: Option<&'a str>,
     e_switch_mode: &'a str,
     is_external: bool,
+    has_vdpa: bool,
+    has_vdpa_with_vfio: bool,
 }
 
 impl<'a> From<&'a ParsedPolicy> for PfRequest<'a> {
@@ -35,18 +43,28 @@ impl<'a> From<&'a ParsedPolicy> for PfRequest<'a> {
             link_type: policy.link_type(),
             e_switch_mode: policy.e_switch_mode(),
             is_external: policy.is_externally_managed(),
+            has_vdpa: policy.uses_vdpa(),
+            has_vdpa_with_vfio: policy.uses_vdpa() && policy.uses_vfio(),
         }
     }
 }
 
 impl<'a> From<&'a Interface> for PfRequest<'a> {
     fn from(settings: &'a Interface) -> Self {
+        let vdpa_groups = || {
+            settings
+                .groups()
+                .filter(|it| non_empty(it.vdpa_type.as_ref()).is_some())
+        };
         Self {
             num_vfs: settings.num_vfs.unwrap_or_default(),
             mtu: settings.mtu,
             link_type: non_empty(settings.link_type.as_ref()),
             e_switch_mode: non_empty(settings.e_switch_mode.as_ref()).unwrap_or(E_SWITCH_LEGACY),
             is_external: settings.externally_managed == Some(true),
+            has_vdpa: vdpa_groups().next().is_some(),
+            has_vdpa_with_vfio: vdpa_groups()
+                .any(|it| it.device_type.as_deref() == Some("vfio-pci")),
         }
     }
 }
@@ -76,6 +94,12 @@ pub(crate) enum PfLimit {
     ExternalLinkType,
     /// `checkExternallyManagedPF`.
     ExternalMode,
+    /// The kernel refuses more than [`MAX_MTU`]. In a virtual machine, the daemon ignores the MTU.
+    Mtu,
+    /// The daemon creates vDPA devices only in switchdev mode, and drains again while they lack.
+    VdpaMode,
+    /// A vDPA device needs the kernel driver of its VF.
+    VdpaDriver,
 }
 
 impl<'a> PfLimits<'a> {
@@ -113,6 +137,8 @@ impl<'a> PfLimits<'a> {
         let is_link_fixed = !self.link_type.is_empty() && !self.can_change_firmware();
         let has_lower_mtu = request.mtu.is_some_and(|mtu| mtu > self.mtu);
         let has_other_mode = request.e_switch_mode != self.e_switch_mode;
+        let is_physical = !self.is_virtual;
+        let is_switchdev = request.e_switch_mode == E_SWITCH_SWITCHDEV;
         let limits = [
             (PfLimit::NumVfs, request.num_vfs > self.max_vfs(request)),
             (
@@ -122,6 +148,18 @@ impl<'a> PfLimits<'a> {
             (PfLimit::ExternalMtu, is_external && has_lower_mtu),
             (PfLimit::ExternalLinkType, is_external && has_other_link),
             (PfLimit::ExternalMode, is_external && has_other_mode),
+            (
+                PfLimit::Mtu,
+                is_physical && !is_external && request.mtu > Some(MAX_MTU),
+            ),
+            (
+                PfLimit::VdpaMode,
+                is_physical && request.has_vdpa && !is_switchdev,
+            ),
+            (
+                PfLimit::VdpaDriver,
+                is_physical && request.has_vdpa_with_vfio,
+            ),
         ];
         limits
             .into_iter()
@@ -144,6 +182,9 @@ impl<'a> PfLimits<'a> {
             }
             PfLimit::ExternalMtu => format!("has {}", self.mtu),
             PfLimit::ExternalMode => format!("has {}", quote(self.e_switch_mode)),
+            PfLimit::Mtu => format!("accepts no MTU above {MAX_MTU}"),
+            PfLimit::VdpaMode => "needs switchdev for VFs with a vdpaType".to_owned(),
+            PfLimit::VdpaDriver => "needs netdevice for VFs with a vdpaType".to_owned(),
         }
     }
 
@@ -165,6 +206,11 @@ impl<'a> PfLimits<'a> {
 }
 
 impl PfLimit {
+    /// Returns true if each physical NIC has this limit, so that admission needs no node to find it.
+    pub(crate) fn is_universal(self) -> bool {
+        matches!(self, Self::Mtu | Self::VdpaMode | Self::VdpaDriver)
+    }
+
     /// Returns the error of a policy. `nics` names the NICs, each with the result of
     /// [`PfLimits::describe`].
     pub(crate) fn error(self, request: PfRequest<'_>, nics: &str) -> FieldError {
@@ -172,6 +218,9 @@ impl PfLimit {
             |setting: &str| format!("an externally managed PF must already have {setting}: {nics}");
         match self {
             Self::NumVfs => FieldError::invalid("spec.numVfs", request.num_vfs, nics),
+            Self::Mtu => FieldError::invalid("spec.mtu", request.mtu, nics),
+            Self::VdpaMode => FieldError::invalid("spec.eSwitchMode", request.e_switch_mode, nics),
+            Self::VdpaDriver => FieldError::invalid("spec.deviceType", "vfio-pci", nics),
             Self::LinkType => FieldError::invalid(
                 "spec.linkType",
                 request.link_type,

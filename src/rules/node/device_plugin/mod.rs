@@ -10,7 +10,7 @@ pub(crate) mod selection;
 use self::selection::Selectors;
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_state::VfGroup},
-    base::{field_error::FieldError, text::non_empty},
+    base::{field_error::FieldError, names::check_resource_name, text::non_empty},
 };
 
 /// The longest path of a Unix socket, in bytes.
@@ -18,10 +18,15 @@ const MAX_SOCKET_PATH: usize = 107;
 /// The path of the socket of a resource, without the prefix before the `_` and the name after it.
 const SOCKET_PATH: &str = "/var/lib/kubelet/plugins_registry/_.sock";
 
+/// Returns the length of the longest resource name that fits into the path of a socket.
+pub(crate) fn max_name_length(prefix: &str) -> usize {
+    (MAX_SOCKET_PATH - SOCKET_PATH.len()).saturating_sub(prefix.len())
+}
+
 /// Returns an error if the device plugin cannot create the socket of a resource
 /// (`NewResourceServer`).
 pub(crate) fn socket_error(prefix: &str, name: &str) -> Option<FieldError> {
-    let max = (MAX_SOCKET_PATH - SOCKET_PATH.len()).saturating_sub(prefix.len());
+    let max = max_name_length(prefix);
     (name.len() > max).then(|| {
         let detail = format!(
             "may have at most {max} characters with the prefix {prefix:?}, because the device \
@@ -40,6 +45,39 @@ pub(crate) fn selector_error(spec: &SriovNetworkNodePolicySpec) -> Option<FieldE
         );
         FieldError::invalid("spec.isRdma", true, detail)
     })
+}
+
+/// Returns an error if the device plugin would stop because of the resource of a policy.
+pub(crate) fn rejection(spec: &SriovNetworkNodePolicySpec, prefix: &str) -> Option<FieldError> {
+    let name = &spec.resource_name;
+    check_resource_name(name)
+        .err()
+        .map(|reason| FieldError::invalid("spec.resourceName", name, reason))
+        .or_else(|| socket_error(prefix, name))
+        .or_else(|| selector_error(spec))
+}
+
+/// Returns true if the device plugin would stop because of this group, whatever the prefix is.
+pub(crate) fn rejects_group(group: &VfGroup) -> bool {
+    let name = group.resource_name.as_deref().unwrap_or_default();
+    check_resource_name(name).is_err() || selector_error(&device_settings(group)).is_some()
+}
+
+/// Returns an error if the RDMA filter of a policy removes its own VFs from the resource.
+pub(crate) fn rdma_error(spec: &SriovNetworkNodePolicySpec) -> Option<FieldError> {
+    let detail = "must be false with deviceType vfio-pci, because vfio-pci replaces the driver that \
+        RDMA needs";
+    DeviceFilter::removing(spec, spec).map(|_| FieldError::invalid("spec.isRdma", true, detail))
+}
+
+/// Returns the settings of a group that decide about the kind of its devices, as those of a policy.
+pub(crate) fn device_settings(group: &VfGroup) -> SriovNetworkNodePolicySpec {
+    SriovNetworkNodePolicySpec {
+        device_type: group.device_type.clone(),
+        is_rdma: group.is_rdma,
+        vdpa_type: group.vdpa_type.clone(),
+        ..SriovNetworkNodePolicySpec::default()
+    }
 }
 
 /// A setting of a resource with which the device plugin offers only some VFs.
@@ -71,12 +109,7 @@ impl DeviceFilter {
             vdpa_type: Some(selectors.vdpa_type.clone()),
             ..SriovNetworkNodePolicySpec::default()
         };
-        let other = SriovNetworkNodePolicySpec {
-            device_type: group.device_type.clone(),
-            vdpa_type: group.vdpa_type.clone(),
-            ..SriovNetworkNodePolicySpec::default()
-        };
-        Self::removing(&resource, &other)
+        Self::removing(&resource, &device_settings(group))
     }
 
     /// Returns the effect of the filter, as a part of a message.

@@ -12,7 +12,7 @@ use crate::rules::{
         placement::{DaemonPlacement, find_placement},
         refusal::find_fault,
     },
-    rollout::hold::UsedPolicies,
+    rollout::{hold::UsedPolicies, policy_hold::find_node_hold, stored::NodeStateSummary},
 };
 
 /// Returns the recorded nodes with only these policies.
@@ -180,7 +180,10 @@ fn a_limit_counts_only_where_the_config_daemon_would_fail() {
 fn a_node_keeps_the_virtual_functions_of_a_policy_that_now_exceeds_a_limit() {
     let with = |num_vfs| cluster_with(&[policy("10/a", json!("ens1f0"), num_vfs, "r", json!({}))]);
     let hold = |used: &UsedPolicies, cluster: &Cluster| {
-        used.find_node_hold(cluster, "bm-0", cluster.nics("bm-0").unwrap())
+        let mut state = NodeStateSummary::unknown();
+        state.written.policies = used.clone();
+        state.nics = cluster.shared_nics("bm-0");
+        find_node_hold(cluster, "bm-0", &state)
     };
     let used = UsedPolicies::new(&plan_of(&with(4), "bm-0").spec);
     assert!(hold(&used, &with(65)).is_some());

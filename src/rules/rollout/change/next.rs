@@ -308,7 +308,16 @@ impl ComparedNode<'_> {
     }
 
     fn versions(&self) -> Versions {
-        Versions::new(self.spec, &self.selected.policies_in(self.spec))
+        let policies = self.selected.policies_in(self.spec);
+        let mut versions = Versions::new(self.spec, &policies);
+        // The VFs of a policy without a reported NIC come from the stored spec. With the present
+        // version, a mistyped selector would count as applied when the NIC returns.
+        if let Some(stored) = self.stored {
+            for policy in policies.iter().filter(|it| !self.selected.has_nic_for(it)) {
+                versions.keep_version(policy.name(), &stored.origin.versions);
+            }
+        }
+        versions
     }
 
     fn is_applied(&self) -> bool {

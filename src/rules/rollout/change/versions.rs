@@ -87,6 +87,20 @@ impl Versions {
         self.0.keys().filter_map(|key| key.strip_prefix(POLICY))
     }
 
+    /// Returns true if the spec is known to come from this version of a policy.
+    pub(crate) fn has_version(&self, policy: &ParsedPolicy) -> bool {
+        let subject = [POLICY, policy.name()].concat();
+        self.has(&Change::new(&subject, &policy.version()))
+    }
+
+    /// Gives a policy the version that it has in `earlier`.
+    pub(crate) fn keep_version(&mut self, policy: &str, earlier: &Self) {
+        let subject = [POLICY, policy].concat();
+        if let Some((own, kept)) = self.0.get_mut(&*subject).zip(earlier.0.get(&*subject)) {
+            own.clone_from(kept);
+        }
+    }
+
     /// Returns true if a policy has an effect on the spec, in another version than this one.
     pub(crate) fn has_earlier_version(&self, policy: &ParsedPolicy) -> bool {
         let subject = [POLICY, policy.name()].concat();

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::decision::{CanaryProgress, RolloutNode};
+use super::{
+    decision::{CanaryProgress, RolloutNode},
+    reason::Hold,
+};
 use crate::{
     base::time::after,
     rules::{
@@ -30,6 +33,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) mode: AllocationMode,
     /// The content of the pending change.
     pub(crate) content: ChangeContent,
+    /// True if the node has offered each resource with the settings of its stored spec.
+    pub(crate) has_offered_spec: bool,
     /// True if the node waits for a reconcile or for something that is missing, so that it can have
     /// another pending change.
     pub(crate) is_uncompared: bool,
@@ -49,6 +54,20 @@ pub(crate) struct RolloutMember<'a> {
 }
 
 impl RolloutMember<'_> {
+    /// Returns true if the node gets back the spec that it last applied, without a new drain.
+    pub(super) fn is_restored(&self, needs_drain: bool) -> bool {
+        self.content.is_restoration && (self.node.is_draining_or_drained || !needs_drain)
+    }
+
+    /// Returns the hold of a policy, if it delays the pending change.
+    pub(crate) fn held_by_policy(&self, needs_drain: bool) -> Option<&Hold> {
+        // While a working node applies its spec again after a boot, the loss of its newest policy
+        // looks like a restoration.
+        let is_repair = self.is_restored(needs_drain) && !self.has_offered_spec;
+        let hold = self.node.policy_hold.as_ref();
+        hold.filter(|_| self.node.change.is_some() && !is_repair)
+    }
+
     pub(super) fn is_marked(&self) -> bool {
         self.node.canary.is_some()
     }

@@ -17,7 +17,7 @@
 //! - An invalid annotation pauses all nodes of its pool or config.
 //! - A pool with an invalid selector holds the nodes without a pool if
 //!   it has these annotations or allows no drain, because its nodes are among them.
-//! - A policy that cannot be parsed holds the changes of the nodes that have its virtual functions.
+//! - A policy that cannot work holds the changes of the nodes that have its VFs (`policy_hold`).
 //! - A closed maintenance window holds changes that need a drain, or all changes. It does not hold
 //!   a node whose drain has begun, unless a reboot would evict more pods.
 //! - Nothing holds the restoration of the spec that a node last applied, if it needs no new drain.

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::api::condition_reason::PLUGIN_CONFIG_FULL;
+use crate::{
+    api::{condition_message::policy_hold, condition_reason::PLUGIN_CONFIG_FULL},
+    base::field_error::FieldError,
+};
 
 /// The reason why the change of a node waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +47,11 @@ pub struct Hold {
 }
 
 impl Hold {
+    /// Creates the hold for a policy that cannot be applied.
+    pub(crate) fn of_policy(name: &str, error: &FieldError) -> Self {
+        Self::paused(policy_hold(name, error))
+    }
+
     /// Creates a `Paused` hold. It continues even if a maintenance window opens or the canaries
     /// become ready.
     pub(crate) fn paused(text: String) -> Self {

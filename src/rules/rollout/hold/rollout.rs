@@ -103,11 +103,11 @@ fn decide_node(
     needs_drain: bool,
 ) -> Option<HoldDecision> {
     let node = &member.node;
-    if let (Some(hold), Some(_)) = (&node.policy_hold, node.change) {
+    if let Some(hold) = member.held_by_policy(needs_drain) {
         let hold = hold.clone();
         return Some(HoldDecision::Hold { hold, pool: None });
     }
-    if member.content.is_restoration && (node.is_draining_or_drained || !needs_drain) {
+    if member.is_restored(needs_drain) {
         let is_canary = member.is_marked();
         return Some(HoldDecision::Release { is_canary });
     }

@@ -1,41 +1,72 @@
-//! Holds a node whose policy has become invalid. Without the policy, the config daemon would drain
-//! the node and delete its virtual functions. The operator webhook denies such a change, but the
-//! webhook is optional.
+//! The policies that have VFs in a stored spec, with the facts that decide if a hold keeps them.
 
 use super::reason::Hold;
 use crate::{
-    api::SriovNetworkNodeStateSpec,
-    base::{field_error::FieldError, fingerprint::fingerprint},
+    api::{SriovNetworkNodeStateSpec, node_state::VfGroup},
+    base::fingerprint::fingerprint,
     rules::{
-        model::{Cluster, nic_selector::Nic},
-        node_state::refusal::refused_policies,
+        model::Cluster,
+        node::device_plugin::{device_settings, max_name_length, rdma_error, rejects_group},
     },
 };
 
 /// The policies that have virtual functions in the spec of a node state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UsedPolicies {
-    /// The fingerprints of their names, which need less memory.
-    names: Box<[u64]>,
+    vfs: Box<[StoredVfs]>,
     is_unknown: bool,
+}
+
+/// The VFs of one policy on one NIC, small enough for thousands of nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StoredVfs {
+    /// The fingerprint of the name of the policy.
+    policy: u64,
+    /// The position of the NIC in the spec.
+    pub(crate) nic: u16,
+    /// The length of the resource name, whose limit depends on the prefix.
+    name_length: u8,
+    is_always_rejected: bool,
+    pub(crate) has_rdma_with_vfio: bool,
+}
+
+impl StoredVfs {
+    fn new(nic: u16, group: &VfGroup) -> Option<Self> {
+        let name_length = group.resource_name.as_ref().map_or(0, String::len);
+        Some(Self {
+            policy: fingerprint(group.policy_name.as_deref()?),
+            nic,
+            name_length: name_length.try_into().unwrap_or(u8::MAX),
+            is_always_rejected: rejects_group(group),
+            has_rdma_with_vfio: rdma_error(&device_settings(group)).is_some(),
+        })
+    }
+
+    /// Returns true if the device plugin would reject the resource of these VFs.
+    pub(crate) fn is_rejected(self, prefix: &str) -> bool {
+        self.is_always_rejected || usize::from(self.name_length) > max_name_length(prefix)
+    }
 }
 
 impl UsedPolicies {
     pub fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
-        let groups = spec.groups();
-        let names = groups.filter_map(|group| group.policy_name.as_deref());
-        let mut hashes: Vec<u64> = names.map(fingerprint).collect();
-        hashes.sort_unstable();
-        hashes.dedup();
+        let mut vfs = Vec::new();
+        for (position, nic) in (0..=u16::MAX).zip(spec.interfaces.iter().flatten()) {
+            vfs.extend(nic.groups().filter_map(|it| StoredVfs::new(position, it)));
+        }
+        vfs.sort_unstable();
+        vfs.dedup();
         Self {
-            names: hashes.into(),
+            vfs: vfs.into(),
             is_unknown: false,
         }
     }
 
     /// Returns true if a policy has virtual functions on both nodes.
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        self.names.iter().any(|name| other.names.contains(name))
+        self.vfs
+            .iter()
+            .any(|own| other.vfs.iter().any(|it| it.policy == own.policy))
     }
 
     /// The policies of a node state that was deleted before this leader saw it. It may have used
@@ -49,36 +80,19 @@ impl UsedPolicies {
 
     /// Returns true if the node has virtual functions of a policy, or may have some.
     pub(crate) fn contains(&self, policy: &str) -> bool {
-        self.is_unknown || self.names.contains(&fingerprint(policy))
+        self.is_unknown || self.vfs_of(policy).next().is_some()
+    }
+
+    /// Returns the VFs that the node is known to have of a policy.
+    pub(crate) fn vfs_of(&self, policy: &str) -> impl Iterator<Item = &StoredVfs> {
+        let policy = fingerprint(policy);
+        self.vfs.iter().filter(move |it| it.policy == policy)
     }
 
     /// Returns the hold of the node if one of its policies is invalid.
     pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
         let mut invalid = cluster.invalid_policies();
         let (name, error) = invalid.find(|(name, _)| self.contains(name))?;
-        Some(policy_hold(name, error))
+        Some(Hold::of_policy(name, error))
     }
-
-    /// Returns the hold of a node if one of its policies is invalid, or exceeds a limit of these
-    /// NICs.
-    pub(crate) fn find_node_hold(
-        &self,
-        cluster: &Cluster,
-        node: &str,
-        nics: &[Nic],
-    ) -> Option<Hold> {
-        self.find_hold(cluster).or_else(|| {
-            let refused = refused_policies(cluster, node, nics);
-            let problem = refused
-                .iter()
-                .find(|problem| self.contains(&problem.policy))?;
-            Some(policy_hold(&problem.policy, &problem.error))
-        })
-    }
-}
-
-fn policy_hold(name: &str, error: &FieldError) -> Hold {
-    Hold::paused(format!(
-        "the rollout waits until you correct or delete SriovNetworkNodePolicy {name}: {error}"
-    ))
 }

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use super::verdict::NodeVerdict;
+use super::{loss::has_offered_spec, verdict::NodeVerdict};
 use crate::rules::{
     drain::NodeResult,
     model::{Cluster, NodeSummary},
     rollout::{
         hold::{CanaryProgress, RolloutMember, RolloutNode},
+        policy_hold::find_node_hold,
         status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
     },
@@ -24,14 +25,17 @@ impl NodeVerdict {
         pools: Option<Vec<usize>>,
         cluster: &Cluster,
     ) -> RolloutMember<'a> {
-        let policies = &state.written.policies;
         RolloutMember {
             is_outside: pools.is_none() || !self.is_in_rollout(),
             node: RolloutNode {
                 pools: pools.unwrap_or_default(),
-                policy_hold: policies.find_node_hold(cluster, name, &state.nics),
+                policy_hold: find_node_hold(cluster, name, state),
                 ..self.without_holds(name, state)
             },
+            has_offered_spec: self
+                .offers
+                .as_ref()
+                .is_some_and(|it| has_offered_spec(it, node, state)),
             is_down: node.is_down,
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),

@@ -92,8 +92,7 @@ impl OfferView<'_> {
     }
 
     fn settings(&self, resource: &str) -> u32 {
-        let mode = self.node.allocation().mode;
-        self.state.written.resources.settings(resource).hash ^ stable_hash(mode.as_str())
+        offer_settings(self.node, self.state, resource)
     }
 
     /// Returns true if the node has got a change of this resource from a user.
@@ -112,6 +111,26 @@ impl OfferView<'_> {
             offer.vfs
         }
     }
+}
+
+fn offer_settings(node: &NodeSummary, state: &NodeStateSummary, resource: &str) -> u32 {
+    let mode = node.allocation().mode;
+    state.written.resources.settings(resource).hash ^ stable_hash(mode.as_str())
+}
+
+/// Returns true if a node has offered each resource with the settings of its present spec.
+pub(super) fn has_offered_spec(
+    record: &OfferRecord,
+    node: &NodeSummary,
+    state: &NodeStateSummary,
+) -> bool {
+    state.written.resources.iter().all(|resource| {
+        let settings = offer_settings(node, state, resource);
+        record
+            .offers
+            .iter()
+            .any(|it| *it.resource == *resource && it.settings == settings)
+    })
 }
 
 /// The offers of a node over time.

@@ -23,7 +23,7 @@ pub(crate) enum AwaitedNodes {
     Missing(String),
     /// The policy does not fit a node. The text is the message.
     Unfit(String),
-    /// A policy without the annotation exceeds a limit of a NIC. The text is the message.
+    /// A policy without the annotation is not applied to a node. The text is the message.
     Refused(String),
     /// The conditions follow from the nodes. The text is added to the message of `Ready`.
     Note(String),

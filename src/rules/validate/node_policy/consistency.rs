@@ -18,7 +18,7 @@ use crate::{
             supported_nics::{CONFIG_MAP, NicIds, is_pci_id},
             vf_range::NicEntry,
         },
-        node::device_plugin::{selector_error, socket_error},
+        node::device_plugin::{rdma_error, selector_error, socket_error},
         validate::{Validation, ValidationSettings, WarningKind},
     },
 };
@@ -275,12 +275,7 @@ fn check_modes(spec: &SriovNetworkNodePolicySpec, validation: &mut Validation) {
     let device_type = non_empty(spec.device_type.as_ref()).unwrap_or("netdevice");
     let e_switch_mode = non_empty(spec.e_switch_mode.as_ref()).unwrap_or(E_SWITCH_LEGACY);
     let is_switchdev = e_switch_mode == E_SWITCH_SWITCHDEV;
-    if device_type == "vfio-pci" && spec.is_rdma == Some(true) {
-        let detail = "must be false with deviceType vfio-pci, because vfio-pci replaces the driver that RDMA needs";
-        validation.add_error(FieldError::invalid("spec.isRdma", true, detail));
-    } else {
-        validation.add_errors(selector_error(spec));
-    }
+    validation.add_errors(rdma_error(spec).or_else(|| selector_error(spec)));
     let link_type = non_empty(spec.link_type.as_ref());
     if let Some(link) = link_type.filter(|link| is_switchdev && !is_ethernet(link)) {
         let detail = "must be eth or ETH with eSwitchMode switchdev";

@@ -170,7 +170,7 @@ impl NicLimits {
         let nic = place.nic;
         let limits = PfLimits::of_nic(nic, settings);
         let request = PfRequest::from(policy);
-        for limit in limits.exceeded(request) {
+        for limit in limits.exceeded(request).filter(|it| !it.is_universal()) {
             let nics = self.exceeded.entry(limit).or_default();
             nics.add(|| format!("{place} {}", limits.describe(limit, request)));
         }

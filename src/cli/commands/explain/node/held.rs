@@ -3,6 +3,7 @@
 
 use super::facts::NodeFacts;
 use crate::{
+    api::condition_message::holding_policy,
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::rollout::hold::WaitReason,
 };
@@ -20,9 +21,13 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         "The node keeps its settings"
     };
     let (advice, next) = match held.reason {
-        WaitReason::Held(_) | WaitReason::PluginConfigFull => {
-            ("", "sriov-operator plan".to_owned())
-        }
+        WaitReason::Held(_) | WaitReason::PluginConfigFull => match holding_policy(&held.text) {
+            Some(name) => (
+                "",
+                facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
+            ),
+            None => ("", "sriov-operator plan".to_owned()),
+        },
         WaitReason::LabelMissing => (
             ". If this is an accident, label the node again before the wait ends.",
             format!("kubectl get node {} --show-labels", facts.name),

@@ -3,7 +3,7 @@
 use super::Problems;
 use crate::{
     api::{
-        condition_message::{has_entry, has_no_daemon_nodes},
+        condition_message::{has_entry, has_no_daemon_nodes, holding_policy},
         condition_reason::{NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY},
     },
     cli::reports::status::report::PolicyStatus,
@@ -13,25 +13,29 @@ use crate::{
 impl Problems<'_> {
     pub(super) fn check_policies(&mut self) {
         for policy in self.report.policies.read().into_iter().flatten() {
+            let name = &policy.name;
+            let edit = format!("{} edit sriovnetworknodepolicy {name}", self.kubectl);
             if let Some(error) = &policy.error {
-                let name = &policy.name;
-                let kubectl = &self.kubectl;
                 self.add(
                     format!(
                         "SriovNetworkNodePolicy {name} is invalid: {error}; {EFFECT_OF_INVALID}"
                     ),
-                    format!("{kubectl} edit sriovnetworknodepolicy {name}"),
+                    edit,
                 );
             } else if policy.needs_help && !self.repeats_node(policy) {
-                self.add(
-                    format!(
-                        "SriovNetworkNodePolicy {} is not ready: {}",
-                        policy.name, policy.message
-                    ),
+                let message = &policy.message;
+                let mut holds = self.report.held_nodes.read().into_iter().flatten();
+                let next = if holds.any(|it| holding_policy(&it.text) == Some(name)) {
+                    edit
+                } else {
                     format!(
                         "for the cause on one node: {}",
-                        self.explain_command(&policy.message)
-                    ),
+                        self.explain_command(message)
+                    )
+                };
+                self.add(
+                    format!("SriovNetworkNodePolicy {name} is not ready: {message}"),
+                    next,
                 );
             }
         }
