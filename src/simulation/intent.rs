@@ -25,6 +25,9 @@ pub(super) const NO_ZONE: &str = "";
 pub(super) struct Intent {
     /// The policies by number. A higher number overrides a lower one.
     pub(super) policies: BTreeMap<usize, Policy>,
+    /// The number of a policy whose object has a slip. The administrator still wants the settings
+    /// in `policies`.
+    pub(super) slip: Option<(usize, Slip)>,
     /// The pools by name. A pool selects the zone with its name, and the pool `all` selects every
     /// node.
     pub(super) pools: BTreeMap<&'static str, Pool>,
@@ -48,6 +51,15 @@ pub(super) struct Policy {
     /// The name of the PF. `None` selects all NICs of Intel.
     pub(super) nic: Option<&'static str>,
     pub(super) settings: NicSettings,
+}
+
+/// An edit with which a policy cannot work on any server.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Slip {
+    /// The field that the messages must name.
+    pub(super) field: &'static str,
+    /// A JSON merge patch for the spec.
+    pub(super) patch: &'static str,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -296,6 +308,7 @@ impl Intent {
         let mut settings = nics.iter().filter_map(|nic| self.wanted(node, nic));
         settings.all(|(_, it)| it.mtu.is_none_or(|mtu| mtu <= MAX_MTU))
             && !self.exceeds(node, nics)
+            && self.slip.is_none()
             && self.max_unavailable(node) > 0
             && !self.protected.contains(node)
             && !self.pauses_machine_pool

@@ -119,6 +119,7 @@ pub(crate) fn difference(before: &Intent, after: &Intent) -> String {
             .iter()
             .map(|(name, it)| (format!("pool {name}"), format!("{it:?}")));
         let others = [
+            ("slip", format!("{:?}", intent.slip)),
             ("config", format!("{:?}", intent.holds)),
             ("disableDrain", intent.disables_drain.to_string()),
             (

@@ -94,11 +94,7 @@ pub(crate) fn write_intent(world: &World, before: &Intent, intent: &Intent) {
 pub(crate) fn write_pools_and_policies(world: &World, intent: &Intent) {
     let pools = intent.pools.iter().map(|(name, it)| pool(name, it));
     replace_all(world, POOLS, pools.collect());
-    let policies = intent
-        .policies
-        .iter()
-        .map(|(number, it)| policy(*number, it));
-    replace_all(world, POLICIES, policies.collect());
+    replace_all(world, POLICIES, policies(intent).collect());
 }
 
 pub(crate) fn delete_pools_and_policies(world: &World) {
@@ -165,12 +161,7 @@ fn replace_all(world: &World, collection: &str, objects: Vec<Value>) {
 pub(crate) fn files(world: &World, intent: &Intent) -> Vec<Value> {
     let mut objects = vec![config(world, intent)];
     objects.extend(intent.pools.iter().map(|(name, it)| pool(name, it)));
-    objects.extend(
-        intent
-            .policies
-            .iter()
-            .map(|(number, it)| policy(*number, it)),
-    );
+    objects.extend(policies(intent));
     for server in world.members() {
         let zone = intent.zones[&server.name];
         let labels = json!({ ZONE_LABEL: (zone != NO_ZONE).then_some(zone) });
@@ -309,6 +300,16 @@ fn pool(name: &str, pool: &Pool) -> Value {
         object["metadata"]["annotations"][ALLOCATION] = "dra".into();
     }
     object
+}
+
+fn policies(intent: &Intent) -> impl Iterator<Item = Value> {
+    intent.policies.iter().map(|(number, wanted)| {
+        let mut object = policy(*number, wanted);
+        if let Some((_, slip)) = intent.slip.filter(|it| it.0 == *number) {
+            json_patch::merge(&mut object["spec"], &slip.patch.parse().unwrap());
+        }
+        object
+    })
 }
 
 fn policy(number: usize, policy: &Policy) -> Value {

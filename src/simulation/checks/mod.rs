@@ -15,6 +15,7 @@ mod holds;
 pub(super) mod plans;
 pub(super) mod readiness;
 pub(super) mod settled;
+pub(super) mod slips;
 pub(super) mod specs;
 mod trials;
 pub(super) mod writes;
@@ -58,6 +59,9 @@ pub(crate) enum Check {
     /// In a settled cluster without faults, `plan` names each drain, reboot and smaller offer that
     /// follows. Those that it calls certain happen, unless something holds the node. See `plans`.
     Plans,
+    /// An edit with which a policy cannot work evicts no pod and removes no VF, and each output
+    /// names its field and the way out. See `slips`.
+    Slips,
     /// A seed runs to its end.
     NoPanic,
 }

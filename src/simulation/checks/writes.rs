@@ -14,7 +14,10 @@ use super::{
 };
 use crate::{
     k8s::fake_api::ObjectChange,
-    simulation::{actors::server::Server, journal::describe, objects::ObjectFields, world::World},
+    simulation::{
+        actors::server::Server, intent::policy_name, journal::describe, objects::ObjectFields,
+        world::World,
+    },
 };
 
 #[derive(Default)]
@@ -76,7 +79,12 @@ fn check_degraded_selection(world: &World, activity: &Activity, change: &ObjectC
         .servers
         .iter()
         .all(|it| is_healthy(world, it) && !specs::may_refuse(world, it));
-    if !has_degraded_node && are_all_sound {
+    let has_slip = world.intents_within(GRACE).iter().any(|intent| {
+        intent
+            .slip
+            .is_some_and(|(number, _)| policy_name(number) == change.after.name())
+    });
+    if !has_degraded_node && are_all_sound && !has_slip {
         world.journal.fail(
             Check::Health,
             "a policy, a pool or the config reports a failure of healthy servers",

@@ -11,5 +11,6 @@ mod reboots;
 mod recordings;
 mod reverts;
 mod script;
+mod slips;
 mod systemd_mode;
 mod timers;

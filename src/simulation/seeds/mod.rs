@@ -1,5 +1,5 @@
-//! Random tests. `seed` has the course of one, with the parts `cluster`, `mistakes`, `late_watches`
-//! and `planned_changes`. `summary` runs many, and `situations` pins the rare ones.
+//! Random tests. `seed` has the course of one, with the parts `cluster`, `mistakes`, `late_watches`,
+//! `planned_changes` and `slips`. `summary` runs many, and `situations` pins the rare ones.
 
 pub(super) mod cluster;
 pub(super) mod late_watches;
@@ -7,4 +7,5 @@ pub(super) mod mistakes;
 mod planned_changes;
 pub(super) mod seed;
 pub(super) mod situations;
+pub(super) mod slips;
 pub(super) mod summary;

@@ -1,5 +1,5 @@
-//! The last part of a seed: in the settled cluster, the administrator runs `plan` for a change, and
-//! then makes that change.
+//! A part of a seed: in the settled cluster, the administrator runs `plan` for a change, and then
+//! makes that change.
 
 use serde_json::Value;
 
@@ -77,7 +77,7 @@ fn edit_several_fields(world: &World, intent: &mut Intent) {
 }
 
 /// Returns the plan for the step to this intent, or `None` if `plan` calls an object invalid.
-async fn plan(world: &World, next: &Intent) -> Option<Value> {
+pub(super) async fn plan(world: &World, next: &Intent) -> Option<Value> {
     let stored = installation::files(world, &world.intent());
     let mut files = installation::files(world, next);
     let is_same = |a: &Value, b: &Value| a["kind"] == b["kind"] && a.name() == b.name();

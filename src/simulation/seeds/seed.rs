@@ -1,6 +1,6 @@
 //! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
-//! reverts, a rollout beside another drainer, a hold with a late watch, and planned changes. The
-//! cluster settles after each part except the first.
+//! reverts, a rollout beside another drainer, a hold with a late watch, planned changes, and a
+//! slip. The cluster settles after each part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -16,6 +16,7 @@ use super::{
     mistakes::{self, MISTAKES},
     planned_changes,
     situations::SituationSearch,
+    slips,
 };
 use crate::simulation::{
     actors::{
@@ -92,6 +93,7 @@ pub(crate) fn run(seed: u64, detail: Detail) -> SeedResult {
             check_settled(&world, &activity).await;
         }
         planned_changes::plan_and_perform(&world).await;
+        slips::make_random(&world).await;
         world.journal.take()
     })
 }
