@@ -5,8 +5,10 @@ SHELL := bash
 .PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
+# A recipe escapes each blank of a path, because the shell does not expand ~ inside quotes.
+blank := $() $()
 # The first of these programs that is installed.
-CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(shell command -v $(engine)))),docker)
+CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(if $(shell command -v $(engine)),$(engine)))),docker)
 # $(call set_up,PROGRAMS,ARGUMENTS) runs cargo with the arguments, and provides the programs at the same time.
 set_up = CONTROL_PLANE_ASSETS=$$(tests/tools/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
 all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
@@ -19,7 +21,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 install: ## install sriov-operator and the kubectl plugin into ~/.cargo/bin, or into bin of the directory INSTALL_ROOT
-	$(commit) $(CARGO) install --path . --locked --profile cli $(if $(INSTALL_ROOT),--root $(INSTALL_ROOT))
+	$(commit) $(CARGO) install --path . --locked --profile cli $(if $(INSTALL_ROOT),--root $(subst $(blank),\$(blank),$(strip $(INSTALL_ROOT))))
 
 deploy: export CONTAINER_ENGINE := $(CONTAINER_ENGINE)
 deploy: ## install or upgrade the operator on the cluster of kubectl; IMAGE=registry.example.com/sriov-operator is built and pushed, unless it has a tag
@@ -100,7 +102,7 @@ deny: tools ## check the licenses, sources and advisories of the dependencies
 
 generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
 	$(CARGO) test --quiet --no-run --test suite
-	$${CARGO_TARGET_DIR:-target}/debug/sriov-operator crds --directory deploy/crds
+	"$${CARGO_TARGET_DIR:-target}/debug/sriov-operator" crds --directory deploy/crds
 	GENERATE=1 $(CARGO) test --quiet --lib -- rules::render::tests::golden the_manual_lists_each_error
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::custom_resources docs::examples

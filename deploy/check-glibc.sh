@@ -10,7 +10,7 @@ newest_glibc=2.28
 newest_gcc=7.0.0
 libraries='ld-linux-aarch64.so.1 ld-linux-x86-64.so.2 libc.so.6 libdl.so.2 libgcc_s.so.1 libm.so.6 libpthread.so.0 librt.so.1 libutil.so.1'
 
-is_at_most() { [[ $(printf '%s\n' "$1" "$2" | sort --version-sort | tail -n 1) == "$2" ]]; }
+is_at_most() { [[ $(printf '%s\n' "$1" "$2" | sort -V | tail -n 1) == "$2" ]]; }
 
 # Prints one line for each reason why a program does not start.
 problems() {

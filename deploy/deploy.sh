@@ -5,6 +5,7 @@
 #                         for the architecture of the nodes or for IMAGE_PLATFORM.
 #   deploy.sh uninstall   `make undeploy`: uninstalls the operator. The CRDs, your resources and the namespace stay.
 set -euo pipefail
+export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 release=sriov-network-operator

@@ -5,6 +5,7 @@
 #   install-manifest.sh operator             deploy/install.yaml
 #   install-manifest.sh namespace-and-crds   deploy/namespace-and-crds.yaml
 set -euo pipefail
+export LC_ALL=C
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 helm=$("$here/../tests/tools/helm/build.sh" --download)/helm4

@@ -8,6 +8,7 @@
 #   release.sh manifests         writes the chart, the manifests, the OLM bundle, the list of images and the SBOM
 #   release.sh checksums         writes SHA256SUMS of all files
 set -euo pipefail
+export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 sbom_version=0.10.0

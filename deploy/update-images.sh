@@ -11,6 +11,7 @@
 #   update-images.sh --keep-versions   Adds the missing digests, and changes no tag and no digest.
 #                                      Fails unless the registry has each image of the chart.
 set -euo pipefail
+export LC_ALL=C
 
 deploy=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 values=$deploy/chart/values.yaml
@@ -33,7 +34,7 @@ metricsExporterKubeRbacProxy quay.io/brancz/kube-rbac-proxy                     
 
 newest_release() {
   git ls-remote --tags --refs "$git_host/$1" |
-    sed -n 's|.*refs/tags/\(v[0-9]*\.[0-9]*\.[0-9]*\)$|\1|p' | sort --version-sort | tail -n 1
+    sed -n 's|.*refs/tags/\(v[0-9]*\.[0-9]*\.[0-9]*\)$|\1|p' | sort -V | tail -n 1
 }
 
 # The digest of the manifest list, which is the same on every platform.
@@ -128,7 +129,7 @@ while read -r value repository project too_old; do
   [[ -n $value ]] || continue
   # The version in the chart, and its digest if it is known.
   read -r current known <<<"$(sed -n "s|^  $value: $repository:\([^@]*\)@\{0,1\}\(.*\)|\1 \2|p" "$values")" || true
-  newest=$( (newest_release "$project"; [[ $current != v* ]] || echo "$current") | sort --version-sort | tail -n 1)
+  newest=$( (newest_release "$project"; [[ $current != v* ]] || echo "$current") | sort -V | tail -n 1)
   [[ -n $newest ]] || { echo "$project has no release" >&2; exit 1; }
   if [[ $newest == "${too_old:-}" ]]; then
     echo "$value: keeps its tag, because $newest lacks what the operator needs"

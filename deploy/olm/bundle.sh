@@ -3,6 +3,7 @@
 #
 # Usage: bundle.sh DIRECTORY. Build its image with: docker build -f DIRECTORY/bundle.Dockerfile DIRECTORY
 set -euo pipefail
+export LC_ALL=C
 
 verify_version=v0.47.1
 directory=${1:?the directory is missing}

@@ -4,6 +4,7 @@
 #
 # `documented NAME` runs the commands of the code block that the pages mark with `e2e:NAME`, so that the pages are tested.
 set -Eeuo pipefail
+export LC_ALL=C
 trap 'echo "line $LINENO: failed: $BASH_COMMAND" >&2' ERR
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../..
@@ -139,7 +140,7 @@ is_ready() {
 }
 # has_issuer CA: the operator webhook has a certificate of this CA.
 has_issuer() {
-  get secret/operator-webhook-cert '{.data.tls\.crt}' | base64 --decode | openssl x509 -noout -issuer | grep -F "$1"
+  get secret/operator-webhook-cert '{.data.tls\.crt}' | base64 -d | openssl x509 -noout -issuer | grep -F "$1"
 }
 change_value() { documented change-value operator.hostNetwork=true "$1"; }
 

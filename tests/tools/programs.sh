@@ -64,22 +64,23 @@ exit_without_go() {
 
 conda_installer() { command -v micromamba || command -v conda; }
 
-# install_package PACKAGE DIRECTORY PROGRAM...: copies programs of a package of conda-forge into a new directory.
-install_package() (
-  package=$1 directory=$2
-  shift 2
-  staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
-  trap 'rm -rf "$staging"' EXIT
-  timeout --foreground 300 "$(conda_installer)" create --yes --no-deps --override-channels --channel conda-forge \
-    --prefix "$staging/package" "$package" || exit
-  mkdir "$staging/bin"
-  for program; do
-    # A package can contain a program that does not start on this machine.
-    cp "$staging/package/bin/$program" "$staging/bin/" && "$staging/bin/$program" --help >/dev/null || exit
-  done
-  # Another caller may have been faster, with the same files.
-  mv -T "$staging/bin" "$directory" || [[ -d $directory ]]
+# conda_create ARGUMENT...: creates an environment with packages of conda-forge.
+conda_create() (
+  timeout 300 "$(conda_installer)" create --yes --override-channels --channel conda-forge "$@" &
+  # timeout starts its own process group, which Ctrl-C does not reach.
+  trap 'kill $!; wait' HUP INT TERM
+  wait $!
 )
+
+# install_package PACKAGE PROGRAM...: copies programs of a package of conda-forge, for fill_cache.
+install_package() {
+  local program
+  conda_create --no-deps --prefix "$staging/package" "$1" && mkdir "$result" || return
+  for program in "${@:2}"; do
+    # A package can contain a program that does not start on this machine.
+    cp "$staging/package/bin/$program" "$result/" && "$result/$program" --help >/dev/null || return
+  done
+}
 
 # conda_forge PACKAGE=VERSION PROGRAM...: prints the directory with these programs of the package, and downloads them the first time.
 conda_forge() {
@@ -87,7 +88,8 @@ conda_forge() {
   shift
   if [[ ! -d $directory ]]; then
     conda_installer >/dev/null || return
-    attempt "download ${package/=/ } from conda-forge" install_package "$package" "$directory" "$@" || return
+    attempt "download ${package/=/ } from conda-forge" \
+      fill_cache "$directory" install_package "$package" "$@" || return
   fi
   echo "$directory"
 }
@@ -118,9 +120,15 @@ build_missing() {
   look_in "$directory"
 }
 
+link_found() {
+  local name
+  mkdir "$result" || return
+  for name in "${!found[@]}"; do ln -s "${found[$name]}" "$result/$name" || return; done
+}
+
 # Prints a directory that contains all found programs: the directory of the builds, or one with links.
 print_directory() {
-  local built=$1 name links=() is_built=true directory staging
+  local built=$1 name links=() is_built=true directory
   for name in "${!found[@]}"; do
     links+=("$name ${found[$name]}")
     [[ ${found[$name]} == "$built/$name" ]] || is_built=false
@@ -130,12 +138,6 @@ print_directory() {
     return
   fi
   directory=$cache/links-$(printf '%s\n' "${links[@]}" | sort | sha256sum | cut -c1-12)
-  if [[ ! -d $directory ]]; then
-    mkdir -p "$cache"
-    staging=$(mktemp -d "$cache/.links.XXXXXX")
-    for name in "${!found[@]}"; do ln -s "${found[$name]}" "$staging/$name"; done
-    # Another caller with the same settings may have been faster, with the same links.
-    mv -T "$staging" "$directory" 2>/dev/null || rm -rf "$staging"
-  fi
+  [[ -d $directory ]] || fill_cache "$directory" link_found
   echo "$directory"
 }

@@ -78,6 +78,8 @@ list_suite() {
 # test, so without the check, a renamed test would leave the core unnoticed.
 split_suite() {
   local listed ignored runnable cluster core unknown name
+  # In uutils 0.8, sort follows the locale, but comm compares bytes.
+  local -x LC_ALL=C
   listed=$(list_suite)
   ignored=$(list_suite --ignored)
   runnable=$(comm -23 <(echo "$listed") <(echo "$ignored"))

@@ -5,7 +5,21 @@
 source "$(dirname "${BASH_SOURCE[0]}")/linux.sh"
 
 set -o pipefail
+export LC_ALL=C
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/sriov-operator
+
+# fill_cache DIRECTORY COMMAND...: adds a directory to the cache, completely or not at all.
+# The command creates the directory `result`, and keeps its other files in `staging`.
+fill_cache() { (stage_and_move "$@"); }
+
+stage_and_move() {
+  mkdir -p "$cache" && staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
+  trap 'rm -rf "$staging"' EXIT
+  result=$staging/${1##*/}
+  ("${@:2}") || exit
+  # Another caller may have been faster, with the same files.
+  error=$(mv "$result" "$cache/" 2>&1) || [[ -d $1 ]] || { echo "$error" >&2; exit 1; }
+}
 
 has_terminal() { [[ -t 2 && ${TERM:-dumb} != dumb ]]; }
 erase_progress() { if has_terminal; then printf '\r\033[K' >&2; fi; }

@@ -10,20 +10,13 @@ version=3.4
 directory=$cache/conda-forge-argocd-$version
 
 # Redis needs the libraries of other packages, so the whole environment is kept.
-download() (
-  staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
-  trap 'rm -rf "$staging"' EXIT
-  timeout --foreground 300 "$(conda_installer)" create --yes --override-channels --channel conda-forge \
-    --prefix "$staging/environment" "argocd-cli=$version" redis-server || exit
-  # Another caller may have been faster, with the same files.
-  mv -T "$staging/environment" "$directory" || [[ -d $directory ]]
-)
+download() { conda_create --prefix "$result" "argocd-cli=$version" redis-server; }
 
 if [[ ! -d $directory ]]; then
   if ! conda_installer >/dev/null; then
     say "failed to download Argo CD: install micromamba or conda"
     exit 2
   fi
-  step "download Argo CD $version and Redis from conda-forge" download
+  step "download Argo CD $version and Redis from conda-forge" fill_cache "$directory" download
 fi
 echo "$directory/bin"

@@ -15,7 +15,7 @@ copy_crds_and_build() {
   local module=github.com/cert-manager/cert-manager source
   GOWORK=off go -C "$here" mod download "$module" || return
   source=$(GOWORK=off go -C "$here" list -m -f '{{.Dir}}' "$module") || return
-  install -D --mode 644 --target-directory "$built/crds" "$source"/deploy/crds/*.yaml || return
+  mkdir -p "$built/crds" && install -m 644 "$source"/deploy/crds/*.yaml "$built/crds" || return
   go_build "$here" "$built/cert-manager" . ""
 }
 

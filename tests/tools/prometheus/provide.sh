@@ -14,8 +14,6 @@ program=${1:-}
 directory=$cache/apt-prometheus
 
 download() (
-  staging=$(mktemp -d "$cache/.download.XXXXXX") || exit
-  trap 'rm -rf "$staging"' EXIT
   cd "$staging" || exit
   mkdir -p lists/partial cache
   # The package lists of the machine can be missing or old, and only root can update them.
@@ -29,8 +27,7 @@ download() (
     dpkg-deb --extract "$package"_*.deb files || exit
   done
   files/usr/bin/promtool --version || exit
-  # Another caller may have been faster, with the same files.
-  mv -T files/usr/bin "$directory" || [[ -d $directory ]]
+  mv files/usr/bin "$result"
 )
 
 if [[ $program != promtool && $program != prometheus ]]; then
@@ -45,6 +42,6 @@ if [[ ! -d $directory ]]; then
     say "failed to find $program: install Prometheus (https://prometheus.io/download/), and add it to PATH"
     exit 2
   fi
-  step "download Prometheus with apt-get" download
+  step "download Prometheus with apt-get" fill_cache "$directory" download
 fi
 echo "$directory/$program"

@@ -1,5 +1,7 @@
 //! The scripts that provide the control plane and Helm, with stand-ins for micromamba and Go.
 
+mod portable;
+
 use std::fs;
 use std::path::Path;
 
