@@ -7,6 +7,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/steps.sh"
 
 missing=()
 declare -A found=()
+may_connect=true
 
 is_missing() { [[ " ${missing[*]} " == *" $1 "* ]]; }
 
@@ -25,6 +26,13 @@ take() {
 look_in() {
   local name
   for name in "${missing[@]}"; do take "$name" "$1/$name"; done
+}
+
+# cache_first FUNCTION: calls a function that looks in the downloads, at first without the network.
+# Otherwise, each run would try a failed source again, although the cache has a later source.
+cache_first() {
+  may_connect=false "$1"
+  "$1"
 }
 
 look_in_kubebuilder_assets() {
@@ -58,11 +66,41 @@ choose_go() {
 # exit_without_go VERSION: names the programs that need this version of Go, and ends the script.
 exit_without_go() {
   say "failed to build ${missing[*]}: install Go $1 or newer (https://go.dev/dl/)." \
-    "make demo and make test can also use KUBEBUILDER_ASSETS, or micromamba on x86-64"
+    "Without Go, make demo and make test need curl and a connection, or KUBEBUILDER_ASSETS"
   exit 2
 }
 
+has_curl() { command -v curl >/dev/null; }
+
 conda_installer() { command -v micromamba || command -v conda; }
+
+# Fails if curl cannot connect to the address at which the installer looks for conda-forge.
+# micromamba itself can wait for minutes, whatever its time limits are.
+probe_conda_forge() {
+  local installer address handshake_seconds settings untrusted_certificate=60
+  installer=$(conda_installer)
+  address=$(CONDA_CHANNELS=conda-forge "$installer" info --json |
+    sed -n 's|.*"\(http[^"]*/conda-forge/noarch\)".*|\1|p' | sed -n 1p)
+  [[ -n $address ]] || return 0
+  handshake_seconds=$(curl --head --silent --show-error --max-time 8 --output /dev/null \
+    --write-out '%{time_appconnect}' --url "$address/repodata.json")
+  # The installer can have its own CA, proxy or mirror, which curl does not know.
+  case $? in 0 | "$untrusted_certificate") return 0 ;; esac
+  # A mirror that has finished the TLS handshake may need longer, because it fills its own cache.
+  [[ $handshake_seconds != *[1-9]* ]] || return 0
+  settings=$("$installer" config --show-sources 2>/dev/null || "$installer" config list)
+  [[ $settings == *proxy_servers* || $settings == *mirrored_channels* ]]
+}
+
+# Returns if a download from conda-forge can work. Only the first call uses the network.
+conda_connects() {
+  conda_installer >/dev/null || return
+  if [[ -z ${is_conda_online:-} ]]; then
+    is_conda_online=true
+    ! has_curl || attempt "connect to conda-forge" probe_conda_forge || is_conda_online=false
+  fi
+  $is_conda_online
+}
 
 # conda_create ARGUMENT...: creates an environment with packages of conda-forge.
 conda_create() (
@@ -82,17 +120,23 @@ install_package() {
   done
 }
 
+package_directory() { echo "$cache/conda-forge-${1/=/-}"; }
+
 # conda_forge PACKAGE=VERSION PROGRAM...: prints the directory with these programs of the package, and downloads them the first time.
 conda_forge() {
-  local package=$1 directory=$cache/conda-forge-${1/=/-}
+  local package=$1 directory
+  directory=$(package_directory "$1")
   shift
   if [[ ! -d $directory ]]; then
-    conda_installer >/dev/null || return
+    conda_connects || return
     attempt "download ${package/=/ } from conda-forge" \
       fill_cache "$directory" install_package "$package" "$@" || return
   fi
   echo "$directory"
 }
+
+# has_package PACKAGE=VERSION: returns if the package is in the cache, or conda may download it.
+has_package() { [[ -d $(package_directory "$1") ]] || { $may_connect && conda_connects; }; }
 
 # go_build MODULE FILE PACKAGE LDFLAGS: builds a package with the versions that go.mod in the directory MODULE pins.
 go_build() (

@@ -9,14 +9,17 @@ declare -A how=(
   [cc]="with a C compiler: apt install build-essential, dnf install gcc"
   [flock]="from the distribution: apt install util-linux, dnf install util-linux"
   [cargo]="with Rust: https://rustup.rs"
-  [go]="with Go 1.21 or newer: https://go.dev/dl/ (or on x86-64, install micromamba, so that the demo and the tests download the control plane and Helm)"
 )
 status=0
-for tool in git cc flock cargo go; do
-  if ! command -v "$tool" >/dev/null || { [[ $tool == go ]] && ! has_go; }; then
-    [[ $tool == go && -n ${KUBEBUILDER_ASSETS:-}$(command -v micromamba conda) ]] && continue
+for tool in git cc flock cargo; do
+  if ! command -v "$tool" >/dev/null; then
     echo "missing: $tool. Get it ${how[$tool]}" >&2
     status=1
   fi
 done
+if [[ -z ${KUBEBUILDER_ASSETS:-} ]] && ! has_curl && ! conda_installer >/dev/null && ! has_go; then
+  echo "missing: go or curl. Get curl from the distribution: apt install curl, dnf install curl" \
+    "(or Go 1.21 or newer, which builds the control plane and Helm: https://go.dev/dl/)" >&2
+  status=1
+fi
 exit "$status"

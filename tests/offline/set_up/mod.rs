@@ -1,5 +1,6 @@
-//! The scripts that provide the control plane and Helm, with stand-ins for micromamba and Go.
+//! The scripts that provide the control plane and Helm, with stand-ins for the tools they call.
 
+mod downloads;
 mod portable;
 
 use std::fs;
@@ -14,7 +15,7 @@ const MICROMAMBA: &str = r#"bin=${*: -2:1}/bin; mkdir -p "$bin"
     for name in etcd kube-apiserver kube-controller-manager kubectl helm; do
       echo "echo ${*: -1}" >"$bin/$name"; chmod +x "$bin/$name"
     done"#;
-/// Fails to download envtest, and builds a program that prints `built`.
+/// Builds a program that prints `built`.
 const GO: &str = r#"[[ $1 != version ]] || { echo "go version go1.22.2 linux/amd64"; exit; }
     [[ $1 != list ]] || exit 0
     [[ $1 == build ]] || exit 1
@@ -93,10 +94,7 @@ fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
         .filter(|it| !only_asks_go(it))
         .filter_map(|it| it.split(' ').nth(1))
         .collect();
-    ensure!(
-        sources == ["create", "create", "run", "build", "build"],
-        "{calls}"
-    );
+    ensure!(sources == ["create", "create", "build", "build"], "{calls}");
     Ok(())
 }
 
@@ -182,18 +180,6 @@ fn an_old_go_downloads_a_newer_one_or_fails_before_the_compilation() -> Result<(
             "{calls}"
         );
     }
-    Ok(())
-}
-
-#[test]
-fn an_old_go_does_not_prevent_the_download_of_envtest() -> Result<()> {
-    let tools = StandIns::new()?;
-    let envtest = "if [[ $1 == run && $GOTOOLCHAIN == auto ]]; then
-          echo 'echo envtest' >~/etcd; chmod +x ~/etcd; echo ~; exit
-        fi";
-    tools.add("go", &format!("{envtest}\n{GO}"))?;
-    let line = format!("GOTOOLCHAIN=local {CONTROL_PLANE} --download etcd");
-    ensure!(provided(&tools, &line)? == "etcd envtest\n");
     Ok(())
 }
 

@@ -8,13 +8,14 @@
 #   1. the directory KUBEBUILDER_ASSETS
 #   2. an earlier build in the cache
 #   3. with --download: conda-forge, if micromamba or conda is installed. Its Kubernetes is older than that of go.mod.
-#   4. with --download: a release of envtest, if that takes less than a minute. ENVTEST_INDEX is the address of another list of releases.
+#   4. with --download: the releases of ../releases.txt, if curl is installed. ENVTEST_INDEX is the
+#      address of another list of the releases of envtest.
 #   5. a build from the Go modules that go.mod pins, which is the newest supported Kubernetes
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/tools/programs.sh
-source "$here/../programs.sh"
+# shellcheck source=tests/tools/control-plane/envtest.sh
+source "$here/envtest.sh"
 
 conda_kubernetes=1.34.3
 conda_etcd=3.4.16
@@ -35,25 +36,19 @@ look_in_package() {
   local program directory
   for program in "${@:2}"; do
     is_missing "$program" || continue
-    if directory=$(conda_forge "$@"); then look_in "$directory"; fi
+    if has_package "$1" && directory=$(conda_forge "$@"); then look_in "$directory"; fi
     return
   done
 }
 
-setup_envtest() {
-  GOTOOLCHAIN=auto GOWORK=off GOFLAGS=-mod=mod timeout --foreground 60 \
-    go run sigs.k8s.io/controller-runtime/tools/setup-envtest@v0.25.3 \
-    use "1.$minor.x" --bin-dir "$cache/envtest" --print path ${ENVTEST_INDEX:+--index "$ENVTEST_INDEX"} >"$1"
-}
+download_program() { fetch_verified "$1" "$2" "$staging/program" && keep "$staging/program" "$3"; }
 
-# A release of envtest has no kube-controller-manager.
-look_in_envtest() {
-  local answer
-  is_missing etcd || is_missing kube-apiserver || is_missing kubectl || return 0
-  has_go || return 0
-  answer=$(mktemp)
-  if attempt "download Kubernetes 1.$minor with setup-envtest" setup_envtest "$answer"; then look_in "$(<"$answer")"; fi
-  rm "$answer"
+look_in_downloads() {
+  look_in_package "etcd=$conda_etcd" etcd
+  look_in_package "kubernetes-server=$conda_kubernetes" kube-apiserver kube-controller-manager
+  look_in_package "kubernetes-client=$conda_kubernetes" kubectl
+  look_in_envtest
+  ! is_missing kube-controller-manager || look_in_release kube-controller-manager download_program
 }
 
 build() {
@@ -77,11 +72,6 @@ done
 
 look_in_kubebuilder_assets
 look_in "$built"
-if $may_download; then
-  look_in_package "etcd=$conda_etcd" etcd
-  look_in_package "kubernetes-server=$conda_kubernetes" kube-apiserver kube-controller-manager
-  look_in_package "kubernetes-client=$conda_kubernetes" kubectl
-  look_in_envtest
-fi
+if $may_download; then cache_first look_in_downloads; fi
 build_missing "$here" "$built" build
 print_directory "$built"

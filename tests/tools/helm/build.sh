@@ -8,16 +8,30 @@
 #   1. with --download: the directory KUBEBUILDER_ASSETS
 #   2. an earlier build in the cache
 #   3. with --download: conda-forge, if micromamba or conda is installed
-#   4. a build from the Go modules that go.mod pins
+#   4. with --download: the releases of ../releases.txt, if curl is installed
+#   5. a build from the Go modules that go.mod pins
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/tools/programs.sh
-source "$here/../programs.sh"
+# shellcheck source=tests/tools/releases.sh
+source "$here/../releases.sh"
 
 declare -A conda_version=([helm4]=4.2.0 [helm3]=3.19.0)
 built=$cache/helm-$(cat "$here/go.mod" "$here/go.sum" | sha256sum | cut -c1-12)
 kubernetes=$(awk '$1 == "k8s.io/client-go" { split($2, part, "."); print part[2]; exit }' "$here/go.mod")
+
+download_helm() { unpack "$1" "$2" && keep "$staging/files/linux-$architecture/helm" "$3"; }
+
+look_in_downloads() {
+  local name package directory
+  for name in "${missing[@]}"; do
+    package=kubernetes-helm=${conda_version[$name]}
+    if has_package "$package" && directory=$(conda_forge "$package" helm); then
+      take "$name" "$directory/helm"
+    fi
+  done
+  for name in "${missing[@]}"; do look_in_release "$name" download_helm; done
+}
 
 build() {
   local major=${1#helm} stamp="-X helm.sh/helm/v3/pkg"
@@ -33,9 +47,7 @@ case $* in
   --download)
     look_in_kubebuilder_assets
     look_in "$built"
-    for name in "${missing[@]}"; do
-      if directory=$(conda_forge "kubernetes-helm=${conda_version[$name]}" helm); then take "$name" "$directory/helm"; fi
-    done
+    cache_first look_in_downloads
     ;;
   *)
     say "the argument is $*, but must be --download"
