@@ -9,7 +9,7 @@ CARGO ?= cargo
 blank := $() $()
 # The first of these programs that is installed.
 CONTAINER_ENGINE ?= $(or $(firstword $(foreach engine,docker podman buildah,$(if $(shell command -v $(engine)),$(engine)))),docker)
-# $(call set_up,PROGRAMS,ARGUMENTS) runs cargo with the arguments, and provides the programs at the same time.
+# $(call set_up,PROGRAMS,ARGUMENTS) provides the programs, and then runs cargo with the arguments.
 set_up = CONTROL_PLANE_ASSETS=$$(tests/tools/set-up.sh $(1) -- $(CARGO) $(2)); export CONTROL_PLANE_ASSETS
 all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
 # `sriov-operator version` prints the commit. Only install, image and release set it, because a new value compiles the crate again.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Compiles, and provides programs at the same time. Prints the directory of the control plane, if one of its programs is named.
+# Provides programs, and then compiles. Prints the directory of the control plane, if one of its
+# programs is named.
 #
 #   set-up.sh [PROGRAM...] -- COMMAND...
 #
@@ -7,8 +8,8 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/tools/programs.sh
-source "$here/programs.sh"
+# shellcheck source=tests/tools/steps.sh
+source "$here/steps.sh"
 
 programs=()
 needs_helm=false
@@ -22,19 +23,8 @@ if (($# < 2)); then
 fi
 shift
 
-provide() {
-  ((${#programs[@]} == 0)) || "$here/control-plane/build.sh" --download "${programs[@]}"
-  if $needs_helm; then "$here/helm/build.sh" --download >/dev/null; fi
-}
+# Each source can fail, even the build with Go. The user must learn that before the compilation.
+((${#programs[@]} == 0)) || "$here/control-plane/build.sh" --download "${programs[@]}"
+if $needs_helm; then "$here/helm/build.sh" --download >/dev/null; fi
 
-compile() { step "compile the Rust code (some minutes the first time)" "$@"; }
-
-# Without a Go that can build Kubernetes, nothing replaces a failed download. The user must learn
-# that before the compilation.
-if ! go_reads "$here/control-plane" &>/dev/null; then
-  provide
-  compile "$@"
-  exit
-fi
-# Ctrl-C ends both parts of a pipeline. A job in the background would ignore it.
-{ provide >&3 3>&- | compile "$@" 3>&-; } 3>&1
+step "compile the Rust code (some minutes the first time)" "$@"

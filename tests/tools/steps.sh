@@ -33,17 +33,13 @@ say() {
 # ends. A terminal gets this each second, in place. Any other output gets one line a minute.
 show_progress() {
   local action=$1 log=$2 started=$SECONDS interval=60 columns line
-  if has_terminal; then
-    interval=1
-    exec 8>"$cache/.progress-$(tty <&2 | tr -dc 0-9)"
-  fi
+  if has_terminal; then interval=1; fi
   # A status above 128 means that the time is over.
   while read -rt "$interval" || (($? > 128)); do
     line="  $((SECONDS - started)) s: $(tail -n 1 "$log" | tr -dc '[:print:]' | sed 's/^ *//')"
     if ! has_terminal; then
       say "${action% (*}:${line:1:100}"
-    # Steps run side by side, and a terminal has room for the progress of one.
-    elif flock -n 8; then
+    else
       columns=$(stty size <&2 | cut -d' ' -f2)
       printf '\r\033[K%s' "${line:0:(columns > 0 ? columns : 80) - 1}"
     fi

@@ -99,18 +99,19 @@ fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
 }
 
 #[test]
-fn the_download_runs_while_cargo_compiles() -> Result<()> {
-    let tools = tools()?;
-    // Each tool ends only after the other one has started.
-    let meet = |own: &str, other: &str| {
-        format!(
-            ": >~/{own}; timeout 60 bash -c 'until [[ -e ~/{other} ]]; do sleep 0.1; done' || exit\n"
-        )
-    };
-    tools.add("cargo", &meet("compiles", "downloads"))?;
-    tools.add("micromamba", &(meet("downloads", "compiles") + MICROMAMBA))?;
-    let programs = provided(&tools, "tests/tools/set-up.sh etcd -- cargo build")?;
-    ensure!(programs == "etcd etcd=3.4.16\n", "{programs}");
+fn a_new_go_without_a_connection_fails_before_the_compilation() -> Result<()> {
+    let tools = StandIns::new()?;
+    tools.add("cargo", "")?;
+    tools.add("micromamba", "exit 1")?;
+    tools.add("curl", "exit 6")?;
+    let offline = "[[ $1 != build ]] || { echo no such host; exit 1; }";
+    tools.add("go", &format!("{offline}\n{GO}"))?;
+    for program in ["etcd", "helm"] {
+        let line = format!("tests/tools/set-up.sh {program} -- cargo build");
+        let error = tools.run(&line, &[])?.failed()?;
+        ensure!(error.contains("no such host"), "{error}");
+        ensure!(!tools.take_calls()?.contains("cargo build"));
+    }
     Ok(())
 }
 
