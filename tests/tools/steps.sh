@@ -29,6 +29,13 @@ say() {
   echo "set-up: $*" >&2
 }
 
+# last_line LOG: prints the last line with text. A progress bar ends with a carriage return, and
+# that of cargo is reduced to its count and its crates.
+last_line() {
+  tail -c 4096 "$1" | tr '\r' '\n' | sed $'s/\033\\[[0-9;]*[A-Za-z]//g' | tr -dc '[:print:]\n' |
+    awk 'NF > 0 { sub(/\[[=> ]*\]/, ""); $1 = $1; last = $0 } END { print last }'
+}
+
 # show_progress ACTION LOG: shows the time of a step and the last line of its log, until the input
 # ends. A terminal gets this each second, in place. Any other output gets one line a minute.
 show_progress() {
@@ -36,7 +43,7 @@ show_progress() {
   if has_terminal; then interval=1; fi
   # A status above 128 means that the time is over.
   while read -rt "$interval" || (($? > 128)); do
-    line="  $((SECONDS - started)) s: $(tail -n 1 "$log" | tr -dc '[:print:]' | sed 's/^ *//')"
+    line="  $((SECONDS - started)) s: $(last_line "$log")"
     if ! has_terminal; then
       say "${action% (*}:${line:1:100}"
     else
@@ -49,7 +56,7 @@ show_progress() {
 
 # run_step LINES ACTION COMMAND...: runs the command. If it fails, prints the last lines of its log and the path.
 run_step() {
-  local lines=$1 action=$2 log status=0
+  local lines=$1 action=$2 log text status=0
   shift 2
   say "$action ..."
   mkdir -p "$cache"
@@ -60,6 +67,9 @@ run_step() {
     rm "$log"
     return
   fi
+  # The text before a carriage return is a progress bar, which would hide the error.
+  text=$(sed $'s/\r$//; s/.*\r//; s/\033\\[K//g' "$log")
+  printf '%s' "${text:+$text$'\n'}" >"$log"
   tail -n "$lines" "$log" | sed 's/^/  /' >&2
   say "failed to $action (exit code $status). The whole log is $log"
   return "$status"

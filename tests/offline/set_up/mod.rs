@@ -321,6 +321,27 @@ fn without_a_terminal_a_long_step_prints_its_progress() -> Result<()> {
 }
 
 #[test]
+fn the_progress_names_the_crate_that_still_compiles() -> Result<()> {
+    let tools = tools()?;
+    let cargo = r"[[ $CARGO_TERM_PROGRESS_WHEN == always && $CARGO_TERM_PROGRESS_WIDTH ]] || exit
+        echo '   Compiling tempfile v3.0.0'
+        printf '    Building [===>  ] %s   \r' '7/9: sriov-operator, tempfile' '8/9: sriov-operator'
+        timeout 60 bash -c 'until grep -q 8/9 ~/said; do sleep 0.1; done'
+        printf '\033[Kerror: no memory\n'; exit 101";
+    tools.add("cargo", cargo)?;
+    let line = r#"read() { builtin read "$1" "0.0$2"; }; export -f read
+        tests/tools/set-up.sh -- cargo build 2>~/said; cat ~/said"#;
+    let said = tools.run(line, &[])?.succeeded()?;
+    for expected in [
+        " s: Building 8/9: sriov-operator\n",
+        " Compiling tempfile v3.0.0\n  error: no memory\n",
+    ] {
+        ensure!(said.contains(expected), "{said}");
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_input_is_named() -> Result<()> {
     let tools = tools()?;
     for (line, said) in [
