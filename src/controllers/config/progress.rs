@@ -26,6 +26,8 @@ pub(crate) struct ConfigProgress {
     pub(crate) has_nodes: bool,
     /// True if this leader has seen a config that was not being deleted.
     pub(crate) has_seen_config: bool,
+    /// True if the log has said that the config is missing, and none has been created since.
+    is_waiting: bool,
     /// The uid of the config that passed the checks of [`ConfigKey::Config`].
     pub(crate) accepted_config: Option<String>,
     /// The certificates with which the webhook configurations can be registered. None before the
@@ -48,6 +50,7 @@ impl ConfigProgress {
             began: now,
             has_nodes: false,
             has_seen_config: false,
+            is_waiting: false,
             accepted_config: None,
             issued: None,
             reports: BTreeMap::new(),
@@ -71,6 +74,14 @@ impl ConfigProgress {
     pub(crate) fn begin_deployment(&mut self, key: ConfigKey) {
         self.has_seen_config = true;
         self.deleted.remove(&key);
+        if key == ConfigKey::Config {
+            self.is_waiting = false;
+        }
+    }
+
+    /// Records that the config is missing. Returns true once for each absence.
+    pub(crate) fn begin_wait(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_waiting, true)
     }
 
     /// Forgets the checks and the certificates of a deleted config, so that the next config starts

@@ -10,7 +10,7 @@ use super::{
     report::KeyReport,
 };
 use crate::{
-    api::{SriovOperatorConfig, event_reason::Reason},
+    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, event_reason::Reason},
     base::{finalizers::FinalizerChange, text::ShortList},
     controllers::Error,
     installation::NodeRelease,
@@ -40,6 +40,13 @@ impl ConfigController {
             self.applier.set_config_uid(uid);
         }
         self.progress.lock().forget_config();
+        if key == ConfigKey::Config && config.is_none() && self.progress.lock().begin_wait() {
+            info!(
+                name = DEFAULT_CONFIG_NAME,
+                namespace = self.context.caches.namespace(),
+                "waiting for the SriovOperatorConfig; nothing is deployed until you create it"
+            );
+        }
         let has_deleted_all =
             |keys: &mut dyn Iterator<Item = ConfigKey>| self.progress.lock().has_deleted_all(keys);
         let mut report = KeyReport::default();
