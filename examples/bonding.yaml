@@ -1,5 +1,6 @@
 # Two pods with an active-backup bond of VFs from two PFs.
 # Before you apply this file, read docs/workloads/bonding.md, and set your nodes and NICs.
+# The examples are alternatives, because most of them use the same NICs. Apply one at a time.
 # Each PF has its own resource, so that a pod never gets both VFs from one PF.
 apiVersion: sriovnetwork.openshift.io/v1
 kind: SriovNetworkNodePolicy

@@ -1,5 +1,6 @@
 # A pod with a VF that is bound to vfio-pci, and with hugepages.
 # Before you apply this file, read docs/workloads/dpdk.md, and set your nodes and NICs.
+# The examples are alternatives, because most of them use the same NICs. Apply one at a time.
 apiVersion: sriovnetwork.openshift.io/v1
 kind: SriovNetworkNodePolicy
 metadata:

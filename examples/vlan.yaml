@@ -1,5 +1,6 @@
 # Two pods with a kernel interface in VLAN 100.
 # Before you apply this file, read docs/workloads/vlan.md, and set your nodes and NICs.
+# The examples are alternatives, because most of them use the same NICs. Apply one at a time.
 apiVersion: sriovnetwork.openshift.io/v1
 kind: SriovNetworkNodePolicy
 metadata:

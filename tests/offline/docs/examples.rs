@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
 use super::pages::{Page, fenced};
+use super::workloads::workload_examples;
 use crate::support::generated;
 use crate::support::manifests::{read_yaml, root};
 use crate::support::operator::binary;
@@ -104,13 +105,12 @@ fn the_quick_start_shows_real_objects_and_their_plan() -> Result<()> {
 /// page about VLANs also shows that plan.
 #[test]
 fn the_workloads_show_their_objects_and_their_plan() -> Result<()> {
-    for file in std::fs::read_dir(root().join("examples"))? {
-        let path = file?.path();
+    for path in workload_examples()? {
         let name = path.file_stem().context("no name")?.display();
         let example = std::fs::read_to_string(&path)?;
         let mut objects = Vec::new();
-        // The first two lines describe the file, and send its reader to the page.
-        let body = example.splitn(3, '\n').last().unwrap_or_default();
+        // The first three lines describe the file, and send its reader to the page.
+        let body = example.splitn(4, '\n').last().unwrap_or_default();
         for object in body.split("---\n") {
             if !object.contains("\nkind: Deployment\n") {
                 objects.push(object);

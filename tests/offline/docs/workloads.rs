@@ -11,9 +11,15 @@ use super::pages::Page;
 use crate::support::manifests::{read_yaml, root};
 use crate::support::operator::binary;
 
+const CONFIG: &str = "examples/config.yaml";
+const README: &str = "examples/README.md";
+
 #[test]
 fn check_allows_every_example_without_a_warning() -> Result<()> {
-    for example in files("examples")? {
+    for example in workload_examples()?
+        .into_iter()
+        .chain([root().join(CONFIG)])
+    {
         check(&example).with_context(|| example.display().to_string())?;
     }
     Ok(())
@@ -21,19 +27,32 @@ fn check_allows_every_example_without_a_warning() -> Result<()> {
 
 #[test]
 fn every_workload_page_links_to_its_example() -> Result<()> {
-    let names = |directory| -> Result<BTreeSet<String>> {
-        let files = files(directory)?;
+    let names = |files: Vec<PathBuf>| -> BTreeSet<String> {
         let stems = files.iter().filter_map(|file| file.file_stem());
-        Ok(stems.map(|stem| stem.display().to_string()).collect())
+        stems.map(|stem| stem.display().to_string()).collect()
     };
-    let (pages, examples) = (names("docs/workloads")?, names("examples")?);
+    let (pages, examples) = (names(files("docs/workloads")?), names(workload_examples()?));
+    let readme = Page::read(README)?;
     ensure!(pages == examples, "pages {pages:?}, examples {examples:?}");
     for name in pages {
         let page = Page::read(&format!("docs/workloads/{name}.md"))?;
         let link = format!("](../../examples/{name}.yaml)");
         ensure!(page.text.contains(&link), "{name}.md has no link {link}");
+        for link in [
+            format!("]({name}.yaml)"),
+            format!("](../docs/workloads/{name}.md)"),
+        ] {
+            ensure!(readme.text.contains(&link), "{README} has no link {link}");
+        }
     }
     Ok(())
+}
+
+/// Returns the examples that have a workload.
+pub(super) fn workload_examples() -> Result<Vec<PathBuf>> {
+    let mut examples = files("examples")?;
+    examples.retain(|file| !file.ends_with(CONFIG) && !file.ends_with(README));
+    Ok(examples)
 }
 
 fn files(directory: &str) -> Result<Vec<PathBuf>> {
