@@ -38,21 +38,31 @@ impl Outcome {
 
 /// Runs `sriov-operator` with these arguments. The environment contains only this kubeconfig.
 pub(crate) async fn run(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
-    run_program(&binary()?, kubeconfig, arguments).await
+    run_program(&binary()?, kubeconfig, Some(NAMESPACE), arguments).await
+}
+
+/// Does the same without the variable `NAMESPACE`, so that the command searches for the operator.
+pub(crate) async fn run_searching(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
+    run_program(&binary()?, kubeconfig, None, arguments).await
 }
 
 /// Does the same with `kubectl-sriov`, whose hints name `kubectl sriov`.
 pub(crate) async fn run_plugin(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
     let plugin = binary()?.with_file_name("kubectl-sriov");
-    run_program(&plugin, kubeconfig, arguments).await
+    run_program(&plugin, kubeconfig, Some(NAMESPACE), arguments).await
 }
 
-async fn run_program(program: &Path, kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {
+async fn run_program(
+    program: &Path,
+    kubeconfig: &Path,
+    namespace: Option<&str>,
+    arguments: &[&str],
+) -> Result<Outcome> {
     let output = Command::new(program)
         .args(arguments)
         .env_clear()
         .env("KUBECONFIG", kubeconfig)
-        .env("NAMESPACE", NAMESPACE)
+        .envs(namespace.map(|namespace| ("NAMESPACE", namespace)))
         .kill_on_drop(true)
         .output();
     let output = tokio::time::timeout(Duration::from_secs(120), output)

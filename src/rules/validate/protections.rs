@@ -60,7 +60,7 @@ impl<'a> Protections<'a> {
         let annotations = subject.annotations;
         let is_read = subject.namespace == namespace;
         let mut gaps = match kind {
-            ResourceKind::PoolConfig if !is_read => return vec![misplaced_pool(namespace)],
+            ResourceKind::PoolConfig if !is_read => return vec![misplaced_object(kind, namespace)],
             ResourceKind::PoolConfig => match self.view.cluster.pool(subject.name) {
                 Some(pool) => self.of_pool(pool, annotations),
                 None => Vec::new(),
@@ -197,13 +197,26 @@ impl<'a> Protections<'a> {
     }
 }
 
-/// Returns the gap of a pool that is not in the operator's `namespace`.
-pub(crate) fn misplaced_pool(namespace: &str) -> ProtectionGap {
-    ProtectionGap::new(
-        GapKind::NoNodes,
-        describe_other_namespace("pools", namespace),
-        "move the pool to that namespace",
-    )
+/// Returns the gap of a config, a policy or a pool that the operator in `namespace` does not read.
+pub(crate) fn misplaced_object(kind: ResourceKind, namespace: &str) -> ProtectionGap {
+    let (what, remedy) = match kind {
+        ResourceKind::OperatorConfig => (
+            format!(
+                "has no effect, because the operator reads only the config \
+                 {DEFAULT_CONFIG_NAME:?} in namespace {namespace:?}"
+            ),
+            "apply it with that name and namespace, and delete this one",
+        ),
+        ResourceKind::NodePolicy => (
+            describe_other_namespace("policies", namespace),
+            "apply the policy in that namespace, and delete this one",
+        ),
+        _ => (
+            describe_other_namespace("pools", namespace),
+            "move the pool to that namespace",
+        ),
+    };
+    ProtectionGap::new(GapKind::NoNodes, what, remedy)
 }
 
 fn ignored_config(namespace: &str) -> ProtectionGap {

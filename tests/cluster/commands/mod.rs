@@ -8,6 +8,7 @@ mod documented;
 mod inventory;
 mod kubectl;
 mod losses;
+mod misplaced;
 mod operations;
 mod other_injectors;
 mod plan;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
+use sriov_operator::api::OPERATOR_CONFIG_FINALIZER;
 
 use crate::support::account::Account;
 use crate::support::cluster::Cluster;
@@ -97,13 +98,18 @@ async fn no_command_takes_the_unknown_for_healthy() -> Result<()> {
     let mut stray = world::config(&json!({}));
     stray["metadata"]["namespace"] = "default".into();
     admin.create(&stray).await?;
-    let refusal = cli::run(&kubeconfig, &["cleanup", "-n", "default"])
-        .await?
-        .failed()?;
-    ensure!(
-        refusal.contains(&format!("belong to the operator in namespace {NAMESPACE}")),
-        "{refusal}"
-    );
+    // With the finalizer, the config looks like an installation, and only the node states decide.
+    for finalizers in [json!([OPERATOR_CONFIG_FINALIZER]), json!([])] {
+        let patch = json!({"metadata": {"finalizers": finalizers}});
+        admin.merge(CONFIG, "default/default", &patch).await?;
+        let refusal = cli::run(&kubeconfig, &["cleanup", "-n", "default"])
+            .await?
+            .failed()?;
+        ensure!(
+            refusal.contains(&format!("belong to the operator in namespace {NAMESPACE}")),
+            "{refusal}"
+        );
+    }
     admin.delete(CONFIG, "default/default").await?;
     let node = admin.must_get(NODE, "worker-1").await?;
     ensure!(node["spec"]["unschedulable"] == true, "{node}");

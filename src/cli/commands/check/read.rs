@@ -12,7 +12,7 @@ use crate::{
         cluster::{
             claims,
             client::ConnectedCluster,
-            live, operator_settings,
+            live, misplaced, operator_settings,
             part::changes_nodes,
             pod_networks::networks_of,
             readable::{ReadError, UnreadableCause},
@@ -35,6 +35,7 @@ pub(super) async fn read_cluster(
     documents: &mut [Document],
 ) -> Result<ClusterState> {
     let cluster = source.cluster.connect_to_installation().await?;
+    misplaced::warn_in_preview(&cluster, misplaced::ALL_KINDS, documents).await;
     let without_namespace = use_context(&cluster, documents);
     let whole = live::read(
         &cluster,

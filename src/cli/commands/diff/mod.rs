@@ -37,7 +37,8 @@ use crate::{
                 kubectl_apply::{ApplyArgs, use_context},
             },
             cluster::{
-                client::ClusterArgs, operator_deployment::DeploymentChange, operator_settings,
+                client::ClusterArgs, misplaced, operator_deployment::DeploymentChange,
+                operator_settings,
             },
             files::{directory::DirectoryArgs, input::Document},
         },
@@ -132,6 +133,7 @@ impl DiffCommand {
 
     async fn report(&self, mut documents: Vec<Document>) -> Result<(DiffReport, FileFindings)> {
         let connected = self.cluster.connect().await?;
+        misplaced::warn_in_preview(&connected, misplaced::ALL_KINDS, &documents).await;
         use_context(&connected, &mut documents);
         let (settings, added) =
             operator_settings::resolve_with_added(&connected, &self.settings, &documents).await?;

@@ -31,6 +31,7 @@ use crate::{
         output::{self, ReportArgs},
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
+            misplaced,
             reader::FactReader,
         },
     },
@@ -100,6 +101,7 @@ impl ExplainCommand {
             }
             target => (self.cluster.connect().await?, target),
         };
+        misplaced::warn(&cluster).await;
         match &target {
             ExplainTarget::Node(name) => node_report(&cluster, name).await,
             ExplainTarget::Pod { namespace, name } => {

@@ -21,6 +21,7 @@ use crate::{
         output::ReportArgs,
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
+            misplaced,
             node::NodeFilterArgs,
             part::Part,
             reader::FactReader,
@@ -52,6 +53,7 @@ impl NicsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
             let cluster = self.cluster.connect_to_installation().await?;
+            misplaced::warn(&cluster).await;
             Box::pin(read(&cluster, &self.filter)).await
         };
         self.report.run(report, |report| report.not_read.is_empty())

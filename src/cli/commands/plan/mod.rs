@@ -38,7 +38,7 @@ use crate::{
                 lost_networks,
             },
             cluster::{
-                live,
+                live, misplaced,
                 platform::read_platform,
                 reader::{ConnectedCluster, FactReader},
                 source::{SourceArgs, check_dump_has_nodes, kinds},
@@ -138,6 +138,7 @@ impl PlanCommand {
 
     async fn live_report(&self, documents: &mut [Document]) -> Result<PlanReport> {
         let cluster = self.source.cluster.connect_to_installation().await?;
+        misplaced::warn_in_preview(&cluster, misplaced::KINDS_WITHOUT_POOLS, documents).await;
         use_context(&cluster, documents);
         Box::pin(self.report_for(&cluster, documents)).await
     }

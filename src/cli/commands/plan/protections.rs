@@ -10,7 +10,7 @@ use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
     cli::snapshot::{
         api_server::{cluster_state::ClusterState, protection_warnings},
-        cluster::{misplaced_pools, reader::ConnectedCluster},
+        cluster::{misplaced, reader::ConnectedCluster},
         files::input::Document,
     },
     rules::{
@@ -30,8 +30,8 @@ type ObjectId<'a> = [&'a str; 3];
 
 /// Adds the pools of other namespaces to the state, unless it has them.
 pub(super) async fn read_misplaced_pools(cluster: &ConnectedCluster, state: &mut ClusterState) {
-    for (namespace, name) in misplaced_pools::read(cluster).await {
-        let metadata = json!({"namespace": namespace, "name": name});
+    for found in misplaced::read(cluster, &[PoolConfig]).await {
+        let metadata = json!({"namespace": found.namespace, "name": found.name});
         let kind = PoolConfig.as_str();
         let pool = json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata});
         if state.stored(&pool).is_none() {

@@ -65,7 +65,7 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
     }
 }
 
-fn is_installed(facts: &ClusterFacts) -> bool {
+pub(super) fn is_installed(facts: &ClusterFacts) -> bool {
     installed_operator(facts).is_some()
 }
 

@@ -17,7 +17,10 @@ mod tests;
 
 use std::process::ExitCode;
 
-use crate::cli::{output::ReportArgs, snapshot::cluster::client::ClusterArgs};
+use crate::cli::{
+    output::ReportArgs,
+    snapshot::cluster::{client::ClusterArgs, misplaced},
+};
 
 /// Check if the cluster is ready for the operator, and show how to fix it.
 ///
@@ -47,7 +50,11 @@ impl PreflightCommand {
                 .cluster
                 .connect_to(self.cluster.namespace.as_deref())
                 .await?;
-            Ok(checks::run(&Box::pin(facts::read(&cluster)).await?))
+            let facts = Box::pin(facts::read(&cluster)).await?;
+            if checks::is_installed(&facts) {
+                misplaced::warn(&cluster).await;
+            }
+            Ok(checks::run(&facts))
         };
         self.report.run(report, |report| report.ready)
     }

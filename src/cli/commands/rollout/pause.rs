@@ -20,6 +20,7 @@ use crate::{
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation::ensure_owns_nodes,
+            misplaced,
             pause_owners::{FIELD_MANAGER, PauseOwners},
             reader::FactReader,
         },
@@ -58,6 +59,7 @@ struct PauseReport {
 impl PauseArgs {
     pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
         let cluster = self.cluster.connect_to_installation().await?;
+        misplaced::warn(&cluster).await;
         ensure_owns_nodes(&cluster).await?;
         let (object, pool, changed) = if let Some(name) = &self.pool {
             let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;

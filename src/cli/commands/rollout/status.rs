@@ -23,6 +23,7 @@ use crate::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
             listed_state::ListedNodeState,
+            misplaced,
             node::{NameAndNode, NodesByName},
             polling::Polling,
             readable::{ReadError, UnreadableCause},
@@ -78,6 +79,7 @@ pub(super) struct RolloutStatusCommand {
 impl RolloutStatusCommand {
     pub(super) async fn follow(&self) -> Result<ExitCode> {
         let cluster = self.cluster.connect().await?;
+        misplaced::warn(&cluster).await;
         let polling = Polling::start(self.timeout);
         let mut report = self.read(&cluster).await?;
         if self.watch {
@@ -154,7 +156,7 @@ impl RolloutStatusCommand {
         let config = config.required()?.with_context(|| {
             format!(
                 "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace \
-                {namespace}. Name the namespace of the operator with --namespace"
+                {namespace}. Create it, or name the namespace of the operator with --namespace"
             )
         })?;
         let policies = reader

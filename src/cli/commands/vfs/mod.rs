@@ -23,6 +23,7 @@ use crate::{
         output::{ReportArgs, ReportFormat},
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
+            misplaced,
             node::NodeFilterArgs,
             operator_settings,
             reader::FactReader,
@@ -82,6 +83,7 @@ impl VfsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
             let cluster = self.cluster.connect_to_installation().await?;
+            misplaced::warn(&cluster).await;
             Box::pin(self.query.read(&cluster, self.report.output)).await
         };
         self.report.run(report, |report| report.not_read.is_empty())

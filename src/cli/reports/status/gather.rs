@@ -34,7 +34,7 @@ use crate::{
             installation::read_lease,
             judged_node::{NodeContext, NodeWithVerdict},
             listed_state::ListedNodeState,
-            misplaced_pools,
+            misplaced::{self, MisplacedObject},
             node::{NameAndNode, NodesByName},
             operator_settings::find_variable,
             part::Part,
@@ -68,8 +68,8 @@ pub(crate) struct StatusObjects {
     pub(crate) services: Readable<Vec<Service>>,
     pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
-    /// The namespaces and the names of the pools in other namespaces.
-    pub(crate) misplaced_pools: Vec<(String, String)>,
+    /// The objects of all namespaces that the operator ignores.
+    pub(crate) misplaced: Vec<MisplacedObject>,
     pub(crate) node_states: Readable<Vec<ListedNodeState>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
@@ -220,7 +220,7 @@ pub(crate) async fn gather(
         services,
         policies: kept.all(Part::POLICIES).await,
         pools: kept.all(Part::POOLS).await,
-        misplaced_pools: misplaced_pools::read(cluster).await,
+        misplaced: misplaced::read(cluster, misplaced::ALL_KINDS).await,
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
@@ -386,11 +386,15 @@ mod tests {
         );
         assert_eq!(read(&api).await.held_nodes, Readable::Read(Vec::new()));
         for part in [
-            "/sriovoperatorconfigs",
-            "/sriovnetworknodepolicies",
+            "/sriov/sriovoperatorconfigs",
+            "/sriov/sriovnetworknodepolicies",
             "/sriov/sriovnetworkpoolconfigs",
             "/sriovnetworknodestates",
             "/v1/nodes",
+            // These lists find the objects in other namespaces.
+            "/v1/sriovoperatorconfigs",
+            "/v1/sriovnetworknodepolicies",
+            "/v1/sriovnetworkpoolconfigs",
         ] {
             assert_eq!(api.requests(part).len(), 1, "{part}");
         }

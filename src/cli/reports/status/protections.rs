@@ -5,14 +5,14 @@ use serde_json::json;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::snapshot::cluster::{operator_settings::find_variable, readable::Readable},
+    cli::snapshot::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
     rules::{
         model::{Cluster, ReportedState, installation::Installation},
         rollout::{hold::rollout_settings, stored::StoredPool},
         validate::{
             ResourceKind::{NodePolicy, OperatorConfig, PoolConfig},
-            protection_gap::{GapKind, GapList},
-            protections::{Protections, misplaced_pool},
+            protection_gap::GapKind,
+            protections::Protections,
         },
     },
 };
@@ -64,14 +64,7 @@ pub(super) fn cluster_of(gathered: &StatusObjects) -> Readable<Cluster> {
 /// Returns the protections without effect, each with its remedy.
 pub(super) fn warnings(gathered: &StatusObjects, cluster: &Cluster) -> Vec<(String, String)> {
     let namespace = &gathered.namespace;
-    let mut gaps = GapList::default();
-    for (other, name) in &gathered.misplaced_pools {
-        gaps.add(
-            PoolConfig.as_str(),
-            &format!("{other}/{name}"),
-            misplaced_pool(namespace),
-        );
-    }
+    let mut gaps = misplaced::gaps(&gathered.misplaced, namespace);
     let config = gathered.config.read().into_iter().flatten();
     let pools = gathered.pools.read().into_iter().flatten();
     let policies = gathered.policies.read().into_iter().flatten();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use k8s_openapi::api::{apps::v1::Deployment, coordination::v1::Lease, core::v1::Pod};
-use kube::api::PartialObjectMeta;
+use kube::api::{ObjectMeta, PartialObjectMeta};
 use serde::de::IgnoredAny;
 
 use super::{
@@ -14,8 +14,8 @@ use super::{
 };
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodeState,
-        SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, OPERATOR_LABEL, OPERATOR_NAME,
+        SriovNetworkNodeState, SriovOperatorConfig,
     },
     base::text::ShortList,
     k8s::{
@@ -46,15 +46,30 @@ pub(super) async fn find_namespace(cluster: &ConnectedCluster) -> Result<String>
 /// Fails if the operator is in another namespace than the one that `source` names.
 pub(super) async fn check_namespace(reader: &FactReader<'_>, source: &str) -> Result<()> {
     let namespace = reader.cluster.namespace.as_str();
-    if has_config(reader).await == Readable::Read(true)
+    let config = reader.one::<PartialObjectMeta>(Part::Config).await;
+    let config = config.read().and_then(Option::as_ref);
+    if config.is_some_and(|config| has_finalizer(&config.metadata))
         || has_any(reader, operators(Some(namespace))).await == Readable::Read(true)
     {
         return Ok(());
     }
-    match search(reader).await.read() {
-        Some(found) => check_among(found, namespace, source),
-        None => Ok(()),
+    let Readable::Read(found) = search(reader).await else {
+        return Ok(());
+    };
+    if config.is_none() {
+        return check_among(&found, namespace, source);
     }
+    if let Some(other) = found.first()
+        && !found.contains(namespace)
+        && has_any(reader, node_states(namespace)).await == Readable::Read(false)
+    {
+        bail!(
+            "{source} names {namespace}, but the SriovOperatorConfig there has no effect, because \
+             the nodes belong to the operator in namespace {other}. Omit {source}, or use \
+             --namespace {other}"
+        );
+    }
+    Ok(())
 }
 
 /// Fails if the operator was found, but not in the namespace that `source` names.
@@ -111,8 +126,10 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
     match search(&reader).await {
         // Somebody can have applied a second config to the wrong namespace.
         Readable::Read(mut found) => {
-            let running = namespaces(&reader, operators(None).in_small_pages()).await;
-            found.extend(running.read().into_iter().flatten().cloned());
+            for sign in [configs(), operators(None)] {
+                let others = namespaces(&reader, sign.in_small_pages()).await;
+                found.extend(others.read().into_iter().flatten().cloned());
+            }
             for other in found.iter().filter(|other| *other != namespace) {
                 if is_true(has_any(&reader, node_states(other)).await) {
                     bail!(
@@ -155,20 +172,43 @@ pub(crate) async fn read_lease(reader: &FactReader<'_>) -> Readable<Option<Obser
         .or_absent()
 }
 
-/// Returns the namespaces with a config, or those with a Deployment of the operator if there is no
-/// config.
+/// Returns true for the metadata of a config that an operator has reconciled.
+pub(super) fn has_finalizer(metadata: &ObjectMeta) -> bool {
+    let mut finalizers = metadata.finalizers.iter().flatten();
+    finalizers.any(|it| it == OPERATOR_CONFIG_FINALIZER)
+}
+
+/// Returns the namespaces with the best sign of an installation:
+///
+/// 1. a config that has the finalizer, or a Deployment of the operator beside it
+/// 2. a Deployment of the operator
+/// 3. any config, which a user can also have applied to the wrong namespace
 async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
-    let configs = Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME);
-    let with_config = namespaces(reader, configs.in_small_pages())
-        .await
-        .or_absent();
-    if with_config.read().is_some_and(|found| !found.is_empty()) {
-        return with_config;
+    let mut with_config = BTreeSet::new();
+    let mut in_use = BTreeSet::new();
+    let add = |config: PartialObjectMeta| {
+        if has_finalizer(&config.metadata) {
+            in_use.extend(config.metadata.namespace.clone());
+        }
+        with_config.extend(config.metadata.namespace);
+    };
+    let all = configs().in_small_pages().metadata_only();
+    let listed = reader.for_each(&all, add).await.or_absent();
+    if in_use.is_empty() || in_use != with_config {
+        let running = namespaces(reader, operators(None).in_small_pages()).await;
+        let running = running.read().cloned().unwrap_or_default();
+        in_use.extend(with_config.intersection(&running).cloned());
+        if in_use.is_empty() && !running.is_empty() {
+            return Readable::Read(running);
+        }
     }
-    match namespaces(reader, operators(None).in_small_pages()).await {
-        Readable::Read(found) if !found.is_empty() => Readable::Read(found),
-        _ => with_config,
-    }
+    listed.map(|()| {
+        if in_use.is_empty() {
+            with_config
+        } else {
+            in_use
+        }
+    })
 }
 
 async fn namespaces(reader: &FactReader<'_>, all: Collection) -> Readable<BTreeSet<String>> {
@@ -190,10 +230,59 @@ async fn has_any(reader: &FactReader<'_>, all: Collection) -> Readable<bool> {
     found.map(|found| !found.is_empty())
 }
 
+fn configs() -> Collection {
+    Collection::of::<SriovOperatorConfig>(None).named(DEFAULT_CONFIG_NAME)
+}
+
 fn operators(namespace: Option<&str>) -> Collection {
     Collection::of::<Deployment>(namespace).with_label(OPERATOR_LABEL, OPERATOR_NAME)
 }
 
 fn node_states(namespace: &str) -> Collection {
     Collection::of::<SriovNetworkNodeState>(Some(namespace))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{api::API_VERSION, k8s::fake_api::FakeApi};
+
+    #[tokio::test]
+    async fn the_best_sign_of_an_installation_decides() {
+        // The columns have the namespaces with a reconciled config, another config and an operator.
+        for (reconciled, other, running, expected) in [
+            ("", "a", "", "a"),
+            ("", "a", "b", "b"),
+            ("b", "a", "", "b"),
+            ("b", "", "a", "b"),
+            ("", "a b", "b c", "b"),
+            ("a", "b", "b", "a b"),
+        ] {
+            let api = FakeApi::default();
+            for (namespaces, finalizer) in [(reconciled, OPERATOR_CONFIG_FINALIZER), (other, "a/b")]
+            {
+                for it in namespaces.split_whitespace() {
+                    let path = format!("/apis/{API_VERSION}/namespaces/{it}/sriovoperatorconfigs");
+                    let metadata =
+                        json!({"name": "default", "namespace": it, "finalizers": [finalizer]});
+                    api.put(&path, json!({"metadata": metadata}));
+                }
+            }
+            for it in running.split_whitespace() {
+                let path = format!("/apis/apps/v1/namespaces/{it}/deployments");
+                let labels = json!({OPERATOR_LABEL: OPERATOR_NAME});
+                let metadata = json!({"name": "operator", "namespace": it, "labels": labels});
+                api.put(&path, json!({"metadata": metadata}));
+            }
+            let found = search(&FactReader::new(&ConnectedCluster::fake(&api))).await;
+            let found: Vec<String> = found.required().unwrap().into_iter().collect();
+            assert_eq!(
+                found.join(" "),
+                expected,
+                "{reconciled}, {other}, {running}"
+            );
+        }
+    }
 }

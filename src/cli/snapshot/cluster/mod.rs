@@ -7,7 +7,7 @@ pub(crate) mod installation;
 pub(crate) mod judged_node;
 pub(crate) mod listed_state;
 pub(crate) mod live;
-pub(crate) mod misplaced_pools;
+pub(crate) mod misplaced;
 pub(crate) mod node;
 pub(crate) mod operator_deployment;
 pub(crate) mod operator_image;

@@ -9,10 +9,11 @@ use serde_json::Value;
 use super::{
     client::ClusterArgs,
     installation::{self, DEFAULT_NAMESPACE},
+    misplaced,
     operator_settings::{self, FoundSettings},
 };
 use crate::{
-    api::API_VERSION,
+    api::{API_VERSION, OPERATOR_LABEL, OPERATOR_NAME},
     base::names::check_dns_label,
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
@@ -74,6 +75,18 @@ impl SourceArgs {
         given.unwrap_or_else(|| guess_namespace(documents))
     }
 
+    /// Returns the namespace of the operator in a dump. Before the first node state exists, the
+    /// Deployment is a better sign than a config, which can be misplaced.
+    fn dump_namespace<'a>(&'a self, dump: &'a [Document]) -> &'a str {
+        let guess = self.namespace(dump);
+        if self.cluster.namespace.is_some() || namespaces(dump, is_node_state).next().is_some() {
+            return guess;
+        }
+        namespaces(dump, is_operator)
+            .min_by_key(|it| *it != guess)
+            .unwrap_or(guess)
+    }
+
     /// Returns the state of the cluster in the dump, for applying these documents. `None` if no
     /// dump is given.
     pub(crate) fn read_dump(&self, documents: &[Document]) -> Result<Option<ClusterState>> {
@@ -82,12 +95,15 @@ impl SourceArgs {
         }
         let dump = input::read(&self.cluster_state, FileLimit::Dump)?;
         if let Some(given) = &self.cluster.namespace {
-            let found = namespaces(&dump, is_of_installation).map(str::to_owned);
+            let found = namespaces(&dump, |it| is_of_installation(it) || is_operator(it))
+                .map(str::to_owned);
             installation::check_among(&found.collect(), given, self.cluster.namespace_source())?;
         }
-        let found = FoundSettings::of_dump(&dump, self.namespace(&dump), &self.given_settings())?;
+        let found =
+            FoundSettings::of_dump(&dump, self.dump_namespace(&dump), &self.given_settings())?;
         let has_deployment = found.deployment.is_some();
         let mut state = found.into_state(documents);
+        misplaced::warn_about_dump(&dump, &state.namespace);
         for document in dump {
             state.insert(&document.object);
         }
@@ -130,7 +146,7 @@ pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
 /// wrong default denies none of them.
 fn guess_namespace(documents: &[Document]) -> &str {
     let signs: [fn(&Value) -> bool; 5] = [
-        |it| it["kind"] == "SriovNetworkNodeState",
+        is_node_state,
         is_of_installation,
         |it| {
             it["kind"] == ResourceKind::NodePolicy.as_str()
@@ -152,8 +168,15 @@ fn guess_namespace(documents: &[Document]) -> &str {
 }
 
 fn is_of_installation(object: &Value) -> bool {
+    is_node_state(object) || object["kind"] == ResourceKind::OperatorConfig.as_str()
+}
+
+fn is_node_state(object: &Value) -> bool {
     object["kind"] == "SriovNetworkNodeState"
-        || object["kind"] == ResourceKind::OperatorConfig.as_str()
+}
+
+fn is_operator(object: &Value) -> bool {
+    object["kind"] == "Deployment" && object["metadata"]["labels"][OPERATOR_LABEL] == OPERATOR_NAME
 }
 
 fn namespaces(documents: &[Document], is_sign: fn(&Value) -> bool) -> impl Iterator<Item = &str> {

@@ -98,7 +98,7 @@ fn world() -> StatusObjects {
         webhook_test: None,
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
-        misplaced_pools: Vec::new(),
+        misplaced: Vec::new(),
         held_nodes: Readable::Read(Vec::new()),
         admission_policies: Readable::Read(AdmissionPolicies::default()),
         now: now(),

@@ -3,6 +3,8 @@
 use super::*;
 use crate::{
     api::annotations::{CANARY_NODES, EXTERNAL_DRAINER, PAUSED, WINDOW},
+    cli::snapshot::cluster::misplaced::MisplacedObject,
+    rules::validate::ResourceKind,
     testing::{custom_resource_in, merged, node},
 };
 
@@ -112,7 +114,11 @@ fn protections_without_effect_are_warnings() {
         pool("typo", &annotations(PAUSED, "true")),
     ];
     let mut world = with_pools(&annotations(CANARY_NODES, "1"), &pools);
-    world.misplaced_pools = vec![("default".to_owned(), "a".to_owned())];
+    world.misplaced = vec![MisplacedObject {
+        kind: ResourceKind::PoolConfig,
+        namespace: "default".to_owned(),
+        name: "a".to_owned(),
+    }];
     let report = StatusReport::new(&world);
     let expected = [
         "default/a: ",
