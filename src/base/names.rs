@@ -21,6 +21,24 @@ pub fn check_dns_label(text: &str) -> Result<(), NameError> {
     }
 }
 
+/// Returns a PCI address as Linux writes it, such as `0000:3b:00.0`. The text can be in upper case,
+/// and can lack the domain, as in the output of `lspci`.
+pub(crate) fn normalize_pci_address(text: &str) -> Option<String> {
+    let mut parts = text.rsplit([':', '.']);
+    let number = |part: &str, digits: std::ops::RangeInclusive<usize>| {
+        let is_valid = digits.contains(&part.len()) && !part.starts_with('+');
+        u32::from_str_radix(part, 16).ok().filter(|_| is_valid)
+    };
+    let function = number(parts.next()?, 1..=1)?;
+    let device = number(parts.next()?, 2..=2)?;
+    let bus = number(parts.next()?, 2..=2)?;
+    let domain = parts.next().map_or(Some(0), |part| number(part, 4..=8))?;
+    parts
+        .next()
+        .is_none()
+        .then(|| format!("{domain:04x}:{bus:02x}:{device:02x}.{function:x}"))
+}
+
 /// Checks a DNS-1123 subdomain, such as the name of most objects. Kubernetes accepts parts with
 /// more than 63 bytes.
 pub fn check_dns_subdomain(text: &str) -> Result<(), NameError> {

@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{
-        names::{MAX_LABEL, check_label_key, check_label_value},
+        names::{MAX_LABEL, check_label_key, check_label_value, normalize_pci_address},
         text::quote,
     },
     cli::snapshot::cluster::node::node_name,
@@ -98,17 +98,7 @@ pub(super) fn is_pci_address(nic: &str) -> bool {
 
 fn nic(text: &str) -> Result<String, &'static str> {
     if is_pci_address(text) {
-        let parts: Vec<&str> = text.split([':', '.']).collect();
-        let is_hex = parts
-            .iter()
-            .all(|part| part.bytes().all(|byte| byte.is_ascii_hexdigit()));
-        let address = text.to_ascii_lowercase();
-        return match parts.iter().map(|part| part.len()).collect::<Vec<_>>()[..] {
-            [4..=8, 2, 2, 1] if is_hex => Ok(address),
-            // `lspci` omits the domain.
-            [2, 2, 1] if is_hex => Ok(format!("0000:{address}")),
-            _ => Err("a PCI address has the form 0000:18:00.0"),
-        };
+        return normalize_pci_address(text).ok_or("a PCI address has the form 0000:18:00.0");
     }
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.@+-".contains(&byte);
     if text.is_empty() || !text.bytes().all(is_allowed) {

@@ -5,9 +5,12 @@
 //! has found nothing so far skips all nodes of a group except the first. After a finding it sees
 //! each node, because its message names and counts them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{conflicts::Conflicts, nic_place::NicPlace, no_match, shared_resource::SharedResource};
+use super::{
+    conflicts::Conflicts, nic_place::NicPlace, no_match, pci_addresses,
+    shared_resource::SharedResource,
+};
 use crate::{
     api::SriovNetworkNodePolicySpec,
     base::text::{ShortList, quote},
@@ -216,7 +219,11 @@ impl NicLimits {
 }
 
 /// Counts the selected nodes that have each PF name or PCI address of a policy.
-struct NamePresence<'a>(Vec<NameCount<'a>>);
+struct NamePresence<'a> {
+    counts: Vec<NameCount<'a>>,
+    /// The different numbers of names that the nodes lack.
+    missing_per_node: BTreeSet<usize>,
+}
 
 struct NameCount<'a> {
     name: &'a str,
@@ -239,25 +246,43 @@ impl<'a> NamePresence<'a> {
             })
             .collect();
         let is_short = names.len().saturating_mul(nodes) <= MAX_SEARCHES;
-        Self(if is_short { names } else { Vec::new() })
+        Self {
+            counts: if is_short { names } else { Vec::new() },
+            missing_per_node: BTreeSet::new(),
+        }
     }
 
     fn search(&mut self, node: &str, nics: &[Nic], is_first: bool) {
-        let counts = self.0.iter_mut();
+        let mut missing = 0;
+        let counts = self.counts.iter_mut();
         for count in counts.filter(|count| is_first || count.missing_count > 0) {
             let mut nics = nics.iter();
             if !nics.any(|nic| NicQuery::is_name_of(count.name, count.entry, nic)) {
                 count.missing_count += 1;
                 count.missing.add(|| node.to_owned());
+                missing += 1;
             }
+        }
+        if is_first {
+            self.missing_per_node.insert(missing);
         }
     }
 
     /// Adds a warning for each name that is missing on one of the `nodes`, in the order of the
-    /// entries.
+    /// entries. If all nodes have equally many of the names, the policy is for several server
+    /// models, so only a name that no node has is a mistake.
     fn report(mut self, nodes: usize, validation: &mut Validation) {
-        self.0.sort_unstable_by_key(|count| count.entry);
-        for count in self.0.iter().filter(|count| count.missing_count > 0) {
+        self.counts.sort_unstable_by_key(|count| count.entry);
+        let is_even = self.missing_per_node.len() == 1;
+        let needs_warning = |count: &&NameCount<'_>| {
+            if count.missing_count == nodes {
+                // A malformed address has its own warning.
+                pci_addresses::find_mistake(count.name, count.entry).is_none()
+            } else {
+                count.missing_count > 0 && !is_even
+            }
+        };
+        for count in self.counts.iter().filter(needs_warning) {
             validation.add_warning_of(
                 WarningKind::Nodes,
                 format!(

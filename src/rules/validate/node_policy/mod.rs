@@ -1,6 +1,7 @@
 //! Rules of `SriovNetworkNodePolicy`.
 //!
 //! - `consistency`: the fields of the spec fit together.
+//! - `pci_addresses`: the addresses have the form that nodes report.
 //! - `matching`: the selected nodes and NICs exist, and the NICs support the settings. `no_match`
 //!   explains why nothing matches.
 //! - `conflicts`: no two policies claim the same virtual function.
@@ -13,6 +14,7 @@ mod consistency;
 mod matching;
 mod nic_place;
 mod no_match;
+mod pci_addresses;
 mod shared_resource;
 mod without_nodes;
 
@@ -65,6 +67,7 @@ pub(crate) fn validate(
     let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
     let policy = policy.with_wait_for_nodes(subject.annotations[WAIT_FOR_NODES].as_str());
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
+    pci_addresses::warn(&spec.nic_selector, validation);
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
     rollout.former = former;

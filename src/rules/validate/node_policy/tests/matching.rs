@@ -384,3 +384,53 @@ fn an_unchanged_policy_is_allowed_after_its_nic_has_disappeared() {
     touched["priority"] = 98.into();
     assert_denied(&update(&touched), &["gone0"]);
 }
+
+#[test]
+fn the_names_of_two_server_models_need_no_warning() {
+    let add = |cluster: &mut _, node, name: &str, address: &str| {
+        let nic = crate::testing::reported_nic(&json!({"name": name, "pciAddress": address}));
+        add_node(cluster, node, Some(json!([nic])));
+    };
+    let warnings = |cluster: &_, nics: &serde_json::Value| {
+        let change = json!({"nodeSelector": {"pool": "new"}, "nicSelector": nics});
+        let validation = validated_in(cluster, change);
+        assert!(validation.is_allowed(), "{validation:?}");
+        validation.warnings()
+    };
+    let mut cluster = world();
+    add(&mut cluster, "a", "ens3", "0000:03:00.0");
+    add(&mut cluster, "b", "ens4", "0000:04:00.0");
+    add(&mut cluster, "c", "ens3", "0000:03:00.0");
+    let names = json!({"pfNames": ["ens3", "ens4"]});
+    let addresses = json!({"rootDevices": ["0000:03:00.0", "0000:04:00.0"]});
+    assert_eq!(warnings(&cluster, &names), [""; 0]);
+    assert_eq!(warnings(&cluster, &addresses), [""; 0]);
+
+    let typo = warnings(&cluster, &json!({"pfNames": ["ens3", "ens4", "esn5"]}));
+    assert!(matches!(&typo[..], [only] if only.contains("\"esn5\" exists on 0")));
+    add(&mut cluster, "d", "ens5", "0000:05:00.0");
+    assert!(warnings(&cluster, &names)[0].ends_with("missing on b, d"));
+}
+
+#[test]
+fn a_pci_address_that_no_node_can_report_gets_one_warning() {
+    let corrected = "as \"0000:3b:00.0\"";
+    for (address, said) in [
+        ("3b:00.0", corrected),
+        ("0000:3B:00.0", corrected),
+        ("00000000:3b:00.0", corrected),
+        ("0000:3b:00:0", corrected),
+        ("0000:3b:00.0 ", corrected),
+        ("0000:3b:00.0#0-3", "only pfNames"),
+        ("0000:3b:00", "in the form"),
+        ("ens2f0", "in the form"),
+        ("10000:3b:00.0", "exists on 0"),
+    ] {
+        let found = validated(json!({"nicSelector": {"rootDevices": ["0000:18:00.0", address]}}));
+        assert_allowed(&found, &[said]);
+        let warnings = found.warnings().concat();
+        assert_eq!(warnings.matches("rootDevices").count(), 1, "{warnings}");
+    }
+    let as_name = validated(json!({"nicSelector": {"pfNames": ["ens1f0", "0000:3b:00.0"]}}));
+    assert_allowed(&as_name, &["belongs in rootDevices"]);
+}
