@@ -121,7 +121,7 @@ fn is_control(character: char) -> bool {
 
 /// Returns true for white space and the usual characters without a width, which users copy by
 /// mistake.
-fn is_invisible(character: char) -> bool {
+pub(crate) fn is_invisible(character: char) -> bool {
     character.is_whitespace()
         || matches!(
             character,

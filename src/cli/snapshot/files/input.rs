@@ -3,13 +3,14 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::{
     budget::{BudgetError, MemoryBudget},
     file::{self, FileLimit},
+    invisible,
     lines::Lines,
     yaml::{self, ParsedDocument},
 };
@@ -93,7 +94,13 @@ pub(super) fn add_documents(
             document.warnings = parsed.warnings;
         }
     }
-    result
+    // An invisible character can hide the key `kind`.
+    result.map_err(|error| {
+        match invisible::describe_first(text.trim_start_matches('\u{feff}'), 0) {
+            Some(slip) => anyhow!("{error}; {slip}"),
+            None => error,
+        }
+    })
 }
 
 /// Parses all documents. An error does not quote the text, because a symbolic link can lead to a
@@ -486,5 +493,32 @@ items:
             serde_json::json!({"kind": "PodList", "apiVersion": "v".repeat(1000), "items": [{}]});
         let error = add_objects(list, Lines::default(), "f", &mut Vec::new()).unwrap_err();
         assert!(error.to_string().contains("at most 400 bytes"), "{error}");
+    }
+
+    #[test]
+    fn a_pasted_invisible_character_is_named() {
+        let findings = |text: &str| {
+            let mut documents = Vec::new();
+            match add_documents(text, "f", FileLimit::Objects, &mut documents) {
+                Ok(()) => documents.pop().unwrap().warnings.concat(),
+                Err(error) => format!("{error:#}"),
+            }
+        };
+        let no_break = "line 3 has a no-break space (U+00A0)";
+        for (text, said) in [
+            ("kind: A\nspec:\n  a:\u{a0}1\n  b: 2", no_break),
+            ("kind: A\nspec:\n\u{a0}\u{a0}a: 1", no_break),
+            ("kind: A\n---\nkind: B\u{a0}\r\n", no_break),
+            ("kind: A\nipam: |\n  {\u{a0}}", no_break),
+            ("{\n\"kind\": \"A\",\n\u{a0}\"a\": 1}", no_break),
+            ("kind: A\n\u{3000}a: 1\n\u{3000}b: 1", "lines up to 3"),
+            ("\u{200b}kind: A", "an invisible character (U+200B)"),
+        ] {
+            assert!(findings(text).contains(said), "{}", findings(text));
+        }
+        assert_eq!(
+            findings("\u{feff}kind: A #\u{a0}a\nnote: 25\u{a0}Gbit/s"),
+            ""
+        );
     }
 }

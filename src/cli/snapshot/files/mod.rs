@@ -6,6 +6,7 @@ pub(crate) mod directory;
 pub(crate) mod file;
 pub(crate) mod images;
 pub(crate) mod input;
+mod invisible;
 mod lines;
 pub(crate) mod workload;
 mod yaml;

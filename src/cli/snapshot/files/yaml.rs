@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle};
 
 use super::{
-    budget::{COLLECTION, LINE, MemoryBudget, SCALAR},
+    budget::{BudgetError, COLLECTION, LINE, MemoryBudget, SCALAR},
+    invisible,
     lines::{Lines, Parts},
 };
 use crate::base::text::quote;
@@ -79,6 +80,7 @@ pub(super) fn parse(
                 error.info()
             )),
         });
+        let slip = invisible::describe_first(text, skipped);
         let reader = Reader {
             events: Box::new(events),
             position: 0,
@@ -87,9 +89,14 @@ pub(super) fn parse(
             anchors: HashMap::new(),
             repeated: &mut repeated,
             budget,
-            warnings: Vec::new(),
+            warnings: slip.iter().cloned().collect(),
         };
-        documents.extend(reader.document()?);
+        // The parser fails at a later line, and its message does not show the character.
+        let document = reader.document().map_err(|error| match slip {
+            Some(slip) if !error.is::<BudgetError>() => anyhow!("{error}; {slip}"),
+            _ => error,
+        });
+        documents.extend(document?);
     }
     Ok(documents)
 }
