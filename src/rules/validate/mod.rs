@@ -98,7 +98,7 @@ pub(crate) fn validate_with_former(
             operator_config::validate(subject, view, former, settings, result);
         }
         ResourceKind::NodePolicy => node_policy::validate(subject, view, former, settings, result),
-        ResourceKind::PoolConfig => pool_config::validate(subject, view, settings, result),
+        ResourceKind::PoolConfig => pool_config::validate(subject, view, former, settings, result),
         ResourceKind::Network => {
             network::validate::<SriovNetworkSpec>(
                 NetworkKind::Sriov,
@@ -139,7 +139,7 @@ pub(crate) fn deletion_warnings(
                 node_policy::warn_about_deletion(&subject, view, &mut validation);
             }
             ResourceKind::PoolConfig => {
-                pool_config::warn_about_restarts(&subject, None, view, &mut validation);
+                pool_config::warn_about_restarts(&subject, None, view, None, &mut validation);
             }
             ResourceKind::OperatorConfig if subject.name == DEFAULT_CONFIG_NAME => {
                 return config_deletion_warnings(&subject, view.cluster.daemon_settings());

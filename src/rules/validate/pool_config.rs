@@ -20,7 +20,7 @@ use crate::{
     },
     rules::{
         model::{
-            ClusterView, Node,
+            Cluster, ClusterView, Node,
             allocation::{AllocationMode, DEVICE_ALLOCATION},
             drain_timeout::DrainTimeoutSettings,
             drainer::Drainer,
@@ -29,6 +29,7 @@ use crate::{
             pool::{Pool, common_drain_limit},
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
+        node_state::rdma::{RdmaMode, find_mode},
         rollout::{drain_request::allows_cancellation, plan::AffectedNodes},
     },
     settings::ClusterType,
@@ -36,10 +37,13 @@ use crate::{
 
 /// The most nodes that are compared with a pool, so that the review stays fast in a large cluster.
 const MAX_COMPARED: usize = 2_000;
+/// The RDMA mode of a node whose pool sets none.
+const NO_MODE: &str = "none";
 
 pub(crate) fn validate(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
+    former: Option<&Cluster>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
@@ -72,7 +76,7 @@ pub(crate) fn validate(
     validation.add_errors(selector.err().into_iter().flatten());
     if validation.is_allowed() && subject.namespace == settings.namespace {
         let pool = Pool::new(subject.name, &spec);
-        warn_about_restarts(subject, pool.as_ref(), view, validation);
+        warn_about_restarts(subject, pool.as_ref(), view, former, validation);
         if let Some(pool) = &pool {
             warn_about_nodes(pool, view, validation);
             for gap in Protections::new(view).of_pool(pool, subject.annotations) {
@@ -132,11 +136,12 @@ fn is_virtual(node: &Node, view: ClusterView<'_>) -> bool {
 }
 
 /// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool
-/// selects no nodes any more.
+/// selects no nodes any more. In a preview, `former` is the cluster before its files.
 pub(super) fn warn_about_restarts(
     subject: &ValidationSubject<'_>,
     new: Option<&Pool>,
     view: ClusterView<'_>,
+    former: Option<&Cluster>,
     validation: &mut Validation,
 ) {
     let old = subject
@@ -165,8 +170,15 @@ pub(super) fn warn_about_restarts(
             affected.set_partial();
             break;
         }
-        let old = mode(old.as_ref(), node);
-        let new = mode(new, node);
+        let own = [mode(old.as_ref(), node), mode(new, node)];
+        let modes = former.map_or(Some(own), |it| previewed_modes(own, node, it, view.cluster));
+        let Some([old, new]) = modes else {
+            continue;
+        };
+        // A hold or a second pool can have kept the old mode from the node.
+        if former.is_some_and(|it| has_mode(it, node, new)) && !in_progress.contains(node.name()) {
+            continue;
+        }
         // In systemd mode, each change of the spec restarts a node.
         let is_ignored = is_virtual(node, view) && !view.cluster.daemon_settings().uses_systemd;
         if old != new && !is_ignored {
@@ -199,7 +211,35 @@ pub(super) fn warn_about_restarts(
 /// Returns the RDMA mode that a pool sets on a node.
 fn mode<'a>(pool: Option<&'a Pool>, node: &Node) -> &'a str {
     let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
-    pool.and_then(Pool::rdma_mode).unwrap_or("none")
+    pool.and_then(Pool::rdma_mode).unwrap_or(NO_MODE)
+}
+
+/// Returns the RDMA mode of a node before and after all files of a preview. `own` has the modes
+/// that one pool gives it. Returns `None` if that pool causes no reboot.
+fn previewed_modes<'a>(
+    own: [&'a str; 2],
+    node: &Node,
+    former: &'a Cluster,
+    cluster: &'a Cluster,
+) -> Option<[&'a str; 2]> {
+    let desired = |cluster: &'a Cluster| match find_mode(cluster.pool_candidates(&[node]), |key| {
+        node.label(key)
+    }) {
+        RdmaMode::Desired(mode) => Some(mode.unwrap_or(NO_MODE)),
+        RdmaMode::Unchanged(_) => None,
+    };
+    let (before, after) = (desired(former), desired(cluster)?);
+    // If the node moves to a pool with another mode, that pool gets the warning.
+    let is_moved = before.is_some() && own[1] != after;
+    (own[0] != own[1] && !is_moved).then_some([before.unwrap_or(own[0]), after])
+}
+
+/// Returns true if the node state of a node has this RDMA mode.
+fn has_mode(cluster: &Cluster, node: &Node, mode: &str) -> bool {
+    match cluster.host(node.name()).filter(|it| it.has_managed_mode) {
+        Some(host) => mode != NO_MODE && host.is_exclusive == Some(mode == "exclusive"),
+        None => mode == NO_MODE,
+    }
 }
 
 /// Checks the name of a MachineConfigPool, which becomes a part of the name of a MachineConfig.

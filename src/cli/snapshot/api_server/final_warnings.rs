@@ -3,15 +3,21 @@
 //! A later document can resolve a warning, for example by giving a second policy the same MTU. So
 //! each object is validated again, against its stored version and the final state of the others.
 
-use std::collections::{HashMap, HashSet};
+use std::{
+    cell::OnceCell,
+    collections::{HashMap, HashSet},
+};
 
 use serde_json::Value;
 
 use super::{checked_object::CheckedObject, cluster_state::ClusterState};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
+    base::time,
+    cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
     rules::{
         model::Cluster,
+        rollout::change::next::NextChange,
         validate::{
             ResourceKind, ValidationSettings, ValidationSubject, WarningKind, validate_with_former,
         },
@@ -40,12 +46,52 @@ impl AppliedFiles<'_> {
             .map(|(_, subject)| (subject.kind, subject.namespace, subject.name))
             .collect();
         let view = (&self.state.cluster).into();
+        let settled = OnceCell::new();
         let warnings = subjects.iter().map(|(index, subject)| {
             let validation = validate_with_former(subject, view, Some(self.former), self.rules);
-            let is_shown = |kind: &WarningKind| self.is_shown(kind, subject, &changed);
+            let is_shown = |kind: &WarningKind| {
+                self.is_shown(kind, subject, &changed)
+                    && !(*kind == WarningKind::Rollout && self.changes_no_node(subject, &settled))
+            };
             (*index, validation.warnings_of(is_shown))
         });
         warnings.collect()
+    }
+
+    /// Returns true if all nodes of an edited policy already have the result, as after the revert
+    /// of a held change. Admission assumes that the nodes have the stored policy.
+    fn changes_no_node(
+        &self,
+        subject: &ValidationSubject<'_>,
+        settled: &OnceCell<HashSet<String>>,
+    ) -> bool {
+        let cluster = &self.state.cluster;
+        let versions = [self.former, cluster].map(|it| it.policy(subject.name));
+        let (ResourceKind::NodePolicy, [Some(old), Some(new)]) = (subject.kind, versions) else {
+            return false;
+        };
+        let settled = settled.get_or_init(|| self.settled_nodes());
+        // An externally managed NIC changes later, when its VFs exist.
+        !new.is_externally_managed()
+            && cluster
+                .daemon_nodes()
+                .filter(|it| {
+                    it.has_labels(old.node_selector()) || it.has_labels(new.node_selector())
+                })
+                .all(|node| settled.contains(node.name()))
+    }
+
+    /// Returns the nodes that have applied their spec, and keep it.
+    fn settled_nodes(&self) -> HashSet<String> {
+        let mut nodes = ClusterPreview::new(self.state, time::now()).nodes;
+        nodes.retain(|name, node| {
+            let NodeOutcome::Planned(planned) = &node.outcome else {
+                return false;
+            };
+            matches!(planned.next, NextChange::Nothing | NextChange::PluginConfig)
+                && self.state.reported(name).is_some_and(|it| it.is_synced)
+        });
+        nodes.into_keys().collect()
     }
 
     /// Returns false if a warning rests on a guess, or if another warning names the same mistake.

@@ -30,6 +30,7 @@ mod apply;
 mod effects;
 mod limits;
 mod offline;
+mod reboots;
 mod repository;
 mod shown;
 mod taken_names;
