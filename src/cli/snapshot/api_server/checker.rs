@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
+    empty_selectors,
     final_warnings::AppliedFiles,
     kept_fields::{self, KeptField},
     kubectl_apply::ApplyArgs,
@@ -14,6 +15,7 @@ use super::{
     operator_webhook::OperatorWebhook,
     pod_check::{check_pod, warnings_without_injector},
     protection_warnings,
+    repeated_objects::RepeatedObjects,
     resource_check::ResourceCheck,
     schema::Schema,
     server_side,
@@ -147,6 +149,7 @@ impl Checker {
             .map(|document| self.apply(document))
             .collect();
         self.add_warnings(&former, &mut checked);
+        let mut repeated = RepeatedObjects::new(&self.rules.namespace);
         for (document, object) in reviewed.iter().zip(&mut checked) {
             // Without the injector, nothing denies a pod whose network comes later.
             if object.kind == "Pod"
@@ -161,16 +164,26 @@ impl Checker {
                 object.warnings = warnings;
             }
             object.warnings.extend_from_slice(&document.warnings);
+            object.warnings.extend(repeated.add(document));
         }
         if has_nic_list {
             self.nic_list = NicListEffects::new(&former_nics, &self.state);
         }
         // A controller tries again, so the networks of a workload can come after it.
-        checked.extend(
-            others
-                .iter()
-                .filter_map(|it| check_workload(&self.state, it)),
-        );
+        for document in others {
+            let Document { source, object, .. } = document;
+            if let Some(mut workload) = check_workload(&self.state, document) {
+                workload.warnings.extend(repeated.add(document));
+                checked.push(workload);
+            } else if (object["kind"] == "NetworkAttachmentDefinition"
+                || nic_list::is_list(object, &self.state.namespace))
+                && let Some(warning) = repeated.add(document)
+            {
+                let [kind, name] = [&object["kind"], &object["metadata"]["name"]]
+                    .map(|it| it.as_str().unwrap_or_default());
+                print_warning(format_args!("{source}: {kind} {name}: {warning}"));
+            }
+        }
         checked
     }
 
@@ -227,7 +240,11 @@ impl Checker {
         let describe = |object| describe_denial(object, documents.len() > 1);
         let invalid = || checked.iter().filter(|object| !object.allowed);
         if let Some(denied) = invalid().find(|object| !object.is_stored) {
-            // An ignored object or an unlisted NIC can be the cause of the denial.
+            // A slip in the text, an ignored object or an unlisted NIC can cause the denial.
+            documents
+                .iter()
+                .filter(|it| is_reviewed(&it.object))
+                .for_each(print_warnings);
             self.nic_list.print();
             self.state.ignored.iter().for_each(print_warning);
             bail!(describe(denied));
@@ -259,12 +276,15 @@ impl Checker {
     /// Checks the object that results from a `kubectl apply` of a document.
     fn apply(&mut self, document: &Document) -> CheckedObject {
         let file = self.with_namespace(&document.object);
+        let mut warnings = Vec::new();
         let (object, errors) = match file["kind"].as_str().and_then(ResourceKind::parse) {
             Some(kind) => {
                 let stored = self.state.stored(&file);
                 let (object, mut errors) = self.apply.apply(stored, &file);
                 if self.apply.server_side {
                     errors.extend(self.server_side_errors(kind, &file));
+                } else {
+                    warnings = empty_selectors::warnings(kind, document, stored, &object);
                 }
                 (object, errors)
             }
@@ -272,6 +292,7 @@ impl Checker {
         };
         let is_update = self.state.stored(&file).is_some();
         let mut checked = self.check(&document.source, object, &errors);
+        checked.warnings.append(&mut warnings);
         if is_update && checked.is_stored {
             let kept = kept_fields::find(&self.state, &file, self.webhook);
             self.kept_fields.extend(kept);

@@ -33,6 +33,7 @@ mod offline;
 mod reboots;
 mod repository;
 mod shown;
+mod slips;
 mod taken_names;
 mod unquoted;
 mod unusable;
