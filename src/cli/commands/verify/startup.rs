@@ -75,7 +75,8 @@ fn explain_unscheduled(
         ),
         _ if lacks_vf => FailureCause::NoFreeVf.with(
             format!("no node has a free VF of {resources}, and the test needs two. The scheduler says: {message}"),
-            "stop a pod that uses the resource, or increase numVfs in the policy. To see the pods: kubectl sriov vfs",
+            "stop a pod that uses the resource, or increase numVfs in the policy, and extend its \
+             range in pfNames if it has one. To see the pods: kubectl sriov vfs",
         ),
         _ => FailureCause::Unschedulable.with(
             format!("the scheduler finds no node for the test pod: {message}"),

@@ -250,6 +250,7 @@ fn a_pod_without_a_node_is_explained_by_the_nodes() {
         (node("0", json!({})), ResourceNotOffered, "rollout status"),
         (node("4", tainted), Unschedulable, "--nodes"),
         (node("4", json!({})), NoFreeVf, "numVfs"),
+        (node("4", json!({})), NoFreeVf, "range in pfNames"),
     ] {
         supply.add(&node, &network(), false);
         pods[0].supply = Some(supply);

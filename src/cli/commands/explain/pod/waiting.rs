@@ -137,7 +137,7 @@ fn explain_resource(
     Some((
         format!(
             "The pod needs {count} of {resource}, and {nodes} so many free. Increase numVfs in \
-             the policy, or stop other pods."
+             the policy, and extend its range in pfNames if it has one. Or stop other pods."
         ),
         evidence.collect(),
         format!(
@@ -269,6 +269,7 @@ mod tests {
     fn a_pod_waits_for_a_device() {
         let said = [
             "no node has so many free",
+            "extend its range in pfNames",
             "4, of which pods use 4",
             "spec.nodeName=worker-1",
         ];
