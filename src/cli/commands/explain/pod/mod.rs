@@ -2,6 +2,7 @@
 
 mod claims;
 mod containers;
+mod crash_log;
 mod facts;
 mod injection;
 mod interfaces;

@@ -1,7 +1,7 @@
 //! Explains a pod that has failed. After a reboot, a node rejects a pod whose device is still
 //! missing.
 
-use super::{facts::PodFacts, starting::stopped_containers};
+use super::{crash_log, facts::PodFacts, starting::stopped_containers};
 use crate::cli::commands::explain::explanation::{Evidence, Explanation};
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -10,6 +10,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     if facts.phase() != "Failed" {
         return Vec::new();
     }
+    // A pod with a reason was stopped by its node, and not by its program.
+    let logs = crash_log::command(facts).filter(|_| reason.is_none());
     let text = match reason {
         Some("UnexpectedAdmissionError") => {
             "The node rejected the pod, because a device was not available."
@@ -20,6 +22,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
              offer VFs on each NUMA node. If the pod can use the VFs of any NUMA node, set \
              excludeTopology: true in the policy."
         }
+        _ if logs.is_some() => "The pod has failed. Read its log for the cause first.",
         _ => "The pod has failed.",
     };
     let mut owners = facts.pod.metadata.owner_references.iter().flatten();
@@ -35,7 +38,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     vec![Explanation::problem(
         &format!("{text} This pod does not start again. {remedy}"),
         fields.chain(stopped_containers(facts)).collect(),
-        facts.kubectl(&format!("delete pod {}", facts.name)),
+        logs.unwrap_or_else(|| facts.kubectl(&format!("delete pod {}", facts.name))),
     )]
 }
 
@@ -76,5 +79,15 @@ mod tests {
             &explain(&facts),
             &["NUMA", "excludeTopology", "Its controller"],
         );
+    }
+
+    #[test]
+    fn the_log_of_a_failed_program_comes_before_the_deletion() {
+        let mut facts = facts();
+        change_pod(&mut facts, |pod| {
+            let container = json!({"name": "a", "state": {"terminated": {"exitCode": 1}}});
+            pod["status"] = json!({"phase": "Failed", "containerStatuses": [container]});
+        });
+        problem(&explain(&facts), &["Read its log", "logs app -c a"]);
     }
 }

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use k8s_openapi::api::core::v1::Event;
 
-use super::{facts::PodFacts, sandbox};
+use super::{crash_log, facts::PodFacts, sandbox};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::{
@@ -14,6 +14,10 @@ use crate::{
     },
     rules::node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
 };
+
+/// The advice for a container that has run before, but does not run now.
+const AFTER_REBOOT: &str = "If the node has rebooted and the error is about a device, create the \
+    pod again, because a pod keeps its devices even if they have changed.";
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let Some(node) = node_of(&facts.pod) else {
@@ -54,11 +58,12 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
             format!("The pod does not start on its node. {advice}"),
             next,
         )
+    } else if let Some(logs) = crash_log::command(facts) {
+        let text = "The program of a container has ended. Read its log for the cause.";
+        (format!("{text} {AFTER_REBOOT}"), logs)
     } else if has_run && !containers.is_empty() {
-        let text = "A container of the pod does not start again. A pod keeps its devices after a \
-                    reboot, even if they have changed. If the error is about a device, create the \
-                    pod again.";
-        (text.to_owned(), describe)
+        let text = "A container of the pod does not start again.";
+        (format!("{text} {AFTER_REBOOT}"), describe)
     } else if has_run {
         ("The pod runs, but is not ready.".to_owned(), describe)
     } else if facts.has_node_problem {
@@ -276,5 +281,34 @@ mod tests {
         let answers = explain(&facts);
         assert!(answers.iter().all(|it| !it.is_problem), "{answers:?}");
         assert!(answers[0].wait.is_some());
+    }
+
+    #[test]
+    fn a_crashed_container_leads_to_its_log() {
+        let looping = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+        let ended = |reason: &str| json!({"terminated": {"reason": reason, "exitCode": 1}});
+        for (state, last, next) in [
+            (&looping, "Error", "logs app -c a --previous"),
+            (&ended("Error"), "Error", "logs app -c a"),
+            (&looping, "StartError", "describe pod app"),
+            (&ended("Unknown"), "Error", "describe pod app"),
+        ] {
+            for (phase, list) in [
+                ("Running", "containerStatuses"),
+                ("Pending", "initContainerStatuses"),
+            ] {
+                let mut facts = facts();
+                change_pod(&mut facts, |pod| {
+                    pod["status"]["phase"] = json!(phase);
+                    pod["status"][list] =
+                        json!([{"name": "a", "state": state, "lastState": ended(last)}]);
+                });
+                let answer = explain(&facts).remove(0);
+                assert!(
+                    answer.is_problem && answer.next.ends_with(next),
+                    "{answer:?}"
+                );
+            }
+        }
     }
 }
