@@ -5,9 +5,13 @@ use std::borrow::Cow;
 
 use serde::de::IgnoredAny;
 
-use crate::base::{
-    json_scan::{Scanner, set_once, string},
-    text::{json_error, quote},
+use crate::{
+    api::GROUP,
+    base::{
+        json_scan::{Scanner, member, set_once, string},
+        text::{json_error, quote},
+    },
+    rules::validate::ResourceKind,
 };
 
 /// The longest accepted uid in bytes. The uids of API servers have 36 bytes.
@@ -140,8 +144,17 @@ struct RequestFields<'a> {
     namespace: Option<&'a str>,
     operation: Option<&'a str>,
     dry_run: Option<&'a str>,
-    object: Option<Option<ReviewObject<'a>>>,
-    old_object: Option<Option<ReviewObject<'a>>>,
+    object: Option<Option<TypedObject<'a>>>,
+    old_object: Option<Option<TypedObject<'a>>>,
+}
+
+/// An object with the JSON texts of its type. The API server repeats the type and the namespace in
+/// the request, but a handwritten review can lack them there.
+#[derive(Clone, Copy, Default)]
+struct TypedObject<'a> {
+    api_version: Option<&'a str>,
+    kind: Option<&'a str>,
+    parts: ReviewObject<'a>,
 }
 
 impl<'a> RequestFields<'a> {
@@ -157,8 +170,8 @@ impl<'a> RequestFields<'a> {
             "namespace" => set_once(&mut self.namespace, scanner.value()?),
             "operation" => set_once(&mut self.operation, scanner.value()?),
             "dryRun" => set_once(&mut self.dry_run, scanner.value()?),
-            "object" => set_once(&mut self.object, ReviewObject::scan(scanner)?),
-            "oldObject" => set_once(&mut self.old_object, ReviewObject::scan(scanner)?),
+            "object" => set_once(&mut self.object, TypedObject::scan(scanner)?),
+            "oldObject" => set_once(&mut self.old_object, TypedObject::scan(scanner)?),
             _ => scanner.value().map(drop),
         })
     }
@@ -172,7 +185,7 @@ impl<'a> RequestFields<'a> {
     fn request(&self, uid: Cow<'a, str>) -> Result<AdmissionRequest<'a>, &'static str> {
         let mut group = None;
         let mut kind = None;
-        if let Some(text) = self.kind {
+        if let Some(text) = self.kind.filter(|text| *text != "null") {
             let scanned = Scanner::new(text).members(|key, scanner| match key {
                 "group" => set_once(&mut group, scanner.value()?),
                 "kind" => set_once(&mut kind, scanner.value()?),
@@ -180,13 +193,31 @@ impl<'a> RequestFields<'a> {
             });
             scanned.ok_or("kind")?;
         }
+        let (object, old_object) = (self.object.flatten(), self.old_object.flatten());
+        let typed = object.or(old_object).unwrap_or_default();
+        let has_group = group.is_some();
+        let mut group = text(group).ok_or("kind.group")?;
+        let mut kind = text(kind).ok_or("kind.kind")?;
+        if kind.is_empty() {
+            kind = text(typed.kind).ok_or("object.kind")?;
+            group = typed.group(&kind);
+        } else if !has_group {
+            group = typed.group(&kind);
+        }
+        // Without any kind, the webhooks would allow a spec that they have not checked.
+        if kind.is_empty() && typed.parts.spec.is_some() {
+            return Err("kind");
+        }
+        let namespace = self
+            .namespace
+            .or_else(|| member(typed.parts.metadata?, "namespace"));
         Ok(AdmissionRequest {
             uid,
-            group: text(group).ok_or("kind.group")?,
-            kind: text(kind).ok_or("kind.kind")?,
+            group,
+            kind,
             sub_resource: text(self.sub_resource).ok_or("subResource")?,
             name: text(self.name).ok_or("name")?,
-            namespace: text(self.namespace).ok_or("namespace")?,
+            namespace: text(namespace).ok_or("namespace")?,
             operation: match self.operation {
                 Some(r#""CREATE""#) => Operation::Create,
                 Some(r#""UPDATE""#) => Operation::Update,
@@ -199,30 +230,48 @@ impl<'a> RequestFields<'a> {
                 None | Some("false" | "null") => false,
                 Some(_) => return Err("dryRun"),
             },
-            object: self.object.flatten(),
-            old_object: self.old_object.flatten(),
+            object: object.map(|it| it.parts),
+            old_object: old_object.map(|it| it.parts),
         })
     }
 }
 
-impl<'a> ReviewObject<'a> {
+impl<'a> TypedObject<'a> {
     /// Scans an object. Returns `Some(None)` for another value, such as null.
     fn scan(scanner: &mut Scanner<'a>) -> Option<Option<Self>> {
         if !scanner.is_at_object() {
             return scanner.value().map(|_| None);
         }
+        let mut api_version = None;
+        let mut kind = None;
         let mut metadata = None;
         let mut spec = None;
         scanner.members(|key, scanner| match key {
+            "apiVersion" => scanner.value().map(|value| api_version = Some(value)),
+            "kind" => scanner.value().map(|value| kind = Some(value)),
             "metadata" => set_once(&mut metadata, scanner.value()?),
             "spec" => set_once(&mut spec, scanner.value()?),
             _ => scanner.value().map(drop),
         })?;
         let given = |part: Option<&'a str>| part.filter(|text| *text != "null");
         Some(Some(Self {
-            metadata: given(metadata),
-            spec: given(spec),
+            api_version,
+            kind,
+            parts: ReviewObject {
+                metadata: given(metadata),
+                spec: given(spec),
+            },
         }))
+    }
+
+    /// Returns the API group of the object. Without an `apiVersion`, the kind decides.
+    fn group(&self, kind: &str) -> Cow<'a, str> {
+        let version = text(self.api_version).unwrap_or_default();
+        match version.split_once('/') {
+            Some((group, _)) => group.to_owned().into(),
+            None if ResourceKind::parse(kind).is_some() => GROUP.into(),
+            None => "".into(),
+        }
     }
 }
 
@@ -354,5 +403,34 @@ mod tests {
             let undecodable = decode(body.as_bytes()).unwrap_err();
             assert_eq!(undecodable.uid.is_some(), is_accepted, "{uid}");
         }
+    }
+
+    #[test]
+    fn the_object_supplies_what_a_handwritten_request_lacks() {
+        let network = json!({
+            "uid": "u-1", "operation": "CREATE",
+            "object": {
+                "apiVersion": format!("{GROUP}/v1"), "kind": "SriovNetwork",
+                "metadata": {"namespace": "a"}, "spec": {},
+            },
+        });
+        let own = [GROUP, "SriovNetwork", "a"];
+        let pod = json!({"apiVersion": "v1", "group": "", "kind": "Pod"});
+        for (change, expected) in [
+            (json!({}), own),
+            (json!({"kind": {}}), own),
+            (json!({"kind": {"group": "", "kind": ""}}), own),
+            (json!({"kind": {"kind": "SriovNetwork"}}), own),
+            (json!({"object": {"apiVersion": null}}), own),
+            (json!({"object": null, "oldObject": network["object"]}), own),
+            (json!({"object": pod}), ["", "Pod", "a"]),
+            (json!({"kind": pod, "namespace": "b"}), ["", "Pod", "b"]),
+        ] {
+            let body = review(&crate::testing::merged(network.clone(), &change));
+            let it = decode(body.as_bytes()).unwrap();
+            assert_eq!([it.group, it.kind, it.namespace], expected, "{change}");
+        }
+        let body = review(&json!({"uid": "u-1", "operation": "CREATE", "object": {"spec": {}}}));
+        assert!(decode(body.as_bytes()).unwrap_err().reason.contains("kind"));
     }
 }
