@@ -17,7 +17,7 @@ pub(crate) async fn report(kubeconfig: &Path, arguments: &[&str]) -> Result<Valu
 
 /// Returns a command as a user types it, and its screen. Fails unless it exits with this code.
 pub(crate) async fn show(kubeconfig: &Path, arguments: &[&str], code: i32) -> Result<Vec<String>> {
-    let outcome = cli::run(kubeconfig, arguments).await?;
+    let outcome = cli::run_plugin(kubeconfig, arguments).await?;
     let words = arguments.iter().map(|word| without_directory(word));
     let command = format!("kubectl sriov {}", words.collect::<Vec<_>>().join(" "));
     ensure!(

@@ -24,8 +24,11 @@ macro_rules! eprintln {
 #[path = "../support/mod.rs"]
 mod support;
 
+mod certificates;
 mod commands;
 mod endpoints;
+mod hints;
+mod kubelet;
 mod rollout;
 mod sequence;
 mod stage;
@@ -72,9 +75,14 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     let mut daemons = ConfigDaemons::default();
     unless_interrupted(async {
         story::opening(transcript, stage).await?;
+        transcript.heading("Part 1: The config and its webhooks");
         story::registration(transcript, stage).await?;
         story::admission(transcript, stage).await?;
         story::toggle_and_repair(transcript, stage).await?;
+        certificates::show_and_repair(transcript, stage).await?;
+        if stage.cluster.is_some() {
+            transcript.heading("Part 2: A safe change of a policy");
+        }
         sequence::first_network(transcript, stage, &mut daemons).await?;
         rollout::rollout(transcript, stage, &mut daemons).await
     })
@@ -82,7 +90,7 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
     if std::env::var("KEEP").is_ok_and(|keep| !matches!(keep.as_str(), "" | "0")) {
         transcript.note(
             "The cluster runs until you press Ctrl-C. In another shell, try:",
-            &stage.hints(),
+            &hints::all(stage),
         );
         tokio::select! {
             () = interrupted() => {}

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::commands::{each, report, show};
+use crate::kubelet::Kubelet;
 use crate::sequence::is_healthy;
 use crate::stage::Stage;
 use crate::story::manifest;
@@ -16,6 +17,10 @@ use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{manifests, world};
 use crate::transcript::Transcript;
 
+/// The error of a server whose BIOS has reserved too little address space for the VFs.
+const NO_MEMORY: &str =
+    "write /sys/bus/pci/devices/0000:18:00.0/sriov_numvfs: cannot allocate memory";
+
 /// Changes a policy, and lets the change fail on the first node. Only nodes of a cluster that the
 /// demo booted are drained.
 pub(crate) async fn rollout(
@@ -23,7 +28,7 @@ pub(crate) async fn rollout(
     stage: &Stage,
     daemons: &mut ConfigDaemons,
 ) -> Result<()> {
-    let Some(cluster) = &stage.cluster else {
+    let (Some(cluster), Some(kubelet)) = (&stage.cluster, &stage.kubelet) else {
         return Ok(());
     };
     let (admin, kubeconfig) = (&stage.admin, &cluster.admin_kubeconfig());
@@ -41,8 +46,8 @@ pub(crate) async fn rollout(
         .await?;
     transcript
         .step(
-            "the canary fails, and worker-1 keeps its VFs: `explain` names the setting that the node lacks",
-            async || explain_failure(admin, kubeconfig, daemons).await,
+            "the canary fails, and worker-1 keeps its VFs: `explain` finds the cause in the log of its config daemon",
+            async || explain_failure(admin, kubeconfig, daemons, kubelet).await,
         )
         .await?;
     transcript
@@ -96,7 +101,11 @@ async fn explain_failure(
     admin: &User,
     kubeconfig: &Path,
     daemons: &mut ConfigDaemons,
+    kubelet: &Kubelet,
 ) -> Result<Vec<String>> {
+    let canary = admin.must_get(NODE_STATE, "worker-0").await?;
+    let log = failed_attempt(&canary["metadata"]["generation"]);
+    kubelet.set_log("sriov-network-config-daemon-worker-0", log);
     eventually(PATIENCE, "worker-0 to fail", async || {
         daemons.turn(admin).await?;
         let state = admin.must_get(NODE_STATE, "worker-0").await?;
@@ -108,7 +117,20 @@ async fn explain_failure(
     let state = admin.must_get(NODE_STATE, "worker-1").await?;
     let wanted = &state["spec"]["interfaces"][0]["numVfs"];
     ensure!(*wanted == 8, "worker-1 gets {wanted} VFs");
-    show(kubeconfig, &["explain", "node/worker-0"], 1).await
+    let arguments = ["explain", "node/worker-0"];
+    let answer = report(kubeconfig, &arguments).await?.to_string();
+    ensure!(answer.contains(NO_MEMORY), "the answer is {answer}");
+    show(kubeconfig, &arguments, 1).await
+}
+
+/// Returns the log of a config daemon that fails to apply this generation of its node state.
+fn failed_attempt(generation: &Value) -> String {
+    let now = jiff::Timestamp::now();
+    format!(
+        "{now}\tINFO\tnew generation\t{}\n{now}\tERROR\tReconciler error\t{}\n",
+        json!({ "generation": generation }),
+        json!({ "error": NO_MEMORY })
+    )
 }
 
 /// Leaves a cluster in which neither a failure nor a canary holds the policies of the user.

@@ -6,39 +6,20 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::endpoints::Endpoints;
+use crate::kubelet::Kubelet;
 use crate::support::cluster::{self, Cluster};
 use crate::support::config_daemons::set_ready;
-use crate::support::kinds::{CONFIG, Kind, NAMESPACES, NODE, text};
-use crate::support::operator::{self, Operator};
+use crate::support::kinds::{CONFIG, DAEMON_SET, Kind, NAMESPACES, NODE, text};
+use crate::support::operator::Operator;
 use crate::support::proxy::{PROBED_OFTEN, ServiceProxy};
 use crate::support::ready_pods::{DaemonSetPods, finish_rollout};
 use crate::support::user::User;
 use crate::support::wait::{PATIENCE, eventually};
-use crate::support::{NAMESPACE, assets, manifests, world};
-
-/// The commands that work in each cluster of the demo.
-const COMMANDS: &str = "
-kubectl sriov status
-kubectl sriov nics
-kubectl sriov vfs
-kubectl -n sriov-network-operator get sriovoperatorconfigs,sriovnetworknodestates,daemonsets
-kubectl create --dry-run=server -f tests/demo/impossible-policy.yaml
-kubectl create --dry-run=server -o yaml -f tests/demo/pod.yaml
-kubectl delete mutatingwebhookconfiguration network-resources-injector-config
-";
-/// The steps of the README, for the free NIC of a cluster that the demo booted.
-const FIRST_POLICY: &str = "
-# No pod starts here, so there are no logs, and `kubectl sriov verify` cannot work.
-# The nodes follow your policies, but never reboot. Give the free NIC its VFs:
-kubectl sriov generate --node worker-0 --nic ens2f0 --vfs 4 --subnet 192.0.2.0/24 --name fast > fast.yaml
-kubectl sriov plan -f fast.yaml
-kubectl apply -f fast.yaml
-kubectl sriov rollout status
-";
+use crate::support::{NAMESPACE, manifests, world};
 
 /// The cluster and the operator of the demo.
 pub(crate) struct Stage {
@@ -47,15 +28,16 @@ pub(crate) struct Stage {
     _proxy: ServiceProxy,
     _endpoints: Option<Endpoints>,
     _pods: Option<DaemonSetPods>,
+    pub(crate) kubelet: Option<Kubelet>,
     pub(crate) admin: User,
     /// The objects that existed before the operator ran.
     pub(crate) found: BTreeMap<String, String>,
     /// Objects to delete at the end, in the order of their creation. None if the cluster ends with
     /// the demo.
     created: Vec<Value>,
-    kubeconfig: PathBuf,
+    pub(crate) kubeconfig: PathBuf,
     pub(crate) cluster: Option<Cluster>,
-    _directory: TempDir,
+    pub(crate) directory: TempDir,
 }
 
 impl Stage {
@@ -76,19 +58,21 @@ impl Stage {
             .context("failed to boot a control plane")?;
         let admin = cluster.admin().clone();
         manifests::install(&admin).await?;
+        create_add_ons(&admin).await?;
         let found = world::inventory(&admin).await?;
         let operator = cluster.operator(1).await?;
         Ok(Self {
             _proxy: proxy(&admin, &operator),
             _endpoints: None,
             _pods: Some(DaemonSetPods::start(&admin)),
+            kubelet: Some(Kubelet::start(&cluster).await?),
             operator,
             admin,
             found,
             created: Vec::new(),
             kubeconfig: cluster.admin_kubeconfig(),
             cluster: Some(cluster),
-            _directory: directory,
+            directory,
         })
     }
 
@@ -128,13 +112,14 @@ impl Stage {
             _proxy: proxy(&admin, &operator),
             _endpoints: Some(endpoints),
             _pods: None,
+            kubelet: None,
             operator,
             admin,
             found,
             created,
             kubeconfig,
             cluster: None,
-            _directory: directory,
+            directory,
         })
     }
 
@@ -162,38 +147,24 @@ impl Stage {
     /// Starts the operator. A cluster of the demo also gets the objects that kubelets and
     /// controllers would write, because `status` would report their absence.
     pub(crate) async fn start_operator(&mut self) -> Result<()> {
+        self.operator.set_exporter_images();
         self.operator.start()?;
         self.operator.ready().await?;
-        if self.cluster.is_none() {
+        let Some(kubelet) = &self.kubelet else {
             return Ok(());
-        }
-        for node in self.admin.list(NODE).await? {
-            set_ready(&self.admin, text(&node, "/metadata/name"), true).await?;
-        }
-        let deployment = self.admin.create(&self.operator.deployment()).await?;
-        finish_rollout(&self.admin, &deployment).await
-    }
-
-    /// Commands to try while the cluster runs.
-    pub(crate) fn hints(&self) -> String {
-        let mut programs = vec![operator::binary()];
-        if self.cluster.is_some() {
-            programs.push(assets::binary("kubectl"));
-        }
-        let folders = programs.iter().flatten().filter_map(|it| it.parent());
-        let folders: Vec<String> = folders.map(|it| it.display().to_string()).collect();
-        let kubeconfig = self.kubeconfig.display();
-        let root = manifests::root().display();
-        let folders = folders.join(":");
-        let policy = if self.cluster.is_some() {
-            FIRST_POLICY
-        } else {
-            ""
         };
-        format!(
-            "cd {root}\nexport KUBECONFIG={kubeconfig}\nexport PATH={folders}:$PATH\n\
-             {COMMANDS}{policy}"
-        )
+        for node in self.admin.list(NODE).await? {
+            let name = text(&node, "/metadata/name");
+            self.admin
+                .merge_status(NODE, name, &kubelet.node_status())
+                .await?;
+            set_ready(&self.admin, name, true).await?;
+        }
+        let mut deployment = self.operator.deployment();
+        deployment["spec"]["template"]["spec"]["nodeSelector"] =
+            json!({ "node-role.kubernetes.io/control-plane": "" });
+        let deployment = self.admin.create(&deployment).await?;
+        finish_rollout(&self.admin, &deployment).await
     }
 
     /// Stops the operator, and deletes the objects of the demo in a cluster that continues to run.
@@ -220,15 +191,41 @@ impl Stage {
 }
 
 /// Returns the first objects of the tests. Their network gets another name, because the steps of
-/// the README create the network `fast`.
+/// the README create the network `fast`. Each node gets links and a second port, because `generate`
+/// warns about the only port with a link.
 fn seeds() -> Result<Vec<Value>> {
     let mut seeds = world::seeds()?;
     for seed in &mut seeds {
         if seed["kind"] == "NetworkAttachmentDefinition" {
             seed["metadata"]["name"] = "demo".into();
         }
+        if let Some(Value::Array(nics)) = seed.pointer_mut("/status/interfaces") {
+            let mut port = nics.first().context("a node has no NIC")?.clone();
+            json_patch::merge(
+                &mut port,
+                &json!({ "name": "ens1f1", "pciAddress": "0000:18:00.1" }),
+            );
+            nics.insert(1, port);
+            for nic in nics {
+                json_patch::merge(
+                    nic,
+                    &json!({ "linkAdminState": "up", "linkSpeed": "25000 Mb/s" }),
+                );
+            }
+        }
     }
     Ok(seeds)
+}
+
+async fn create_add_ons(admin: &User) -> Result<()> {
+    for object in manifests::read_yaml(&manifests::root().join("tests/demo/add-ons.yaml"))? {
+        admin.create(&object).await?;
+    }
+    let ready = json!({ "desiredNumberScheduled": 2, "numberReady": 2 });
+    admin
+        .merge_status(DAEMON_SET, "kube-system/multus", &ready)
+        .await
+        .map(drop)
 }
 
 fn proxy(admin: &User, operator: &Operator) -> ServiceProxy {

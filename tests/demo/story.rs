@@ -14,7 +14,7 @@ use crate::support::{NAMESPACE, SERVICE_ACCOUNT, manifests, world};
 use crate::transcript::Transcript;
 
 const INJECTOR: &str = "network-resources-injector-config";
-const OPERATOR_WEBHOOK: &str = "sriov-operator-webhook-config";
+pub(crate) const OPERATOR_WEBHOOK: &str = "sriov-operator-webhook-config";
 
 /// Starts the cluster and the operator.
 pub(crate) async fn opening(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
@@ -27,13 +27,13 @@ pub(crate) async fn opening(transcript: &Transcript, stage: &mut Stage) -> Resul
         .await?;
     transcript
         .step(
-            "it has the CRDs, the roles of the operator, and two nodes",
+            "it has the CRDs, the roles of the operator, and two simulated nodes",
             async || {
                 stage.seed().await?;
                 Ok(vec![
-                    "worker-0: ens1f0 (Intel XXV710, 64 VFs), ens2f0 (ConnectX-5, 8 VFs)"
+                    "worker-0: ens1f0 and ens1f1 (Intel XXV710, 64 VFs), ens2f0 (ConnectX-5, 8 VFs)"
                         .to_owned(),
-                    "worker-1: ens1f0 (Intel E810-C, 128 VFs)".to_owned(),
+                    "worker-1: ens1f0 and ens1f1 (Intel E810-C, 128 VFs)".to_owned(),
                     "network demo: resource openshift.io/fast_nics".to_owned(),
                 ])
             },
@@ -61,7 +61,10 @@ pub(crate) async fn registration(transcript: &Transcript, stage: &mut Stage) -> 
             async || {
                 let spec =
                     json!({ "enableInjector": true, "enableOperatorWebhook": true, "logLevel": 1 });
-                stage.admin.create(&world::config(&spec)).await?;
+                stage
+                    .admin
+                    .create(&as_applied(world::config(&spec)))
+                    .await?;
                 let ready = ready(stage).await?;
                 is_called(stage).await?;
                 let mut lines = Vec::new();
@@ -295,7 +298,7 @@ async fn switch_injector(stage: &Stage, on: bool) -> Result<Value> {
 }
 
 /// Waits until the condition `Ready` is True for the current generation, and returns it.
-async fn ready(stage: &Stage) -> Result<Value> {
+pub(crate) async fn ready(stage: &Stage) -> Result<Value> {
     eventually(PATIENCE, "the configuration to be Ready", async || {
         let config = stage.admin.must_get(CONFIG, "default").await?;
         let ready = world::condition(&config, "Ready")?;
@@ -308,6 +311,13 @@ async fn ready(stage: &Stage) -> Result<Value> {
         Ok(ready)
     })
     .await
+}
+
+/// Adds the annotation of `kubectl apply`, without which kubectl warns at the user's first apply.
+fn as_applied(mut object: Value) -> Value {
+    let key = "kubectl.kubernetes.io/last-applied-configuration";
+    object["metadata"]["annotations"][key] = object.to_string().into();
+    object
 }
 
 fn described(configuration: &Value) -> Result<String> {

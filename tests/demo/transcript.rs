@@ -71,13 +71,20 @@ impl Transcript {
         }
     }
 
-    /// Prints the heading.
+    /// Prints the title.
     pub(crate) fn title(&self, text: &str) {
         self.print(vec![]);
         self.is_recording.set(true);
         self.print(vec![(Style::Bold, text.to_owned())]);
         self.print(vec![]);
         self.is_recording.set(false);
+    }
+
+    /// Prints the heading of the following steps.
+    pub(crate) fn heading(&self, text: &str) {
+        self.print(vec![]);
+        self.print(vec![(Style::Bold, text.to_owned())]);
+        self.print(vec![]);
     }
 
     /// Does a step that the picture shows too. The picture has room for about 30 lines.
