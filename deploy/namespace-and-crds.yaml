@@ -522,7 +522,9 @@ spec:
                 description: Labels of the selected nodes. An empty selector selects all nodes.
                 type: object
               numVfs:
-                description: Number of virtual functions of each physical function.
+                description: >-
+                  Number of virtual functions of each physical function. The operator webhook
+                  denies 0.
                 minimum: 0
                 type: integer
               priority:

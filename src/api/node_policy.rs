@@ -54,7 +54,7 @@ pub struct SriovNetworkNodePolicySpec {
     pub nic_selector: NicSelector,
     /// Labels of the selected nodes. An empty selector selects all nodes.
     pub node_selector: BTreeMap<String, String>,
-    /// Number of virtual functions of each physical function.
+    /// Number of virtual functions of each physical function. The operator webhook denies 0.
     #[schemars(range(min = 0))]
     pub num_vfs: i64,
     /// Priority of the policy, from 0 (highest) to 99 (lowest). The webhook sets 99 if the priority is missing. Without the
