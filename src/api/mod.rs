@@ -3,6 +3,22 @@
 //!
 //! The types decode every stored object, even if it is older than the current schema: fields can be
 //! missing, unknown fields are ignored, and enums are strings that only the schema limits.
+//!
+//! # Example
+//!
+//! Each kind works with the `Api` of kube. This function turns the injector on:
+//!
+//! ```no_run
+//! use kube::{Api, Client, api::PostParams};
+//! use sriov_operator::api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig};
+//!
+//! async fn enable_injector(client: Client) -> kube::Result<SriovOperatorConfig> {
+//!     let configs: Api<SriovOperatorConfig> = Api::namespaced(client, "sriov-network-operator");
+//!     let mut config = configs.get(DEFAULT_CONFIG_NAME).await?;
+//!     config.spec.enable_injector = Some(true);
+//!     configs.replace(DEFAULT_CONFIG_NAME, &PostParams::default(), &config).await
+//! }
+//! ```
 
 pub mod annotations;
 pub mod condition;
