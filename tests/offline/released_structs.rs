@@ -1,11 +1,14 @@
 //! Builds each released struct of `api` from all its fields, as a caller of the library can. With a
 //! new field, this file does not compile, and neither would that caller. "Add a field" in
-//! `docs/develop/changes.md` says where the field belongs instead.
+//! `docs/develop/changes.md` says where the field belongs instead. The same applies to the types
+//! that a new feature gate or component would extend.
 
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use sriov_operator::api;
+use sriov_operator::api::{self, features::Feature};
+use sriov_operator::rules::render::Component;
+use sriov_operator::settings::{DaemonSetSettings, PodSettings};
 
 use crate::support::kinds::text;
 use crate::support::manifests::root;
@@ -97,6 +100,43 @@ fn callers_can_build_each_public_struct_of_the_api() -> Result<()> {
     built.insert("Features".to_owned());
     assert_eq!(built, public_structs()?);
     Ok(())
+}
+
+/// Matches an enum without `_`, and returns its variants.
+macro_rules! variants {
+    ($name:ident { $($variant:ident),* }) => {
+        [$($name::$variant),*].map(|variant @ ($($name::$variant)|*)| variant)
+    };
+}
+
+#[test]
+fn callers_can_match_each_feature_and_each_component() {
+    let features = variants! {
+        Feature {
+            ParallelNicConfig, ResourceInjectorMatchCondition, MetricsExporter,
+            ManageSoftwareBridges, BlockDevicePluginUntilConfigured, MellanoxFirmwareReset,
+            ResourceUseMetrics, DraPools
+        }
+    };
+    assert_eq!(features, Feature::KNOWN);
+    let components = variants! {
+        Component {
+            OperatorWebhook, Injector, ConfigDaemon, DevicePlugin, MetricsExporter, MachineConfig
+        }
+    };
+    assert_eq!(components, Component::ALL);
+}
+
+#[test]
+fn callers_can_build_the_settings_of_the_daemon_sets() {
+    let built = DaemonSetSettings {
+        config_daemon: PodSettings::default(),
+        device_plugin: PodSettings::default(),
+        metrics_exporter: PodSettings::default(),
+        operator_webhook: PodSettings::default(),
+        injector: PodSettings::default(),
+    };
+    assert_eq!(built, DaemonSetSettings::default());
 }
 
 /// Returns the public structs in the source of `api`, so that the list above misses none.
