@@ -22,6 +22,7 @@ use crate::{
     },
     rules::{
         drain::{VfResources, drained_pod::DrainedPod},
+        model::vf_use::HOLDING_PODS,
         node::dra::ResourceClaim,
     },
 };
@@ -93,8 +94,32 @@ impl PodCalls {
         node: &str,
         resources: &VfResources,
     ) -> Result<Vec<DrainedPod>, Error> {
+        self.list_by(format!("spec.nodeName={node}"), node, resources)
+            .await
+    }
+
+    /// Like [`Self::list_on`], without the pods that have finished.
+    pub(super) async fn list_unfinished_on(
+        &self,
+        node: &str,
+        resources: &VfResources,
+    ) -> Result<Vec<DrainedPod>, Error> {
+        self.list_by(
+            format!("spec.nodeName={node},{HOLDING_PODS}"),
+            node,
+            resources,
+        )
+        .await
+    }
+
+    async fn list_by(
+        &self,
+        fields: String,
+        node: &str,
+        resources: &VfResources,
+    ) -> Result<Vec<DrainedPod>, Error> {
         let all = Collection::of::<Pod>(None)
-            .with_field("spec.nodeName", node)
+            .with_fields(fields)
             .in_small_pages();
         let mut pods = Vec::new();
         let _slot = self.slots.acquire().await;

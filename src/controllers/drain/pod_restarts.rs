@@ -61,7 +61,7 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), String> {
         let resources = self.vf_resources(name, node, state);
-        let pods = self.pod_calls.list_on(name, &resources).await;
+        let pods = self.pod_calls.list_unfinished_on(name, &resources).await;
         let mut pods = pods.map_err(|error| error.to_string())?;
         pods.retain(DrainedPod::is_due_for_restart);
         let mut results = stream::iter(pods)

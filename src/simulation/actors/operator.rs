@@ -314,6 +314,16 @@ impl Operator {
                     http::header::USER_AGENT,
                     "sriov-operator".try_into().unwrap(),
                 );
+                // The list for the restart of pods takes no time. One more random latency in each
+                // drain would take their situations from the pinned seeds.
+                if !is_watch
+                    && request
+                        .uri()
+                        .query()
+                        .is_some_and(|it| it.contains("status.phase"))
+                {
+                    return operator.api.clone().serve(request).await;
+                }
                 if !is_write && !is_watch {
                     operator.disturb_list(&path).await?;
                 }
