@@ -138,9 +138,20 @@ pub(super) fn on_state(change: &CacheChange<'_, NodeStateSummary>, queue: &Polic
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
     // The first NIC that a policy matches ends the hold of its other nodes.
-    if change.has_changed(|state| (&state.origin, &state.nics)) {
+    let has_other_nics =
+        change.has_changed(|state| &state.nics) && change.has_changed(selectable_fields);
+    if has_other_nics || change.has_changed(|state| &state.origin) {
         queue.decide_soon();
     }
+}
+
+/// Returns the fields of the reported NICs by which a policy can select them.
+fn selectable_fields(state: &NodeStateSummary) -> impl PartialEq + use<'_> {
+    let fields = state.nics.iter().map(|nic| {
+        let names = (&nic.name, &nic.alt_names, &nic.pci_address);
+        (names, &nic.vendor, &nic.device_id, &nic.net_filter)
+    });
+    fields.collect::<Vec<_>>()
 }
 
 pub(super) fn on_daemon_set(change: &CacheChange<'_, LiveObject>, queue: &PolicyQueue) {

@@ -182,12 +182,13 @@ impl PolicyController {
                 change,
                 content: &content,
             });
-            if has_policy_hold && !content.is_restoration {
+            let release = self.delays.get(node).release();
+            if release.is_some() && has_policy_hold && !content.is_restoration {
                 // The holds can have released this change while the policy was briefly correct.
                 self.queue.decide_soon();
                 return None;
             }
-            return self.delays.get(node).release();
+            return release;
         }
         self.queue.record(RolloutEvent::NoChange(node));
         Some(ChangeRelease::Normal)
