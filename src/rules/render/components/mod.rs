@@ -1,8 +1,7 @@
 //! The components that the config deploys. Each has a file with its objects, when it is enabled,
 //! and the few values that its templates cannot compute.
 //!
-//! To add a component, add a folder of templates, a file with its `mod`, and a line to the table
-//! here. Then run `make generate`.
+//! `docs/develop/changes.md` has the steps to add a component. The table here is released.
 
 mod config_daemon;
 mod device_plugin;
