@@ -217,8 +217,9 @@ rules:
     resources: [nodes]
     verbs: [list, watch, patch]
   # Drains: the operator watches the pods of the node and evicts them. It ignores the pods of a DaemonSet that exists. It deletes
-  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods. With the feature gate
-  # resourceUseMetrics, it also watches all pods to count their VFs.
+  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods, or if a pod has the
+  # annotation sriovnetwork.openshift.io/restart-after-drain. With the feature gate resourceUseMetrics, it also watches all pods to
+  # count their VFs.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, delete]
