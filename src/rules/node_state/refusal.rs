@@ -21,7 +21,7 @@ use crate::{
             nic_selector::Nic,
         },
         node::{
-            config_daemon::limits::{PfLimits, PfRequest},
+            config_daemon::limits::{PfLimit, PfLimits, PfRequest},
             device_plugin::rejection,
         },
     },
@@ -84,18 +84,24 @@ fn first_refused(
         .find_map(|merged| {
             let nic = merged.nic;
             let limits = limits(merged.nic);
-            let limit = limits
-                .exceeded(PfRequest::from(&merged.interface()))
-                .next()?;
+            let settings = merged.interface();
+            let limit = limits.exceeded(PfRequest::from(&settings)).next()?;
             let policy = policies.iter().rev().find(|policy| {
                 let mut exceeded = limits.exceeded(PfRequest::from(**policy));
                 policy.nics().is_match(nic) && exceeded.any(|own| own == limit)
             });
-            // Otherwise, the strongest policy contradicts a setting that a weaker one adds.
+            // Otherwise, the limit comes from the settings of two policies. The one with vDPA gives
+            // way, because the other one works without it.
+            let mut owners = merged.groups.iter().map(|group| group.policy);
+            let is_vdpa = limit == PfLimit::VdpaMode;
             let policy = policy
                 .copied()
-                .or_else(|| Some(merged.groups.first()?.policy))?;
-            let request = PfRequest::from(policy);
+                .or_else(|| owners.find(|it| !is_vdpa || it.uses_vdpa()))?;
+            let request = if is_vdpa {
+                PfRequest::from(&settings)
+            } else {
+                PfRequest::from(policy)
+            };
             let place = format!(
                 "interface {} {}",
                 nic.label(),
@@ -165,7 +171,7 @@ pub(crate) fn find_fault(
     let settings = cluster.daemon_settings();
     let mut others = ClusterView::from(cluster).policies_except(policy.name());
     let depends_on_others =
-        others.any(|other| other.uses_vdpa() || filter_of(other, policy).is_some());
+        others.any(|other| policy.uses_vdpa() || filter_of(other, policy).is_some());
     nodes.iter().find_map(|node| {
         let nics = cluster.nics(node.name())?;
         let mut own = nics.iter().filter(|nic| policy.nics().is_match(nic));

@@ -140,6 +140,8 @@ fn failures(pf: &ReportedPf, after: &Interface, settings: DaemonSettings) -> Vec
     let has_firmware_rule = pf.is_mellanox && !settings.disables_mellanox_plugin;
     let exceeded = limits
         .exceeded(request)
+        // Without switchdev, the config daemon skips the vDPA devices, and does not fail.
+        .filter(|it| *it != PfLimit::VdpaMode)
         .filter(|it| !(*it == PfLimit::ExternalLinkType && has_firmware_rule));
     let failure = |limit: PfLimit| {
         let nic = format!("the NIC {}", limits.describe(limit, request));

@@ -310,7 +310,14 @@ fn the_merged_settings_decide_about_vdpa() {
     scene.assert_held("fast", "eSwitchMode");
     scene.edit("fast", &merged(vdpa, &json!({"eSwitchMode": "switchdev"})));
     scene.edit("other", &sibling("legacy"));
-    scene.assert_held("other", "eSwitchMode");
+    scene.assert_held("fast", "eSwitchMode");
+    scene.write_spec();
+    let owners: Vec<_> = scene
+        .spec
+        .groups()
+        .map(|it| it.policy_name.as_deref())
+        .collect();
+    assert_eq!((owners, scene.hold()), (vec![Some("other")], None));
 }
 
 #[test]
