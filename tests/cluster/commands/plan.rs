@@ -216,7 +216,7 @@ async fn without_the_webhook_plan_and_diff_print_the_error_and_their_result() ->
     let scene = Scene::installed().await?;
     scene.configure(&json!({})).await?;
     let nics = json!({"pfNames": ["ens1f0"]});
-    let spec = json!({"resourceName": "a", "numVfs": 4, "mtu": 90_000, "nicSelector": nics, "nodeSelector": {}});
+    let spec = json!({"resourceName": "a.b", "numVfs": 4, "mtu": 9000, "nicSelector": nics, "nodeSelector": {}});
     let file = scene
         .cluster
         .directory()
@@ -227,7 +227,7 @@ async fn without_the_webhook_plan_and_diff_print_the_error_and_their_result() ->
     for (command, code) in [("plan", 1), ("diff", 2)] {
         let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &[command, &file]).await?;
         ensure!(
-            outcome.code == Some(code) && outcome.out.contains("90000"),
+            outcome.code == Some(code) && outcome.out.contains("9000"),
             "{outcome:?}"
         );
         ensure!(

@@ -359,6 +359,25 @@ async fn a_policy_that_the_webhook_would_deny_says_why_and_harms_nothing() -> Re
     let mut long = policy(8);
     long["spec"]["resourceName"] = "a".repeat(56).into();
     admin.apply(&long).await?;
+    has(
+        admin,
+        (NODE_STATE, "w-1"),
+        ("Ready", "False"),
+        "at most 55 characters",
+    )
+    .await?;
+    let after = admin.must_get(NODE_STATE, "w-1").await?["spec"].take();
+    ensure!(after == before, "{after}");
+
+    // A node without VFs of the policy has nothing to keep.
+    admin.apply(&policy(0)).await?;
+    eventually(PATIENCE, "an empty spec", async || {
+        let state = admin.must_get(NODE_STATE, "w-1").await?;
+        ensure!(state["spec"]["interfaces"][0].is_null(), "{state}");
+        Ok(())
+    })
+    .await?;
+    admin.apply(&long).await?;
     apply(admin, "w-1", 8).await?;
     has(
         admin,

@@ -296,7 +296,11 @@ fn an_invalid_object_that_the_cluster_stores_gets_its_error_and_its_plan() {
     let typo = policy(&json!({"nicSelector": {"pfNames": ["ens1fO"]}}));
     for (files, said) in [
         (vec![idle, policy(&json!({"numVfs": 8}))], "numVfs: 4 -> 8"),
-        (vec![typo], "fast_nics: 8 -> 0 VFs"),
+        (
+            vec![typo],
+            "correct or delete SriovNetworkNodePolicy fast: spec.nicSelector.pfNames",
+        ),
+        (vec![policy(&json!({"numVfs": 0}))], "fast_nics: 8 -> 0 VFs"),
     ] {
         for flags in [&[][..], &["--prune"]] {
             let report = report(|it| each(it, "SriovOperatorConfig", &off), flags, &files);
