@@ -262,6 +262,7 @@ impl Cluster {
     /// Adds or replaces a parsed policy, or the error of an invalid one.
     pub(crate) fn set_policy(&mut self, name: &str, policy: Result<Arc<ParsedPolicy>, FieldError>) {
         self.remove_policy(name);
+        self.nic_searches.add_policy(name);
         match policy {
             Ok(policy) => self.policies.insert(name, policy),
             Err(error) => drop(self.invalid_policies.insert(name.into(), error)),
@@ -425,9 +426,10 @@ impl Cluster {
             })
     }
 
-    fn update_searches(&self, node: &str) {
-        self.nic_searches
-            .follow_node(node, |policy| self.selects_nic_of(policy, node));
+    fn update_searches(&mut self, node: &str) {
+        let mut searches = std::mem::take(&mut self.nic_searches);
+        searches.follow_node(node, |policy| self.selects_nic_of(policy, node));
+        self.nic_searches = searches;
     }
 
     /// Returns a pool, unless it has OVS hardware offload.
