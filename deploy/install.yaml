@@ -260,9 +260,9 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [list, watch]
-  # `sriov-operator status` warns about the pools in other namespaces.
+  # `sriov-operator status` warns about these objects in other namespaces.
   - apiGroups: [sriovnetwork.openshift.io]
-    resources: [sriovnetworkpoolconfigs]
+    resources: [sriovnetworknodepolicies, sriovnetworkpoolconfigs, sriovoperatorconfigs]
     verbs: [list]
   # `sriov-operator status` reports the admission policies of the chart that are missing.
   - apiGroups: [admissionregistration.k8s.io]

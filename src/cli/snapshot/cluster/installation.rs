@@ -131,7 +131,13 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
                 found.extend(others.read().into_iter().flatten().cloned());
             }
             for other in found.iter().filter(|other| *other != namespace) {
-                if is_true(has_any(&reader, node_states(other)).await) {
+                // The account of the operator sees the configs of other namespaces, but not their
+                // node states.
+                let owns_nodes = match has_any(&reader, node_states(other)).await {
+                    Readable::Read(has_states) => has_states,
+                    Readable::Unreadable { .. } => !is_true(has_config(&reader).await),
+                };
+                if owns_nodes {
                     bail!(
                         "the nodes belong to the operator in namespace {other}, and not to \
                          {namespace}. Nothing was changed"
@@ -284,5 +290,20 @@ mod tests {
                 "{reconciled}, {other}, {running}"
             );
         }
+    }
+
+    #[tokio::test]
+    async fn a_config_in_another_namespace_owns_the_nodes_if_its_node_states_are_hidden() {
+        let api = FakeApi::default();
+        let path = format!("/apis/{API_VERSION}/namespaces/other/sriovoperatorconfigs");
+        api.put(
+            &path,
+            json!({"metadata": {"name": "default", "namespace": "other"}}),
+        );
+        let cluster = ConnectedCluster::fake(&api);
+        ensure_owns_nodes(&cluster).await.unwrap();
+        api.fail("sriovnetworknodestates", Some(http::StatusCode::FORBIDDEN));
+        let error = ensure_owns_nodes(&cluster).await.unwrap_err().to_string();
+        assert!(error.contains("in namespace other"), "{error}");
     }
 }
