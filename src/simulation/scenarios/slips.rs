@@ -9,7 +9,7 @@ use super::script::{
 };
 use crate::simulation::{
     actors::{administrator::act, nic::MAX_MTU, server::Server},
-    objects::{ObjectFields, POLICIES, POOLS},
+    objects::{NAMESPACE, ObjectFields, POLICIES, POOLS},
     seeds::{
         cluster::in_virtual_time,
         slips::{SLIPS, make_and_revert},
@@ -54,6 +54,33 @@ fn a_node_that_boots_during_a_slip_gets_its_vfs_back_until_the_policy_is_deleted
 
         world.api.writer(ADMIN).delete(POLICIES, POLICY, None);
         wait_for(&world, "an empty spec", || wanted_vfs(&world, server) == 0).await;
+    });
+}
+
+#[test]
+fn a_resource_that_was_never_offered_does_not_turn_a_slip_into_a_restoration() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let mut rejected = world.api.read(POLICIES, POLICY).unwrap().as_ref().clone();
+        rejected["metadata"] = json!({ "name": "rejected", "namespace": NAMESPACE });
+        rejected["spec"]["resourceName"] = "a/b".into();
+        rejected["spec"]["nicSelector"] = json!({ "pfNames": ["ens2"] });
+        world.api.put_as(ADMIN, POLICIES, rejected);
+        // The spec without the working policy becomes the last other one that the node has applied.
+        for label in [json!("yes"), json!(null)] {
+            let patch = json!({ "spec": { "nodeSelector": { "off": label } } });
+            world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
+            sleep(minutes(10)).await;
+        }
+        let spec = world.state(server)["spec"].clone();
+        assert_eq!(spec["interfaces"].as_array().unwrap().len(), 2);
+
+        server.cut_power();
+        let is_working = || world.state(server)["status"]["syncStatus"] == "InProgress";
+        wait_for(&world, "the config daemon", is_working).await;
+        select_nic(&world, POLICY, "ens11");
+        assert_stays(&world, "the spec", || world.state(server)["spec"] == spec).await;
     });
 }
 

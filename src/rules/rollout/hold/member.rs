@@ -33,8 +33,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) mode: AllocationMode,
     /// The content of the pending change.
     pub(crate) content: ChangeContent,
-    /// True if the node has offered each resource with the settings of its stored spec.
-    pub(crate) has_offered_spec: bool,
+    /// True if the node has offered the stored VFs of the policy that holds it.
+    pub(crate) has_offered_held_vfs: bool,
     /// True if the node waits for a reconcile or for something that is missing, so that it can have
     /// another pending change.
     pub(crate) is_uncompared: bool,
@@ -63,7 +63,7 @@ impl RolloutMember<'_> {
     pub(crate) fn held_by_policy(&self, needs_drain: bool) -> Option<&Hold> {
         // While a working node applies its spec again after a boot, the loss of its newest policy
         // looks like a restoration.
-        let is_repair = self.is_restored(needs_drain) && !self.has_offered_spec;
+        let is_repair = self.is_restored(needs_drain) && !self.has_offered_held_vfs;
         let hold = self.node.policy_hold.as_ref();
         hold.filter(|_| self.node.change.is_some() && !is_repair)
     }

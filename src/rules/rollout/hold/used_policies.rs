@@ -22,6 +22,8 @@ pub struct UsedPolicies {
 pub(crate) struct StoredVfs {
     /// The fingerprint of the name of the policy.
     policy: u64,
+    /// The fingerprint of the resource name.
+    resource: u64,
     /// The position of the NIC in the spec.
     pub(crate) nic: u16,
     /// The length of the resource name, whose limit depends on the prefix.
@@ -32,11 +34,12 @@ pub(crate) struct StoredVfs {
 
 impl StoredVfs {
     fn new(nic: u16, group: &VfGroup) -> Option<Self> {
-        let name_length = group.resource_name.as_ref().map_or(0, String::len);
+        let resource = group.resource_name.as_deref().unwrap_or_default();
         Some(Self {
             policy: fingerprint(group.policy_name.as_deref()?),
+            resource: fingerprint(resource),
             nic,
-            name_length: name_length.try_into().unwrap_or(u8::MAX),
+            name_length: resource.len().try_into().unwrap_or(u8::MAX),
             is_always_rejected: rejects_group(group),
             has_rdma_with_vfio: rdma_error(&device_settings(group)).is_some(),
         })
@@ -87,6 +90,12 @@ impl UsedPolicies {
     pub(crate) fn vfs_of(&self, policy: &str) -> impl Iterator<Item = &StoredVfs> {
         let policy = fingerprint(policy);
         self.vfs.iter().filter(move |it| it.policy == policy)
+    }
+
+    /// Returns true if the node has VFs of a policy in this resource.
+    pub(crate) fn has_resource(&self, policy: &str, resource: &str) -> bool {
+        let resource = fingerprint(resource);
+        self.vfs_of(policy).any(|it| it.resource == resource)
     }
 
     /// Returns the hold of the node if one of its policies is invalid.

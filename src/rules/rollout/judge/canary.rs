@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::{loss::has_offered_spec, verdict::NodeVerdict};
+use super::{loss::has_offered_policy, verdict::NodeVerdict};
 use crate::rules::{
     drain::NodeResult,
     model::{Cluster, NodeSummary},
     rollout::{
         hold::{CanaryProgress, RolloutMember, RolloutNode},
-        policy_hold::find_node_hold,
+        policy_hold::find_holding_policy,
         status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
     },
@@ -25,17 +25,17 @@ impl NodeVerdict {
         pools: Option<Vec<usize>>,
         cluster: &Cluster,
     ) -> RolloutMember<'a> {
+        let (policy, policy_hold) = find_holding_policy(cluster, name, state).unzip();
         RolloutMember {
             is_outside: pools.is_none() || !self.is_in_rollout(),
             node: RolloutNode {
                 pools: pools.unwrap_or_default(),
-                policy_hold: find_node_hold(cluster, name, state),
+                policy_hold,
                 ..self.without_holds(name, state)
             },
-            has_offered_spec: self
-                .offers
-                .as_ref()
-                .is_some_and(|it| has_offered_spec(it, node, state)),
+            has_offered_held_vfs: policy
+                .zip(self.offers.as_ref())
+                .is_some_and(|(policy, offers)| has_offered_policy(offers, &policy, node, state)),
             is_down: node.is_down,
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),

@@ -118,19 +118,25 @@ fn offer_settings(node: &NodeSummary, state: &NodeStateSummary, resource: &str) 
     state.written.resources.settings(resource).hash ^ stable_hash(mode.as_str())
 }
 
-/// Returns true if a node has offered each resource with the settings of its present spec.
-pub(super) fn has_offered_spec(
+/// Returns true if a node has offered the VFs of a policy with the settings of its present spec.
+pub(super) fn has_offered_policy(
     record: &OfferRecord,
+    policy: &str,
     node: &NodeSummary,
     state: &NodeStateSummary,
 ) -> bool {
-    state.written.resources.iter().all(|resource| {
-        let settings = offer_settings(node, state, resource);
-        record
-            .offers
-            .iter()
-            .any(|it| *it.resource == *resource && it.settings == settings)
-    })
+    let written = &state.written;
+    written
+        .resources
+        .iter()
+        .filter(|resource| written.policies.has_resource(policy, resource))
+        .all(|resource| {
+            let settings = offer_settings(node, state, resource);
+            record
+                .offers
+                .iter()
+                .any(|it| *it.resource == *resource && it.settings == settings)
+        })
 }
 
 /// The offers of a node over time.

@@ -27,19 +27,32 @@ pub(crate) fn find_node_hold(
     node: &str,
     state: &NodeStateSummary,
 ) -> Option<Hold> {
+    find_holding_policy(cluster, node, state).map(|(_, hold)| hold)
+}
+
+/// Returns the name of the policy that holds a node, and its hold.
+pub(crate) fn find_holding_policy(
+    cluster: &Cluster,
+    node: &str,
+    state: &NodeStateSummary,
+) -> Option<(String, Hold)> {
+    let held = |name: &str, error: &FieldError| (name.to_owned(), Hold::of_policy(name, error));
     let used = &state.written.policies;
-    if let Some(hold) = used.find_hold(cluster) {
-        return Some(hold);
+    if let Some((name, error)) = cluster
+        .invalid_policies()
+        .find(|(name, _)| used.contains(name))
+    {
+        return Some(held(name, error));
     }
     for policy in cluster.policies_of(cluster.nodes().get(node)?) {
         if let Some(error) = find_slip(policy, state, cluster) {
-            return Some(Hold::of_policy(policy.name(), &error));
+            return Some(held(policy.name(), &error));
         }
     }
     // This comes last, because a slip in one policy can take switchdev away from another one.
     let refused = refused_policies(cluster, node, &state.nics);
     let problem = refused.iter().find(|it| used.contains(&it.policy))?;
-    Some(Hold::of_policy(&problem.policy, &problem.error))
+    Some(held(&problem.policy, &problem.error))
 }
 
 /// Returns why a policy does not work, with the way out if it holds nodes. `nodes` are the selected
