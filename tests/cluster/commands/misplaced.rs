@@ -133,3 +133,40 @@ async fn a_misplaced_policy_is_named_if_the_user_may_see_it() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn no_command_advises_deleting_the_policy_of_a_working_installation() -> Result<()> {
+    let mut scene = Scene::running().await?;
+    let (admin, kubeconfig) = (scene.admin().clone(), scene.cluster.admin_kubeconfig());
+    scene.configure(&json!({})).await?;
+    scene.is_ready().await?;
+    let own = admin.must_get(CONFIG, "default").await?;
+    let mut other = misplaced(config(&json!({})));
+    other["metadata"]["finalizers"] = own["metadata"]["finalizers"].clone();
+    let spec = json!({
+        "resourceName": "fast", "numVfs": 4, "nicSelector": {"vendor": "8086"}, "nodeSelector": {},
+    });
+    let policy = misplaced(custom(POLICY, "fast", &spec));
+    admin.create(&other).await?;
+    admin.create(&policy).await?;
+    let (code, said) = run(&kubeconfig, &format!("nics -n {NAMESPACE}")).await?;
+    ensure!(code == Some(0) && !said.contains("default/fast"));
+
+    // In the dump, only the config in the namespace `default` is in use.
+    let dump = tempfile::NamedTempFile::new()?;
+    let items = [config(&json!({})), other, policy];
+    std::fs::write(&dump, json!({"kind": "List", "items": items}).to_string())?;
+    let flag = format!("--cluster-state={}", dump.path().display());
+    for (flags, said) in [
+        (&[][..], "has no effect"),
+        (&["-n", NAMESPACE], "use --namespace default"),
+    ] {
+        let arguments = [&["check", &flag, "examples/config.yaml"], flags].concat();
+        let warnings = cli::run_searching(&kubeconfig, &arguments).await?.err;
+        ensure!(
+            warnings.contains(said) && !warnings.contains("default/fast"),
+            "{warnings}"
+        );
+    }
+    Ok(())
+}

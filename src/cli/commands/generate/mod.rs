@@ -30,7 +30,7 @@ use crate::{
     cli::{
         output::{self, ObjectFormat, print_error, print_warning},
         snapshot::cluster::{
-            client::ClusterArgs, installation::DEFAULT_NAMESPACE, operator_settings,
+            client::ClusterArgs, installation::DEFAULT_NAMESPACE, misplaced, operator_settings,
         },
     },
     process,
@@ -117,6 +117,7 @@ impl GenerateCommand {
         }
         let read = async {
             let cluster = self.cluster.connect_to_installation().await?;
+            misplaced::warn(&cluster).await;
             Box::pin(KnownCluster::read(&cluster, &given, &self.request)).await
         };
         process::runtime()?.block_on(read)

@@ -1,6 +1,8 @@
 //! Finds the configs, policies and pools that the operator ignores because of their namespace, and
 //! the configs that it ignores because of their name.
 
+use std::collections::BTreeSet;
+
 use futures::future::join_all;
 use kube::api::{ObjectMeta, PartialObjectMeta};
 use serde::Deserialize;
@@ -36,15 +38,18 @@ pub(crate) struct MisplacedObject {
 }
 
 impl MisplacedObject {
-    /// Returns `None` if the operator in the namespace `own` reads the object. A config with the
-    /// finalizer is not misplaced either, because it belongs to another installation.
-    fn new(kind: ResourceKind, metadata: ObjectMeta, own: &str) -> Option<Self> {
-        if has_finalizer(&metadata) {
-            return None;
-        }
+    /// Returns `None` if the operator in the namespace `own` reads the object, or if the object
+    /// belongs to another installation. `in_use` has the namespaces in which an operator has run.
+    fn new(
+        kind: ResourceKind,
+        metadata: ObjectMeta,
+        own: &str,
+        in_use: &BTreeSet<&str>,
+    ) -> Option<Self> {
         let (namespace, name) = metadata.namespace.zip(metadata.name)?;
         let is_misnamed = kind == OperatorConfig && name != DEFAULT_CONFIG_NAME;
-        (namespace != own || is_misnamed).then_some(Self {
+        let is_elsewhere = namespace != own && !in_use.contains(&*namespace);
+        (is_elsewhere || is_misnamed).then_some(Self {
             kind,
             namespace,
             name,
@@ -67,10 +72,24 @@ pub(crate) async fn read(
     kinds: &[ResourceKind],
 ) -> Vec<MisplacedObject> {
     let lists = kinds.iter().map(|kind| read_kind(cluster, *kind));
-    join_all(lists).await.concat()
+    let candidates = join_all(lists).await.concat();
+    let in_use = candidates
+        .iter()
+        .filter(|(_, metadata)| has_finalizer(metadata))
+        .filter_map(|(_, metadata)| metadata.namespace.as_deref())
+        .collect();
+    candidates
+        .iter()
+        .filter_map(|(kind, metadata)| {
+            MisplacedObject::new(*kind, metadata.clone(), &cluster.namespace, &in_use)
+        })
+        .collect()
 }
 
-async fn read_kind(cluster: &ConnectedCluster, kind: ResourceKind) -> Vec<MisplacedObject> {
+async fn read_kind(
+    cluster: &ConnectedCluster,
+    kind: ResourceKind,
+) -> Vec<(ResourceKind, ObjectMeta)> {
     let own = &cluster.namespace;
     let mut candidates = Part::Everywhere(kind)
         .collection(own)
@@ -80,7 +99,7 @@ async fn read_kind(cluster: &ConnectedCluster, kind: ResourceKind) -> Vec<Mispla
         candidates = candidates.with_fields(format!("metadata.namespace!={own}"));
     }
     let mut found = Vec::new();
-    let add = |it: PartialObjectMeta| found.extend(MisplacedObject::new(kind, it.metadata, own));
+    let add = |it: PartialObjectMeta| found.push((kind, it.metadata));
     FactReader::new(cluster).for_each(&candidates, add).await;
     found
 }
@@ -104,7 +123,12 @@ pub(crate) async fn warn_in_preview(
 }
 
 /// Warns about the configs and policies of a dump whose operator is in the namespace `own`.
-pub(super) fn warn_about_dump(dump: &[Document], own: &str) {
+pub(super) fn warn_about_dump(dump: &[Document], own: &str, in_use: &BTreeSet<&str>) {
+    if let Some(other) = in_use.first().filter(|_| !in_use.contains(own)) {
+        return print_warning(format!(
+            "the operator of the dump is in namespace {other}, so use --namespace {other}"
+        ));
+    }
     let misplaced = |Document { object, .. }: &Document| {
         let kind = KINDS_WITHOUT_POOLS
             .iter()
@@ -113,6 +137,7 @@ pub(super) fn warn_about_dump(dump: &[Document], own: &str) {
             *kind,
             ObjectMeta::deserialize(&object["metadata"]).ok()?,
             own,
+            in_use,
         )
     };
     let objects: Vec<MisplacedObject> = dump.iter().filter_map(misplaced).collect();

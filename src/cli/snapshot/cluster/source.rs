@@ -13,7 +13,7 @@ use super::{
     operator_settings::{self, FoundSettings},
 };
 use crate::{
-    api::{API_VERSION, OPERATOR_LABEL, OPERATOR_NAME},
+    api::{API_VERSION, OPERATOR_CONFIG_FINALIZER, OPERATOR_LABEL, OPERATOR_NAME},
     base::names::check_dns_label,
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
@@ -75,11 +75,11 @@ impl SourceArgs {
         given.unwrap_or_else(|| guess_namespace(documents))
     }
 
-    /// Returns the namespace of the operator in a dump. Before the first node state exists, the
+    /// Returns the namespace of the operator in a dump. Before the operator has run, its
     /// Deployment is a better sign than a config, which can be misplaced.
     fn dump_namespace<'a>(&'a self, dump: &'a [Document]) -> &'a str {
         let guess = self.namespace(dump);
-        if self.cluster.namespace.is_some() || namespaces(dump, is_node_state).next().is_some() {
+        if self.cluster.namespace.is_some() || namespaces(dump, is_in_use).next().is_some() {
             return guess;
         }
         namespaces(dump, is_operator)
@@ -103,7 +103,8 @@ impl SourceArgs {
             FoundSettings::of_dump(&dump, self.dump_namespace(&dump), &self.given_settings())?;
         let has_deployment = found.deployment.is_some();
         let mut state = found.into_state(documents);
-        misplaced::warn_about_dump(&dump, &state.namespace);
+        let in_use = namespaces(&dump, is_in_use).collect();
+        misplaced::warn_about_dump(&dump, &state.namespace, &in_use);
         for document in dump {
             state.insert(&document.object);
         }
@@ -145,8 +146,9 @@ pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
 /// Returns the namespace of the objects that work only in the namespace of the operator, so that a
 /// wrong default denies none of them.
 fn guess_namespace(documents: &[Document]) -> &str {
-    let signs: [fn(&Value) -> bool; 5] = [
+    let signs: [fn(&Value) -> bool; 6] = [
         is_node_state,
+        is_in_use,
         is_of_installation,
         |it| {
             it["kind"] == ResourceKind::NodePolicy.as_str()
@@ -169,6 +171,15 @@ fn guess_namespace(documents: &[Document]) -> &str {
 
 fn is_of_installation(object: &Value) -> bool {
     is_node_state(object) || object["kind"] == ResourceKind::OperatorConfig.as_str()
+}
+
+/// Returns true for an object that an operator in its namespace has written.
+fn is_in_use(object: &Value) -> bool {
+    let mut finalizers = object["metadata"]["finalizers"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    is_node_state(object) || finalizers.any(|it| it == OPERATOR_CONFIG_FINALIZER)
 }
 
 fn is_node_state(object: &Value) -> bool {
