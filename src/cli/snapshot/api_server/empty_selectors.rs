@@ -19,14 +19,24 @@ pub(super) fn warnings(
     applied: &Value,
 ) -> Vec<String> {
     let (labels, criteria): (&str, &[&str]) = match kind {
-        ResourceKind::OperatorConfig => ("spec.configDaemonNodeSelector", &[]),
+        ResourceKind::OperatorConfig => (
+            "spec.configDaemonNodeSelector",
+            &["spec.configDaemonNodeSelector"],
+        ),
         ResourceKind::NodePolicy => (
             "spec.nodeSelector",
-            &["spec.nicSelector.pfNames", "spec.nicSelector.rootDevices"],
+            &[
+                "spec.nicSelector.pfNames",
+                "spec.nicSelector.rootDevices",
+                "spec.nicSelector.vendor",
+                "spec.nicSelector.deviceID",
+                "spec.nicSelector.netFilter",
+            ],
         ),
         ResourceKind::PoolConfig => (
             "spec.nodeSelector.matchLabels",
             &[
+                "spec.nodeSelector",
                 "spec.nodeSelector.matchLabels",
                 "spec.nodeSelector.matchExpressions",
             ],

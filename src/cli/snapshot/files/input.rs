@@ -512,6 +512,7 @@ items:
             ("kind: A\nipam: |\n  {\u{a0}}", no_break),
             ("{\n\"kind\": \"A\",\n\u{a0}\"a\": 1}", no_break),
             ("kind: A\n\u{3000}a: 1\n\u{3000}b: 1", "lines up to 3"),
+            ("kind: A\na: ens\u{200b}3", "(U+200B)"),
             ("\u{200b}kind: A", "an invisible character (U+200B)"),
         ] {
             assert!(findings(text).contains(said), "{}", findings(text));

@@ -36,9 +36,11 @@ fn find_in_line(line: &str) -> Option<char> {
         if character == '#' && before.is_ascii_whitespace() {
             break;
         }
+        // Web pages put a zero-width space into long names, so that a line can break there.
+        let is_in_name = character == '\u{200b}' && before.is_ascii();
         if !character.is_ascii()
             && is_invisible(character)
-            && (is_syntax(before) || characters.peek().copied().is_none_or(is_syntax))
+            && (is_in_name || is_syntax(before) || characters.peek().copied().is_none_or(is_syntax))
         {
             return Some(character);
         }

@@ -51,6 +51,24 @@ fn a_list_of_nics_without_a_value_is_named_unless_it_removes_a_stored_one() {
 }
 
 #[test]
+fn a_selector_or_a_criterion_without_a_value_is_named() {
+    let mut policy = policy("a", "ens1f0");
+    policy["spec"]["nicSelector"]["deviceID"] = Value::Null;
+    let config = json!({"configDaemonNodeSelector": null});
+    for object in [
+        policy,
+        custom_resource("SriovNetworkPoolConfig", "a", json!({"nodeSelector": null})),
+        custom_resource("SriovOperatorConfig", "default", config),
+    ] {
+        assert_eq!(
+            warnings_with("has no value", &[&object]).len(),
+            1,
+            "{object}"
+        );
+    }
+}
+
+#[test]
 fn a_short_pci_address_is_named_without_a_cluster() {
     let mut policy = policy("a", "ens1f0");
     policy["spec"]["nicSelector"] = json!({"rootDevices": ["3b:00.0"]});
