@@ -12,6 +12,8 @@ spec:
   selector:
     matchLabels:
       app: sriov-network-config-daemon
+  # The pod has no readiness probe, so it is ready until its program crashes.
+  minReadySeconds: 30
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:

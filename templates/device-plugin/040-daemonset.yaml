@@ -11,6 +11,8 @@ spec:
   selector:
     matchLabels:
       app: sriov-device-plugin
+  # The pod has no readiness probe, so it is ready until its program crashes.
+  minReadySeconds: 30
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:

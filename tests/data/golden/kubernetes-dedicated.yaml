@@ -903,6 +903,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -1073,6 +1074,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

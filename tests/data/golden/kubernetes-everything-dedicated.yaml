@@ -942,6 +942,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -1159,6 +1160,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

@@ -477,6 +477,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -694,6 +695,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

@@ -19,6 +19,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -165,6 +166,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

@@ -468,6 +468,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -662,6 +663,7 @@ metadata:
     name: default
     uid: 0c0f
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

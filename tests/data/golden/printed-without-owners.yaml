@@ -425,6 +425,7 @@ metadata:
   name: sriov-network-config-daemon
   namespace: sriov
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-network-config-daemon
@@ -574,6 +575,7 @@ metadata:
   name: sriov-device-plugin
   namespace: sriov
 spec:
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: sriov-device-plugin

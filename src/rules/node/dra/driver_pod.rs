@@ -68,12 +68,34 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
     {
         metadata["annotations"] = json!({ RESERVED_CPUS: cpus });
     }
-    Some(json!({
+    let mut daemon_set = json!({
         "metadata": { "name": DRIVER_DAEMON_SET },
         "spec": {
             "selector": { "matchLabels": { DRA_DRIVER_LABEL: "true" } },
             "updateStrategy": spec.update_strategy,
             "template": { "metadata": metadata, "spec": driver },
         },
-    }))
+    });
+    if let Some(seconds) = spec.min_ready_seconds {
+        daemon_set["spec"]["minReadySeconds"] = seconds.into();
+    }
+    Some(daemon_set)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::object;
+
+    #[test]
+    fn the_driver_gets_the_minimum_ready_time_without_a_new_pod_template() {
+        let [without, with] = [None, Some(30)].map(|seconds| {
+            let template = json!({"metadata": {}, "spec": {}});
+            let plugin = json!({"spec": {"minReadySeconds": seconds, "template": template}});
+            driver_daemon_set(&object(plugin), "driver").unwrap()["spec"].take()
+        });
+        assert_eq!(without.get("minReadySeconds"), None);
+        assert_eq!(with["minReadySeconds"], 30);
+        assert_eq!(with["template"], without["template"]);
+    }
 }
