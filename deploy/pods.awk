@@ -31,10 +31,18 @@ $1 == "controllerrevisions" && $3 + 0 > last_revision[$2] {
 $1 == "pods" {
   pod = $2; owner = $3; node = $4; application = $5; hash = $6 ""
   is_deleted = $7 != ""; is_ready = $8 == "True"; waits_for_daemon = $9 != ""
-  error = $10; message = $11
+  # The field has the reasons of the init containers, those of the others, their restarts, and the
+  # start of a running init container. If there is one, the others can have ended for a reboot.
+  split($10, containers, ";")
+  if (containers[4] != "") containers[2] = ""
+  error = containers[1] " " containers[2]; restarts = containers[3]; message = $11
   gsub(/ContainerCreating|PodInitializing|Completed/, "", error)
   sub(/^ +/, "", error)
   sub(/ .*/, "", error)
+  # The device plugin ends with code 0 after most errors.
+  if (error == "" && containers[2] ~ /Completed/) {
+    error = "Completed"; message = "its program has ended, and its log has the cause"
+  }
   is_down = node != "" && !is_up[node]
   if (kind == "replicasets" && application == "sriov-operator" && !is_down) check_replica()
   if (owner in desired) check_node_program()
@@ -49,10 +57,11 @@ function check_replica() {
 function check_node_program() {
   if (is_down) {
     excuse("is down")
-  } else if (is_deleted || hash != newest_hash[owner]) {
+  } else if (is_deleted || owner == held || hash != newest_hash[owner]) {
     if (is_ready && !is_deleted) outdated[owner]++
   } else if (is_ready) {
     running[owner]++
+    if (restarts ~ /[1-9]/) print "seen " restarts " restarts of " pod
   } else if (waits_for_daemon && error == "" && requests_drain[node]) {
     excuse("is in a change that needs a drain")
   } else if (waits_for_daemon && error == "" && had_failed[node]) {

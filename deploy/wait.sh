@@ -6,6 +6,7 @@
 #   wait    something has not happened yet
 #   fault   Kubernetes reports an error, which fails the wait if it lasts
 #   note    something is missing, but the installation is not the cause
+#   seen    a fact that must stay the same, such as the restarts of a pod
 #
 # If a third of the nodes is down, Kubernetes replaces no further pod of a DaemonSet. The new images
 # then stay untested until those nodes return.
@@ -23,27 +24,34 @@ rows() { get "$1" --output "jsonpath={range .items[*]}$1|$2{\"\\n\"}{end}" "${@:
 
 ready_message() { get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}'; }
 
+are_daemons_held() { [[ $(ready_message) == *"waiting for a new device plugin"* ]]; }
+
 # Sets `earlier_states`. A node that has failed before the upgrade is no fault of the new images.
 remember_failed_nodes() {
   earlier_states=$(rows sriovnetworknodestates '{.metadata.name}|{.status.conditions[?(@.type=="Degraded")].status}') || true
 }
 
-# poll LIMIT CHECK [STABLE]: repeats a check until it has had only notes for STABLE seconds. After
-# LIMIT seconds or a lasting fault, sets `obstacle` and fails.
+# poll LIMIT CHECK [STABLE]: repeats a check until it has had the same notes and facts, and nothing
+# else, for STABLE seconds. After LIMIT seconds or a lasting fault, sets `obstacle` and fails.
 poll() {
-  local waited faulty=0 stable=0 findings fault awaited
+  local waited faulty=0 stable=0 findings='' earlier fault awaited culprit=''
   obstacle=
   for ((waited = 0; waited < $1 || stable > 0; waited += period)); do
+    earlier=$findings
     findings=$("$2" | tr -d '\000-\011\013-\037') || findings="wait failed to read the cluster"
     fault=$(sed -n '/^fault /{s///p;q;}' <<<"$findings")
     awaited=$(sed -n '/^wait /{s///p;q;}' <<<"$findings")
     if [[ -n $fault ]]; then
       # Between two pulls, older kubelets name only the image, and not the cause.
       [[ $obstacle == *ErrImagePull* && $fault == *ImagePullBackOff* ]] || obstacle=$fault
-      faulty=$((faulty + period)) stable=0
+      # A pod runs between its crashes, so only the fault of another pod begins a new count.
+      [[ $'\n'$earlier == *$'\nfault '* || ${fault%% reports *} == "$culprit" ]] || faulty=0
+      faulty=$((faulty + period)) stable=0 culprit=${fault%% reports *}
       ((faulty < fault_limit)) || break
     elif [[ -n $awaited ]]; then
-      obstacle=$awaited faulty=0 stable=0
+      obstacle=$awaited stable=0
+    elif ((stable > 0)) && [[ $findings != "$earlier" ]]; then
+      obstacle="its pods keep restarting" stable=0
     elif ((stable < ${3:-0})); then
       stable=$((stable + period))
     else
@@ -55,7 +63,8 @@ poll() {
   return 1
 }
 
-# check_pods KIND FIELDS: checks the pods whose owners have this kind. pods.awk reads the fields.
+# check_pods KIND FIELDS [HELD]: checks the pods whose owners have this kind. pods.awk reads the
+# fields. HELD is a DaemonSet that has not got its new template yet.
 check_pods() {
   local ready='{.status.conditions[?(@.type=="Ready")].status}'
   local hash='{.metadata.labels.controller-revision-hash}' owner='{.metadata.ownerReferences[0].name}'
@@ -65,14 +74,16 @@ check_pods() {
   local pods="{.metadata.name}|$owner|{.spec.nodeName}"
   pods+='|{.metadata.labels.app\.kubernetes\.io/name}'
   pods+="|$hash|{.metadata.deletionTimestamp}|$ready|{$own/device-plugin-wait-config}"
-  pods+="|{$init.reason} {$main.reason}|{$unscheduled.message}{$init.message}{$main.message}"
+  pods+="|{$init.reason};{$main.reason};{.status.containerStatuses[*].restartCount}"
+  pods+=';{.status.initContainerStatuses[*].state.running.startedAt}'
+  pods+="|{$unscheduled.message}{$init.message}{$main.message}"
   # An evicted pod keeps its error, although its owner has replaced it.
   local unfinished=--field-selector=status.phase!=Failed,status.phase!=Succeeded
   {
     echo "$earlier_states"
     rows nodes "{.metadata.name}|$ready|{$own/state}" && rows "$1" "$2" &&
       rows controllerrevisions "$owner|{.revision}|$hash" && rows pods "$pods" "$unfinished"
-  } | awk -v kind="$1" -f deploy/pods.awk
+  } | awk -v kind="$1" -v held="${3:-}" -f deploy/pods.awk
 }
 
 check_replicas() {
@@ -92,8 +103,7 @@ check_replicas() {
 check_templates() {
   local pod=.spec.template.spec name names=(SRIOV_DEVICE_PLUGIN) variables='' wanted deployed
   # During this wait, the config daemons keep their images. The next step waits for its end.
-  [[ $(ready_message) == *"waiting for a new device plugin"* ]] ||
-    names+=(SRIOV_NETWORK_CONFIG_DAEMON {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI)
+  are_daemons_held || names+=(SRIOV_NETWORK_CONFIG_DAEMON {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI)
   for name in "${names[@]}"; do
     variables+="{$pod.containers[0].env[?(@.name==\"${name}_IMAGE\")].value} "
   done
@@ -105,10 +115,11 @@ check_templates() {
 }
 
 check_node_programs() {
-  local pods reason sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
+  local pods reason held='' sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
   sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
   sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}|{.spec.updateStrategy.rollingUpdate.maxSurge}'
-  pods=$(check_pods daemonsets "$sets") || return
+  ! are_daemons_held || held=sriov-network-config-daemon
+  pods=$(check_pods daemonsets "$sets" "$held") || return
   # The condition comes first, because the operator also reads the causes that only an Event has.
   if ! kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null; then
     reason=$(ready_message) || return
@@ -135,6 +146,7 @@ wait_until_ready() {
   say "waiting for the config daemon, the device plugin and the condition Ready"
   # A copy of the templates, or a policy engine, can give the DaemonSets other images on purpose.
   poll 60 check_templates || say "note: $obstacle"
-  # The node programs have no readiness probe, so a pod is ready until its program crashes.
-  poll 600 check_node_programs 15 || fail "the operator is not ready: $obstacle. $help"
+  # The node programs have no readiness probe, so a pod is ready until its program crashes. The
+  # last pod must run for minReadySeconds too. Each DaemonSet pauses up to three times for as long.
+  poll 900 check_node_programs 30 || fail "the operator is not ready: $obstacle. $help"
 }

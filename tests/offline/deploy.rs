@@ -16,14 +16,14 @@ const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov
 
 /// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
 /// `NODES`, `READY` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`, and
-/// `FIRST_ROWS` can replace it for three checks.
+/// `FIRST_ROWS` can replace it for three checks. `CHECKS` in `ROWS` stands for their number.
 pub(super) fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
     let kubectl = r#"case $* in
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
-        *"}pods|"*) if [[ $(grep -c '}pods|' ~/calls) -le 3 ]]; then echo "${FIRST_ROWS:-$ROWS}"; else echo "$ROWS"; fi ;;
+        *"}pods|"*) if [[ $(grep -c '}pods|' ~/calls) -le 3 ]]; then echo "${FIRST_ROWS:-$ROWS}"; else echo "${ROWS//CHECKS/$(grep -c '}pods|' ~/calls)}"; fi ;;
         *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;

@@ -161,3 +161,33 @@ fn a_node_that_is_down_does_not_end_the_wait_for_a_daemon_set_with_a_surge() -> 
     );
     Ok(())
 }
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_program_fails_if_it_ends_with_code_0_or_restarts_between_the_checks() -> Result<()> {
+    let with_pod = |state| deploy(&[("ROWS", &daemons(1, &[("a", 2, state)]))]);
+    for (state, said) in [
+        ("|False||Completed;Completed;3|", "its program has ended"),
+        ("|True||Completed;;CHECKS|", "keep restarting"),
+        ("|False||;Completed;0;after a reboot|", "is not ready"),
+    ] {
+        let error = with_pod(state)?.failed()?;
+        ensure!(error.contains(said), "{error}");
+    }
+    with_pod("|True||Completed;;3|")?.succeeded().map(drop)
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_crashing_config_daemon_is_no_fault_while_its_correction_waits() -> Result<()> {
+    let waits = "config-daemon: waiting for a new device plugin that works";
+    let rows = daemons(1, &[("a", 2, "|False||;CrashLoopBackOff;5|")]);
+    let variables = [
+        ("FAILS", "--for=condition=Ready"),
+        ("READY", waits),
+        ("ROWS", &rows),
+    ];
+    let error = deploy(&variables)?.failed()?;
+    ensure!(error.contains(waits), "{error}");
+    Ok(())
+}
