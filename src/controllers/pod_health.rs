@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde::Deserialize;
 
@@ -13,10 +13,8 @@ use crate::{
     caches::{Cache, Caches},
     k8s::{
         collection::Collection,
-        pod::{
-            container_statuses, describe_cause, is_crashing, is_creating, is_error, ready_since,
-            waiting_cause,
-        },
+        container::{Container, containers},
+        pod::{container_starts, describe_cause, is_creating, ready_since, waiting_cause},
     },
     rules::{
         render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
@@ -97,7 +95,7 @@ fn plugin_pod(pod: &Pod) -> PluginPod {
     let error = pod.status.as_ref().and_then(|status| {
         match waiting_cause(status).and_then(|(reason, _)| reason.as_deref()) {
             Some(reason) if !is_creating(reason) => Some(steady_reason(reason)),
-            _ if container_statuses(status).any(has_failed) => Some("CrashLoopBackOff"),
+            _ if containers(pod).any(Container::has_failed) => Some("CrashLoopBackOff"),
             // The kubelet has rejected the pod.
             _ if status.phase.as_deref() == Some("Failed") => status.reason.as_deref(),
             _ => None,
@@ -106,7 +104,11 @@ fn plugin_pod(pod: &Pod) -> PluginPod {
     PluginPod {
         generation: label("pod-template-generation"),
         hash: label("controller-revision-hash"),
-        ready_since: ready_since(pod),
+        // A pod can stay ready during a quick restart.
+        ready_since: ready_since(pod).map(|since| container_starts(pod).fold(since, Ord::max)),
+        blocked_since: container_starts(pod)
+            .max()
+            .filter(|_| pod.annotations().contains_key(WAIT_FOR_CONFIG)),
         error: error.map(|reason| describe_cause(reason, "").into()),
     }
 }
@@ -162,7 +164,7 @@ impl PodHealth {
             .flatten()
             .find(|condition| condition.type_ == "Ready");
         let is_ready = ready.is_some_and(|ready| ready.status == "True");
-        let is_crashing = container_statuses(status).any(is_crashing);
+        let is_crashing = containers(pod).any(Container::is_crashing);
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
         let (reason, message) = waiting_cause(status).unwrap_or_else(ready_cause);
         let reason = match reason.as_deref().unwrap_or_default() {
@@ -180,8 +182,8 @@ impl PodHealth {
             cause: PodCause {
                 reason: reason.to_owned(),
                 message: message.clone().unwrap_or_default(),
-                fails_at_gate: container_statuses(status)
-                    .any(|it| it.name == GATE_CONTAINER && has_failed(it)),
+                fails_at_gate: containers(pod)
+                    .any(|it| it.status.name == GATE_CONTAINER && it.has_failed()),
             },
         })
     }
@@ -211,18 +213,6 @@ impl PodHealth {
     fn recovers_at(&self) -> Option<Timestamp> {
         self.is_ready.then(|| after(self.since, GRACE))
     }
-}
-
-/// Returns whether the last run of a container ended with an error, or its command could not start.
-fn has_failed(container: &ContainerStatus) -> bool {
-    let mut states = container.state.iter().chain(&container.last_state);
-    let ended = states.find_map(|state| state.terminated.as_ref());
-    let waiting = container.state.as_ref().and_then(|it| it.waiting.as_ref());
-    ended.is_some_and(is_error)
-        || matches!(
-            waiting.and_then(|waiting| waiting.reason.as_deref()),
-            Some("CrashLoopBackOff" | "CreateContainerError" | "RunContainerError")
-        )
 }
 
 /// The pods of one component that are not ready.
@@ -326,6 +316,10 @@ mod tests {
             (waiting("PodInitializing"), None),
             (waiting("ErrImagePull"), Some("ImagePullBackOff")),
             (restarted, Some("CrashLoopBackOff")),
+            (
+                json!({"state": {"terminated": {"exitCode": 0}}}),
+                Some("CrashLoopBackOff"),
+            ),
         ] {
             let mut pod = json!({
                 "metadata": {"labels": {"app": DEVICE_PLUGIN}},
@@ -336,6 +330,14 @@ mod tests {
             pod["metadata"]["labels"][DRA_DRIVER_LABEL] = "true".into();
             assert_eq!(plugin(&pod), None);
         }
+    }
+
+    #[test]
+    fn a_restart_of_a_device_plugin_begins_its_test_again() {
+        let container = json!({"state": {"running": {"startedAt": at(21)}}});
+        let status = json!({"conditions": ready("True"), "containerStatuses": [container]});
+        let pod = Pod::deserialize(json!({"status": status})).unwrap();
+        assert_eq!(plugin_pod(&pod).ready_since, Some(at(21)));
     }
 
     fn health(status: &Value) -> Option<PodHealth> {

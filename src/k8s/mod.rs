@@ -8,7 +8,9 @@ pub(crate) mod claims;
 pub mod client;
 pub mod collection;
 pub(crate) mod connect;
+pub(crate) mod container;
 pub(crate) mod daemon_set;
+pub(crate) mod deployment;
 pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]

@@ -1,18 +1,15 @@
 //! Finds out which pods belong to a workload or a node, and why a pod does not run.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
 
+use super::container::{containers, sandbox_condition};
 use crate::base::text::{one_line, shorten_middle};
 
 /// The longest reason and message of a pod, in bytes.
 pub(crate) const MAX_CAUSE_BYTES: usize = 300;
-
-/// A container that crashes again within this time is in a crash loop. The kubelet uses the same
-/// time.
-const CRASH_LOOP: Duration = Duration::from_secs(600);
 
 /// The reason of a container that waits for its first start.
 pub(crate) const CREATING: &str = "ContainerCreating";
@@ -119,7 +116,17 @@ pub(crate) fn ready_since(pod: &Pod) -> Option<Timestamp> {
 
 /// Returns why a pod does not run, if its status says so.
 pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
-    let (reason, message) = waiting_cause(pod.status.as_ref()?)?;
+    let Some((reason, message)) = waiting_cause(pod.status.as_ref()?) else {
+        // The kubelet can keep this state during most of the delay before a restart.
+        return containers(pod).find_map(|container| {
+            let (name, end) = (&container.status.name, container.present_failure()?);
+            let message = format!("the container {name} has ended with code {}", end.exit_code);
+            Some(describe_cause(
+                end.reason.as_deref().unwrap_or_default(),
+                &message,
+            ))
+        });
+    };
     let [reason, message] = [reason, message].map(|it| it.as_deref().unwrap_or_default());
     Some(describe_cause(reason, message))
 }
@@ -158,53 +165,30 @@ pub(crate) fn unpulled_image(pod: &Pod) -> Option<&str> {
     })
 }
 
-/// Returns whether the container has restarted several times, and its last run was short and ended
-/// with an error.
-pub(crate) fn is_crashing(container: &ContainerStatus) -> bool {
-    let last = container
-        .last_state
-        .as_ref()
-        .and_then(|state| state.terminated.as_ref());
-    container.restart_count > 1
-        && last.is_some_and(|last| {
-            let started = last.started_at.as_ref();
-            let finished = last.finished_at.as_ref();
-            let ran = started
-                .zip(finished)
-                .map(|(started, finished)| finished.0.duration_since(started.0).unsigned_abs());
-            is_error(last) && ran.is_none_or(|ran| ran < CRASH_LOOP)
-        })
-}
-
-/// Returns true if a container has ended with an error of its own.
-pub(crate) fn is_error(end: &ContainerStateTerminated) -> bool {
-    // A reboot of the node ends each container with an error, for which the container runtime knows
-    // no reason.
-    let is_reboot = matches!(
-        end.reason.as_deref(),
-        Some("Unknown" | "ContainerStatusUnknown")
-    );
-    end.exit_code != 0 && !is_reboot
-}
-
 /// Returns a time at which a pod had its present sandbox, and thus its interfaces.
 /// `status.startTime` does not show this, because a pod gets a new sandbox after a reboot.
 pub(crate) fn sandbox_ready_at(pod: &Pod) -> Option<Timestamp> {
-    let status = pod.status.as_ref()?;
-    let sandbox = status
-        .conditions
-        .iter()
-        .flatten()
-        .find(|it| it.type_ == "PodReadyToStartContainers");
-    match sandbox {
+    match sandbox_condition(pod) {
         Some(sandbox) if sandbox.status == "True" => Some(sandbox.last_transition_time.as_ref()?.0),
         Some(_) => None,
         // Older kubelets do not write the condition.
-        None => container_statuses(status)
-            .filter_map(|it| it.state.as_ref()?.running.as_ref()?.started_at.as_ref())
-            .map(|started| started.0)
-            .min(),
+        None => container_starts(pod).min(),
     }
+}
+
+/// Returns the start of each running container.
+pub(crate) fn container_starts(pod: &Pod) -> impl Iterator<Item = Timestamp> {
+    containers(pod)
+        .filter_map(|it| {
+            it.status
+                .state
+                .as_ref()?
+                .running
+                .as_ref()?
+                .started_at
+                .as_ref()
+        })
+        .map(|started| started.0)
 }
 
 #[cfg(test)]

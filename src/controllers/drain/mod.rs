@@ -73,7 +73,7 @@ use super::{
 };
 use crate::{
     caches::{Cache, ClusterStores},
-    k8s::call::CallSlots,
+    k8s::{apply::LiveObject, call::CallSlots},
     rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain},
 };
 
@@ -101,6 +101,7 @@ pub struct DrainController {
     /// The step in which this leader has last seen each drained node that moves.
     move_steps: Mutex<HashMap<Box<str>, NodeAllocation>>,
     component_pods: Cache<ComponentPod>,
+    daemon_sets: Cache<LiveObject>,
     /// The fingerprint of the versions of a waiting pod and its node state for which the operator
     /// has decided, by the uid of the pod.
     decided_pods: Mutex<HashMap<Box<str>, u64>>,
@@ -144,6 +145,18 @@ impl Controller for DrainController {
                 }
             }
         }));
+        let daemon_sets = context.caches.daemon_sets();
+        inputs.subscriptions.push(daemon_sets.subscribe({
+            let queue = inputs.queue().clone();
+            move |change| {
+                if change
+                    .after
+                    .is_some_and(|live| waiting_plugins::has_old_pods(live))
+                {
+                    queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
+                }
+            }
+        }));
         // The policies name the resources whose pods a drain evicts. A change can also outdate a
         // request.
         inputs.watch(context.caches.policies(), |change, queue| {
@@ -174,6 +187,7 @@ impl Controller for DrainController {
             canceled_boots: Mutex::default(),
             move_steps: Mutex::default(),
             component_pods,
+            daemon_sets,
             decided_pods: Mutex::default(),
             progress_timeout: context.settings.components.node_progress_timeout,
             new_leader: NewLeader::new(context),

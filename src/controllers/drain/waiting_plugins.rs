@@ -1,8 +1,8 @@
-//! Lets a new pod of the device plugin start on a node that waits for its drain.
+//! Lets a new pod of the device plugin start if its config daemon would not.
 //!
 //! Such a pod waits until the config daemon removes an annotation. A config daemon does not do this
 //! while it waits for a drain or for its node state, so the node would offer no VFs until a pause
-//! ends.
+//! ends. During an update, the config daemon can also be too old for this, or crash.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -14,6 +14,7 @@ use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
     controllers::{Error, ReconcileOutcome},
+    k8s::{apply::LiveObject, daemon_set::count_outdated},
     rules::{
         drain::{
             CURRENT_STATE, DRAINING,
@@ -21,11 +22,19 @@ use crate::{
         },
         model::Cluster,
         node::config_daemon::{ReportedNode, find_unusable_vfs},
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        rollout::daemon_update::is_configured,
     },
 };
 
-/// The interval at which the controller checks if a node without a node state is held.
-const HOLD_CHECK: Duration = Duration::from_secs(5);
+/// The interval at which the controller checks if a node without a node state is held, or if a
+/// node counts as configured during an update.
+const CHECK_AGAIN: Duration = Duration::from_secs(5);
+
+pub(super) fn has_old_pods(live: &LiveObject) -> bool {
+    live.as_daemon_set()
+        .is_some_and(|it| count_outdated(it) > 0)
+}
 
 impl DrainController {
     /// Lets the pods start whose config daemon waits.
@@ -43,13 +52,21 @@ impl DrainController {
         let mut next_check_after = None;
         let mut error = None;
         for (key, pod) in waiting {
-            let Some(node) = pod.node.as_deref().filter(|node| self.is_waiting(node)) else {
+            let Some(node) = pod.node.as_deref() else {
                 continue;
             };
+            if !self.is_waiting(node) {
+                if !pod.is_deleted && self.has_update() {
+                    next_check_after = Some(CHECK_AGAIN);
+                    let started = self.start_if_configured(node, &key.name, &pod.uid).await;
+                    error = error.or(started.err());
+                }
+                continue;
+            }
             let state = self.caches.states.get(&self.namespace, node);
             // Without a hold, the node gets its node state in a moment.
             if state.is_none() && self.delays.get(node).hold.is_none() {
-                next_check_after = Some(HOLD_CHECK);
+                next_check_after = Some(CHECK_AGAIN);
                 continue;
             }
             let versions = fingerprint((pod.version, state.map(|state| state.version)));
@@ -68,6 +85,40 @@ impl DrainController {
             Ok(ReconcileOutcome::Done.requeue_within(next_check_after)),
             Err,
         )
+    }
+
+    /// Returns true while Kubernetes replaces the config daemons or the device plugins.
+    fn has_update(&self) -> bool {
+        [CONFIG_DAEMON, DEVICE_PLUGIN].into_iter().any(|name| {
+            let live = self.daemon_sets.get(&self.namespace, name);
+            live.is_some_and(|live| has_old_pods(&live))
+        })
+    }
+
+    /// Lets a pod start if its node already has its VFs. This also tests a new image.
+    async fn start_if_configured(&self, node: &str, pod: &str, uid: &str) -> Result<(), Error> {
+        let cached = self
+            .caches
+            .nodes
+            .get("", node)
+            .zip(self.caches.states.get(&self.namespace, node));
+        let Some((_, state)) =
+            cached.filter(|(node, state)| !state.is_applied_empty() && is_configured(node, state))
+        else {
+            return Ok(());
+        };
+        // The cache can lack the beginning of an attempt, for which the pod must wait.
+        let stored = self.writer.read_state(node).await?;
+        if stored.and_then(|it| it.resource_version()) != Some(state.version.to_string()) {
+            return Ok(());
+        }
+        info!(
+            node,
+            pod, "letting the device plugin start, because its node is configured"
+        );
+        self.pod_calls
+            .stop_waiting(&self.namespace, pod, uid, false)
+            .await
     }
 
     /// Returns true if a node has a device plugin, and its config daemon waits for a drain or for

@@ -8,13 +8,24 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::base::time::span;
+use super::{status::DaemonReport, stored::NodeStateSummary};
+use crate::{
+    base::time::span,
+    rules::{
+        drain::protocol::{has_drain_request, is_draining_or_drained},
+        model::NodeSummary,
+    },
+};
 
-/// The device plugin has no readiness probe, so a pod that crashes is ready for a moment.
-const READY_FOR: Duration = Duration::from_secs(10);
+/// The device plugin has no readiness probe, so a pod that crashes is ready for a moment. The
+/// templates have the same time as `minReadySeconds`.
+const READY_FOR: Duration = Duration::from_secs(30);
 /// The longest wait without an error. A failed node blocks its device plugin, and the new config
 /// daemon can be its repair. A node that is down starts no pod.
-const WAIT_LIMIT: Duration = Duration::from_secs(120);
+const WAIT_LIMIT: Duration = Duration::from_secs(140);
+/// The longest wait for a blocked device plugin, whose node has no allocatable VFs meanwhile. A
+/// working config daemon looks for such a pod every 30 seconds.
+const BLOCKED_LIMIT: Duration = Duration::from_secs(45);
 
 /// A pod of the DaemonSet of the device plugin that is not being deleted.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -23,7 +34,10 @@ pub(crate) struct PluginPod {
     pub(crate) generation: Option<Box<str>>,
     /// The hash of that template.
     pub(crate) hash: Option<Box<str>>,
+    /// The time since which the pod has been ready without a restart.
     pub(crate) ready_since: Option<Timestamp>,
+    /// The time since which the pod has waited for its config daemon.
+    pub(crate) blocked_since: Option<Timestamp>,
     /// The reason why the pod cannot start, or has crashed.
     pub(crate) error: Option<Box<str>>,
 }
@@ -72,9 +86,14 @@ impl PluginUpdate<'_> {
         if is_proven || old.iter().all(|pod| pod.ready_since.is_none()) {
             return None;
         }
+        let stays_blocked = |pod: &&PluginPod| {
+            pod.blocked_since
+                .is_some_and(|since| span(since, now) >= BLOCKED_LIMIT)
+        };
         match updated.iter().find_map(|pod| pod.error.clone()) {
             Some(error) => Some(DaemonWait::Failing(error)),
             None if self.lacks_pods => Some(DaemonWait::MissingPod),
+            None if !updated.is_empty() && updated.iter().all(stays_blocked) => None,
             None => untested,
         }
     }
@@ -84,9 +103,11 @@ impl DaemonWait {
     /// Describes the awaited event and the way out. `deploy/wait.sh` reads the first four words.
     pub(crate) fn describe(&self) -> String {
         let rest = match self {
-            Self::Untested | Self::MissingPod => "This takes at most 2 minutes, unless its pod \
-                fails. In that case, correct or revert its image or settings"
-                .to_owned(),
+            Self::Untested | Self::MissingPod => format!(
+                "This takes at most {} seconds, unless its pod fails. In that case, correct or \
+                 revert its image or settings",
+                WAIT_LIMIT.as_secs()
+            ),
             Self::Failing(error) => format!(
                 "Its pod reports {error}, so correct or revert its image or settings. If its node \
                  is the cause, delete the pod of the device plugin on another node"
@@ -94,6 +115,18 @@ impl DaemonWait {
         };
         format!("a new device plugin that works, before the config daemons restart. {rest}")
     }
+}
+
+/// Returns true if a node has the VFs of its spec, so that a new device plugin can start without
+/// the config daemon. Version 1.6.0 of that cannot unblock the pod, and neither can one that
+/// crashes.
+pub(crate) fn is_configured(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    state.report == DaemonReport::Applied
+        // An earlier report can be that of the previous boot.
+        && state.times.report >= node.ready_changed_at
+        && !node.is_down
+        && !has_drain_request(node.daemon_request())
+        && !is_draining_or_drained(state.drain_progress())
 }
 
 #[cfg(test)]
@@ -107,7 +140,7 @@ mod tests {
             generation: Some(generation.into()),
             hash: Some(hash.into()),
             ready_since: ready_for.map(|seconds| Timestamp::from_second(NOW - seconds).unwrap()),
-            error: None,
+            ..PluginPod::default()
         }
     }
 
@@ -122,15 +155,15 @@ mod tests {
     /// Returns the waits just before the time limit, and at it.
     fn waits(update: PluginUpdate<'_>) -> [Option<DaemonWait>; 2] {
         let now = Timestamp::from_second(NOW).unwrap();
-        [119, 120].map(|seconds| update.daemon_wait(Duration::from_secs(seconds), now))
+        [139, 140].map(|seconds| update.daemon_wait(Duration::from_secs(seconds), now))
     }
 
     #[test]
-    fn the_config_daemons_wait_until_a_new_device_plugin_has_run_for_ten_seconds() {
+    fn the_config_daemons_wait_until_a_new_device_plugin_has_run_for_30_seconds() {
         for (ready_for, wait) in [
             (None, Some(Untested)),
-            (Some(9), Some(Untested)),
-            (Some(10), None),
+            (Some(29), Some(Untested)),
+            (Some(30), None),
         ] {
             let pods = [pod("1", "old", Some(900)), pod("3", "new", ready_for)];
             assert_eq!(waits(update(&pods)), [wait, None], "{ready_for:?}");
@@ -180,6 +213,38 @@ mod tests {
         let broken = [pod("1", "a", None), pod("3", "b", None)];
         for pods in [&reverted[..], &broken, &[]] {
             assert_eq!(waits(update(pods)), [None, None], "{pods:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_is_configured_only_after_a_success_of_its_present_boot() {
+        let ago = |seconds: i64| Timestamp::from_second(NOW - seconds).unwrap();
+        for (report, reported, up_for, expected) in [
+            (DaemonReport::Applied, 10, 20, true),
+            (DaemonReport::Applied, 900, 20, false),
+            (DaemonReport::Outdated, 10, 900, false),
+            (DaemonReport::InProgress(None), 10, 900, false),
+            (DaemonReport::Failed("".into()), 10, 900, false),
+        ] {
+            let mut node = NodeSummary::default();
+            node.ready_changed_at = Some(ago(up_for));
+            let mut state = NodeStateSummary::unknown();
+            (state.report, state.times.report) = (report, Some(ago(reported)));
+            assert_eq!(is_configured(&node, &state), expected, "{state:?}");
+            node.is_down = true;
+            assert!(!is_configured(&node, &state));
+        }
+    }
+
+    #[test]
+    fn the_wait_ends_when_each_new_device_plugin_has_been_blocked_for_45_seconds() {
+        for (blocked_for, wait) in [([45, 45], None), ([45, 44], Some(Untested))] {
+            let [first, second] = blocked_for.map(|seconds| PluginPod {
+                blocked_since: Timestamp::from_second(NOW - seconds).ok(),
+                ..pod("3", "new", None)
+            });
+            let pods = [pod("1", "old", Some(900)), first, second];
+            assert_eq!(waits(update(&pods))[0], wait);
         }
     }
 }

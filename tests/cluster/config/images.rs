@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::support::config_daemons::{ConfigDaemons, set_ready};
-use crate::support::kinds::{DAEMON_SET, POD, POLICY, text};
+use crate::support::kinds::{DAEMON_SET, DEPLOYMENT, POD, POLICY, text};
+use crate::support::ready_pods::finish_rollout;
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
 use crate::support::wait::{eventually, throughout};
@@ -23,6 +24,11 @@ const PLUGIN: &str = "sriov-device-plugin";
 const MISSING: &str = "example.com/plugin:missing";
 /// A pod with this image never starts, and has no error.
 const BLOCKED: &str = "example.com/plugin:blocked";
+/// A pod with this image is ready, but never for 30 seconds.
+const CRASHING: &str = "example.com/plugin:crashing";
+/// A pod with this image waits for its config daemon, which never lets it start.
+const GATED: &str = "example.com/plugin:gated";
+const WAITS: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
 const NEW_PLUGIN: &str = "example.com/plugin:2";
 const NEW_CNI: &str = "example.com/cni:2";
 const NODE_OF_POD: &str = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution\
@@ -110,9 +116,11 @@ impl Site {
 }
 
 async fn run_pods(admin: &User) -> Result<()> {
-    let pods = admin.list(POD).await?;
+    let mut pods = admin.list(POD).await?;
+    pods.retain(|pod| text(pod, "/metadata/ownerReferences/0/kind") == DAEMON_SET.name);
     for pod in &pods {
         let name = text(pod, "/metadata/name");
+        let image = text(pod, "/spec/containers/0/image");
         let path = format!("/api/v1/namespaces/{NAMESPACE}/pods/{name}");
         if pod["metadata"]["deletionTimestamp"].is_string() {
             let path = format!("{path}?gracePeriodSeconds=0");
@@ -129,7 +137,20 @@ async fn run_pods(admin: &User) -> Result<()> {
                 .call(Method::POST, &path, "application/json", Some(&binding))
                 .await?
                 .object()?;
-        } else if pod["status"]["containerStatuses"].is_null() {
+        } else if image == GATED && pod["metadata"]["annotations"]["has-waited"].is_null() {
+            let annotations = json!({ WAITS: "true", "has-waited": "true" });
+            admin
+                .merge(
+                    POD,
+                    name,
+                    &json!({ "metadata": { "annotations": annotations } }),
+                )
+                .await?;
+        } else if image == CRASHING {
+            admin.merge_status(POD, name, &first_status(pod)).await?;
+        } else if pod["status"]["containerStatuses"].is_null()
+            && pod["metadata"]["annotations"][WAITS].is_null()
+        {
             if pod["metadata"]["labels"]["app"] == DAEMON {
                 delete_plugin(admin, &pods, text(pod, NODE_OF_POD)).await?;
             }
@@ -162,9 +183,16 @@ fn first_status(pod: &Value) -> Value {
         BLOCKED => waiting("PodInitializing"),
         _ => ("Running", "True", json!({ "running": {} })),
     };
+    // The earlier time saves the wait for `minReadySeconds`.
+    let ready_for = if container["image"] == CRASHING {
+        12
+    } else {
+        30
+    };
+    let since = Timestamp::now() - Duration::from_secs(ready_for);
     json!({
         "phase": phase,
-        "conditions": [{ "type": "Ready", "status": ready, "lastTransitionTime": Timestamp::now() }],
+        "conditions": [{ "type": "Ready", "status": ready, "lastTransitionTime": since }],
         "containerStatuses": [{ "name": container["name"], "state": state }],
     })
 }
@@ -205,13 +233,77 @@ async fn a_missing_image_of_the_device_plugin_stops_at_one_node_until_it_is_corr
 }
 
 #[tokio::test]
+async fn a_device_plugin_that_crashes_after_some_seconds_stays_on_one_node() -> Result<()> {
+    let mut site = Site::start().await?;
+    let daemons = site.running(DAEMON, "").await?;
+    site.upgrade(CRASHING)?;
+    let is_on_one_node = async || {
+        ensure!(site.running(PLUGIN, CRASHING).await?.len() == 1);
+        ensure!(site.running(DAEMON, "").await? == daemons);
+        Ok(())
+    };
+    eventually(PATIENCE, "the first pod", is_on_one_node).await?;
+    throughout(Duration::from_secs(8), "the others stay", is_on_one_node).await
+}
+
+#[tokio::test]
+async fn the_operator_starts_a_new_device_plugin_that_its_config_daemon_leaves_blocked()
+-> Result<()> {
+    let mut site = Site::start().await?;
+    site.upgrade(GATED)?;
+    eventually(PATIENCE, "a new device plugin", async || {
+        ensure!(!site.running(PLUGIN, GATED).await?.is_empty());
+        Ok(())
+    })
+    .await?;
+    site.runs_everywhere(DAEMON, NEW_CNI).await?;
+    site.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn both_commands_wait_from_the_edit_of_the_deployment_to_the_last_pod() -> Result<()> {
+    let mut site = Site::start().await?;
+    let (admin, kubeconfig) = (
+        site.scene.admin().clone(),
+        site.scene.cluster.admin_kubeconfig(),
+    );
+    let follow = async |flag: &str| cli::run(&kubeconfig, &["rollout", "status", flag]).await;
+    let deployment = admin.create(&site.scene.operator.deployment()).await?;
+    finish_rollout(&admin, &deployment).await?;
+    follow("--timeout=2m").await?.succeeded()?;
+
+    site.scene
+        .operator
+        .set("SRIOV_DEVICE_PLUGIN_IMAGE", NEW_PLUGIN);
+    let name = text(&deployment, "/metadata/name");
+    admin
+        .merge(DEPLOYMENT, name, &site.scene.operator.deployment())
+        .await?;
+    for said in ["replaces the replicas", "the new leader has not applied"] {
+        let outcome = follow("--watch=false").await?;
+        ensure!(
+            outcome.code == Some(3) && outcome.out.contains(said),
+            "{outcome:?}"
+        );
+        let status = cli::run(&kubeconfig, &["status", "-o", "json"]).await?.out;
+        ensure!(status.contains(said), "{status}");
+        finish_rollout(&admin, &admin.must_get(DEPLOYMENT, name).await?).await?;
+    }
+    site.scene.operator.kill();
+    site.scene.operator.start()?;
+    follow("--timeout=2m").await?.succeeded()?;
+    ensure!(site.running(PLUGIN, NEW_PLUGIN).await?.len() == 3);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_new_node_selector_and_a_deleted_daemon_set_do_not_wait_for_the_device_plugin()
 -> Result<()> {
     let mut site = Site::start().await?;
     site.upgrade(BLOCKED)?;
     let waits = async || {
         site.scene
-            .is_not_ready("WaitingForDevicePlugin", &["2 minutes"])
+            .is_not_ready("WaitingForDevicePlugin", &["140 seconds"])
             .await
     };
     let has_template = async |part: &str| {

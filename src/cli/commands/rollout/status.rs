@@ -5,20 +5,23 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail, ensure};
 use clap::ArgAction;
 use k8s_openapi::api::{
-    apps::v1::DaemonSet,
+    apps::v1::{DaemonSet, Deployment},
     core::v1::{Node, Pod},
 };
 use tokio::time::Instant;
 
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
-        SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodePolicy,
+        SriovNetworkNodeState, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     base::time,
     cli::{
         output::{ReportArgs, progress::ProgressLines},
-        reports::rollout::{RolloutPhase, RolloutReport, by_name, daemons::ConfigDaemons},
+        reports::rollout::{
+            RolloutPhase, RolloutReport, by_name,
+            updates::{DAEMON_SETS, WorkloadPod, Workloads, find_running_operator},
+        },
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
@@ -26,12 +29,12 @@ use crate::{
             misplaced,
             node::{NameAndNode, NodesByName},
             polling::Polling,
-            readable::{ReadError, UnreadableCause},
+            readable::{ReadError, Readable, UnreadableCause},
             reader::FactReader,
         },
     },
     k8s::collection::Collection,
-    rules::render::CONFIG_DAEMON,
+    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},
     settings::{dns_subdomain, duration},
 };
 
@@ -49,8 +52,9 @@ const NOT_ENDED: u8 = 3;
 /// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
 ///
 /// You can run the command directly after kubectl apply, because it ignores the conditions of
-/// earlier versions. It waits during a pause, for a maintenance window, for canaries, for drains
-/// and for new config daemons. It fails if a node or a canary fails, or if a policy has no effect.
+/// earlier versions. It waits during a pause, for a maintenance window, for canaries and for
+/// drains. After an upgrade, it waits for the new replicas, config daemons and device plugins. It
+/// fails if a node or a canary fails, or if a policy has no effect.
 ///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
 /// the cluster, and 3 if the rollout has not ended in time.
@@ -202,7 +206,7 @@ impl RolloutStatusCommand {
         }
         report.wait_for_held_daemons();
         if report.state != RolloutPhase::Waiting {
-            match add_daemons(&mut report, &reader).await {
+            match add_updates(&mut report, &reader).await {
                 // A role that was written for an earlier release lacks these permissions.
                 Err(error) if !is_temporary(&error) => {
                     report.add_unchecked_daemons(&error.to_string());
@@ -226,31 +230,57 @@ async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
     Ok(nodes)
 }
 
-async fn add_daemons(report: &mut RolloutReport, reader: &FactReader<'_>) -> Result<(), ReadError> {
-    let daemon_set = reader.get_own::<DaemonSet>(CONFIG_DAEMON).await;
-    let Some(daemon_set) = daemon_set.required()? else {
-        return Ok(());
-    };
-    let pods = reader
-        .cluster
-        .collection::<Pod>()
-        .with_label("app", CONFIG_DAEMON);
-    let daemons = ConfigDaemons {
-        daemon_set: &daemon_set,
-        pods: &reader.list(&pods).await.required()?,
+/// Reads the workloads in the order in which an upgrade changes them, so that it cannot pass
+/// between two requests.
+async fn add_updates(report: &mut RolloutReport, reader: &FactReader<'_>) -> Result<(), ReadError> {
+    let all_pods = || reader.cluster.collection::<Pod>();
+    let deployments = if_permitted(reader.list_own::<Deployment>().await)?;
+    let mut pods: Vec<WorkloadPod> = Vec::new();
+    let mut lease = None;
+    if find_running_operator(&deployments).is_some() {
+        let replicas = all_pods().with_label(OPERATOR_LABEL, OPERATOR_NAME);
+        pods = reader.list(&replicas).await.required()?;
+        lease = if_permitted(installation::read_lease(reader).await)?;
+    }
+    let mut daemon_sets = Vec::new();
+    for name in DAEMON_SETS {
+        let live = reader.get_own::<DaemonSet>(name).await;
+        daemon_sets.extend(match name {
+            CONFIG_DAEMON => live.required()?,
+            _ => if_permitted(live)?,
+        });
+    }
+    if !daemon_sets.is_empty() {
+        let of_nodes = all_pods().selected_by(format!("app in ({CONFIG_DAEMON},{DEVICE_PLUGIN})"));
+        pods.append(&mut reader.list(&of_nodes).await.required()?);
+    }
+    let now = time::now();
+    let workloads = Workloads {
+        deployments: &deployments,
+        lease: lease.as_ref(),
+        daemon_sets: &daemon_sets,
+        pods: &pods,
         nodes: None,
         states: &[],
-        now: time::now(),
+        now: lease.as_ref().map_or(now, |lease| lease.correct_time(now)),
     };
     // The nodes can only end this wait, so a settled cluster needs neither list.
-    if daemons.are_being_replaced() {
-        report.add_daemons(ConfigDaemons {
+    if workloads.has_update() {
+        report.add_updates(Workloads {
             nodes: Some(&read_nodes(reader).await?),
             states: &reader.list_node_states().await.required()?,
-            ..daemons
+            ..workloads
         });
     }
     Ok(())
+}
+
+/// Treats a part that the user may not read as absent.
+fn if_permitted<T: Default>(part: Readable<T>) -> Result<T, ReadError> {
+    match part.required() {
+        Err(error) if !is_temporary(&error) => Ok(T::default()),
+        result => result,
+    }
 }
 
 /// Returns the nodes that the operator has cordoned. They only add names to the lines of the steps,

@@ -4,11 +4,11 @@
 //! generation. No condition covers a node that a policy has left, so the node states are the last
 //! step.
 
-pub(crate) mod daemons;
 mod screen;
 mod steps;
 #[cfg(test)]
 mod tests;
+pub(crate) mod updates;
 
 use std::collections::BTreeMap;
 

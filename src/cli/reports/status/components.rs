@@ -18,7 +18,9 @@ use crate::{
     caches::{has_no_node, node_selector},
     cli::snapshot::cluster::{operator_settings::is_operator, readable::Readable},
     k8s::{
+        container::{Container, containers},
         daemon_set::{count_outdated, has_recent_step},
+        deployment,
         pod::{
             MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
             why_not_running,
@@ -98,6 +100,9 @@ pub(crate) struct FailingPod {
     pub(crate) reason: Option<String>,
     #[serde(skip)]
     pub(crate) failed_pull: Option<FailedPull>,
+    /// The flags of `kubectl logs` for a container that has crashed.
+    #[serde(skip)]
+    pub(crate) crash_log_flags: Option<String>,
 }
 
 /// An image of a workload that nodes cannot pull.
@@ -115,6 +120,7 @@ impl FailingPod {
             name: pod.name_any(),
             reason: why_not_running(pod),
             failed_pull: None,
+            crash_log_flags: containers(pod).find_map(Container::crash_log_flags),
         }
     }
 
@@ -201,13 +207,18 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
         .find(|it| it.type_ == "ReplicaFailure" && it.status == "True" && !is_starting)
         .and_then(|it| it.message.as_deref())
         .map(|message| shorten_middle(&one_line(message), MAX_CAUSE_BYTES).into_owned());
+    let outdated = deployment::count_outdated(live);
+    let is_updating = outdated > 0
+        && deployment::has_recent_step(live, gathered.now)
+        && refusal.is_none()
+        && !failing_pod.as_ref().is_some_and(FailingPod::has_error);
     WorkloadStatus {
         refusal,
         name: format!("Deployment {}", live.name_any()),
         desired: replicas.unwrap_or(1),
         ready: status.ready_replicas.unwrap_or_default(),
-        outdated: (status.replicas.unwrap_or_default() - updated).max(0),
-        is_updating: false,
+        outdated,
+        is_updating,
         selects_no_node: None,
         failing_pod,
         misplaced_pod: MisplacedPod::find(pods, live, &gathered.replica_nodes),

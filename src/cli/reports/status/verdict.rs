@@ -1,7 +1,5 @@
 //! The overall result of the status, with one sentence that explains it.
 
-use kube::ResourceExt as _;
-
 use super::{
     gather::StatusObjects,
     report::{StatusReport, StatusVerdict},
@@ -11,11 +9,11 @@ use crate::{
     cli::{
         reports::rollout::{
             RolloutPhase, RolloutReport, by_name,
-            daemons::{ConfigDaemons, DaemonPod},
+            updates::{WorkloadPod, Workloads},
         },
         snapshot::cluster::readable::Readable,
     },
-    rules::{render::CONFIG_DAEMON, rollout::hold::WaitReason},
+    rules::rollout::hold::WaitReason,
 };
 
 pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {
@@ -91,27 +89,18 @@ fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
         }
     }
     if rollout.state == RolloutPhase::Complete {
-        add_daemons(&mut rollout, gathered);
+        add_updates(&mut rollout, gathered);
     }
     rollout
 }
 
-fn add_daemons(rollout: &mut RolloutReport, gathered: &StatusObjects) {
-    let mut daemon_sets = gathered.daemon_sets.read().into_iter().flatten();
-    let Some(daemon_set) = daemon_sets.find(|live| live.name_any() == CONFIG_DAEMON) else {
-        return;
-    };
+fn add_updates(rollout: &mut RolloutReport, gathered: &StatusObjects) {
     let pods = gathered.pods.read().into_iter().flatten();
-    let pods: Vec<DaemonPod> = pods
-        .filter(|pod| {
-            pod.labels()
-                .get("app")
-                .is_some_and(|app| app == CONFIG_DAEMON)
-        })
-        .map(DaemonPod::from)
-        .collect();
-    rollout.add_daemons(ConfigDaemons {
-        daemon_set,
+    let pods: Vec<WorkloadPod> = pods.map(WorkloadPod::from).collect();
+    rollout.add_updates(Workloads {
+        deployments: gathered.deployments.read().map_or(&[], Vec::as_slice),
+        lease: gathered.lease.read().and_then(Option::as_ref),
+        daemon_sets: gathered.daemon_sets.read().map_or(&[], Vec::as_slice),
         pods: &pods,
         nodes: gathered.nodes.read(),
         states: gathered.node_states.read().map_or(&[], Vec::as_slice),

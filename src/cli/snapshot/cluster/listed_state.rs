@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::{
     api::{SriovNetworkNodeState, node_state::Interface},
-    rules::rollout::stored::NodeStateSummary,
+    rules::rollout::{status::DaemonReport, stored::NodeStateSummary},
 };
 
 /// The parts of a node state that `status` and `rollout status` use.
@@ -54,6 +54,13 @@ impl ListedNodeState {
     pub(crate) fn result_at(&self) -> Option<Timestamp> {
         let finished = self.summary.as_ref().filter(|state| !state.is_in_progress);
         finished?.times.report
+    }
+
+    /// Returns true if the config daemon has applied a spec that configures a NIC.
+    pub(crate) fn has_applied_vfs(&self) -> bool {
+        self.summary
+            .as_ref()
+            .is_some_and(|it| it.report == DaemonReport::Applied && !it.is_applied_empty())
     }
 
     pub(crate) fn has_external_drainer(&self) -> bool {

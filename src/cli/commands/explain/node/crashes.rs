@@ -6,14 +6,15 @@ use super::facts::{NodeFacts, name_of};
 use crate::{
     base::{names::check_dns_label, time::span},
     cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::pod::{container_statuses, is_crashing, why_not_running},
+    k8s::{container::containers, pod::why_not_running},
     rules::node::config_daemon::failures::SETTLING,
 };
 
 /// `program` names the pod for users, such as `device plugin`.
 pub(super) fn explain_crashes(facts: &NodeFacts, pod: &Pod, program: &str) -> Option<Explanation> {
-    let container = container_statuses(pod.status.as_ref()?)
-        .find(|container| is_crashing(container) && !has_recovered(facts, container))?;
+    let container = containers(pod)
+        .find(|it| it.is_crashing() && !has_recovered(facts, it.status))?
+        .status;
     // The node writes this name, and the user gives it to a shell.
     check_dns_label(&container.name).ok()?;
     let name = name_of(pod);
@@ -30,15 +31,11 @@ pub(super) fn explain_crashes(facts: &NodeFacts, pod: &Pod, program: &str) -> Op
     ))
 }
 
-/// Returns true if a container has run for a while, or if an init container has succeeded.
+/// Returns true if a container has run for a while.
 fn has_recovered(facts: &NodeFacts, container: &ContainerStatus) -> bool {
     container.state.as_ref().is_some_and(|state| {
         let started = state.running.as_ref().and_then(|it| it.started_at.as_ref());
         started.is_some_and(|started| span(started.0, facts.now) >= SETTLING)
-            || state
-                .terminated
-                .as_ref()
-                .is_some_and(|it| it.exit_code == 0)
     })
 }
 
@@ -81,6 +78,7 @@ mod tests {
             json!({"waiting": {"reason": "CrashLoopBackOff"}}),
             json!({"running": {"startedAt": "2027-01-15T07:59:58Z"}}),
             json!({"terminated": {"exitCode": 1}}),
+            json!({"terminated": {"exitCode": 0, "reason": "Completed"}}),
         ] {
             crash(&mut facts, "plugin-x", &state);
             let mut answers = explain(&facts);
@@ -90,6 +88,19 @@ mod tests {
                 &answers,
                 &["device plugin keeps", "logs plugin-x -c main --previous"],
             );
+        }
+    }
+
+    #[test]
+    fn a_device_plugin_whose_runs_end_with_code_0_crashes() {
+        let ended = json!({"terminated": {"exitCode": 0, "reason": "Completed"}});
+        for state in [&ended, &json!({"waiting": {"reason": "CrashLoopBackOff"}})] {
+            let mut facts = facts();
+            crash(&mut facts, "plugin-x", state);
+            change_pod(&mut facts, "plugin-x", |pod| {
+                pod["status"]["containerStatuses"][0]["lastState"] = ended.clone();
+            });
+            problem(&explain(&facts), &["logs plugin-x -c main --previous"]);
         }
     }
 

@@ -9,8 +9,9 @@ use super::{crash_log, facts::PodFacts, sandbox};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::{
+        container::containers,
         event_time::last_seen,
-        pod::{CREATING, container_statuses, node_of, sandbox_ready_at},
+        pod::{CREATING, node_of, sandbox_ready_at},
     },
     rules::node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
 };
@@ -129,16 +130,15 @@ fn last_warnings(facts: &PodFacts) -> Vec<(&str, &str)> {
 
 /// Returns the states of the containers that wait because of an error, or that have failed.
 pub(super) fn stopped_containers(facts: &PodFacts) -> Vec<Evidence> {
-    let containers = facts.pod.status.iter().flat_map(container_statuses);
-    containers
+    containers(&facts.pod)
         .filter_map(|container| {
-            let state = container.state.as_ref()?;
-            let failed = state.terminated.as_ref().filter(|it| it.exit_code != 0);
+            let state = container.status.state.as_ref()?;
+            let failed = container.unplanned_end();
             let waiting = state.waiting.as_ref().map(|it| [&it.reason, &it.message]);
             let texts = waiting.or(failed.map(|it| [&it.reason, &it.message]))?;
             let texts: Vec<&str> = texts.into_iter().filter_map(Option::as_deref).collect();
             let is_starting = matches!(texts[..], [CREATING | "PodInitializing", ..]);
-            let field = format!("the container {}", container.name);
+            let field = format!("the container {}", container.status.name);
             (!is_starting).then(|| Evidence::message(&facts.object(), &field, &texts.join(": ")))
         })
         .collect()

@@ -117,7 +117,9 @@ impl Problems<'_> {
             } else if logs_its_readiness(component.name) {
                 remedy = format!("{kubectl} logs {}", pod.name);
             }
-            if pod.failed_pull.is_some() {
+            if let Some(flags) = &pod.crash_log_flags {
+                remedy = format!("{kubectl} logs {} {flags}", pod.name);
+            } else if pod.failed_pull.is_some() {
                 remedy = format!(
                     "correct the image or imagePullSecrets in the chart. For details: {remedy}"
                 );
