@@ -23,7 +23,7 @@ rm -rf target/site
 mkdir -p target/site/src
 git ls-files -z --cached --others --exclude-standard '*.md' 'docs/*.svg' 'examples/*.yaml' LICENSE NOTICE deny.toml benches/instructions.json |
   xargs -0 tar -cf - | tar -xf - -C target/site/src
-cp docs/book.toml target/site/
+cp docs/book.toml docs/site.css target/site/
 # The summary is at the root of the site, one folder above its place in the repository.
 sed -E 's#\]\(([a-z])#](docs/\1#; s#\]\(\.\./#](#' docs/SUMMARY.md >target/site/src/SUMMARY.md
 mdbook build target/site --dest-dir "$PWD/target/site/html"
