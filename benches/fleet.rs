@@ -37,7 +37,7 @@ pub(crate) const EVERYWHERE: &str = "all";
 const PLAIN_WRITERS: usize = 16;
 /// The time after which a new leader has listed the nodes again. The audit log shows no write for
 /// this work.
-const LEADS: Duration = Duration::from_secs(30);
+pub(crate) const LEADS: Duration = Duration::from_secs(30);
 // These three limits are above the goals in docs/develop/benchmarks.md. The causes come from perf,
 // heaptrack and `cargo bench --profile cli --bench bench -- fleet 5000`.
 /// The caches, the index of labels and the verdicts need about 5 KB for each node, although nodes

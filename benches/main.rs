@@ -13,6 +13,7 @@
 //! leases       measures validations while many Leases are written
 //! fleet        measures how a large cluster follows its policies, and the idle operator
 //! gpu_fleet    measures the same for nodes with eight NICs and eight resources
+//! held         measures a policy that holds all nodes
 //! released     compares the CPU time for a changed node with that of a release
 //! written      counts the writes of the operator
 //! fill         creates the generated objects
@@ -24,9 +25,9 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
-//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- endpoints` and `-- instructions` run
-//! only these parts, and `-- offline` the parts without an API server. Only `-- released PROGRAM`
-//! compares with a release.
+//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- held`, `-- endpoints` and
+//! `-- instructions` run only these parts, and `-- offline` the parts without an API server. Only
+//! `-- released PROGRAM` compares with a release.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -46,6 +47,7 @@ mod extent;
 mod fill;
 mod fleet;
 mod gpu_fleet;
+mod held;
 mod instructions;
 mod leases;
 mod load;
@@ -82,6 +84,7 @@ fn main() -> ExitCode {
             more.first().and_then(|nodes| nodes.parse().ok()),
         )),
         ["released", program, ..] => bench(&Part::Released(program.into())),
+        ["held", ..] => bench(&Part::Held),
         ["endpoints", ..] => bench(&Part::Endpoints),
         ["instructions", ..] => bench(&Part::Instructions),
         ["offline", ..] => bench(&Part::Offline),
@@ -104,6 +107,8 @@ enum Part {
     Fleet(Option<usize>),
     /// The same with eight NICs and eight policies for each node.
     GpuFleet(Option<usize>),
+    /// A policy that cannot work, in two clusters of different size.
+    Held,
     /// The comparison with the program of a release.
     Released(PathBuf),
     /// The endpoints whose cost does not depend on the cluster.
@@ -139,6 +144,7 @@ fn bench(part: &Part) -> Result<bool> {
             Part::All => {
                 sizes::measure(&mut report, extent).await?;
                 fleet::measure(&mut report, extent.fleet, extent.idle).await?;
+                held::measure(&mut report, extent.fleet).await?;
                 gpu_fleet::measure(&mut report, extent.fleet).await
             }
             Part::Offline | Part::Instructions => Ok(()),
@@ -148,6 +154,7 @@ fn bench(part: &Part) -> Result<bool> {
             Part::GpuFleet(nodes) => {
                 gpu_fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await
             }
+            Part::Held => held::measure(&mut report, extent.fleet).await,
             Part::Released(program) => released::measure(&mut report, program).await,
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;
