@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
+use crate::support::account::{Account, all_verbs};
 use crate::support::config_daemons::{ConfigDaemons, set_ready};
 use crate::support::kinds::{DAEMON_SET, DEPLOYMENT, POD, POLICY, text};
 use crate::support::ready_pods::finish_rollout;
@@ -261,7 +262,7 @@ async fn the_operator_starts_a_new_device_plugin_that_its_config_daemon_leaves_b
 }
 
 #[tokio::test]
-async fn both_commands_wait_from_the_edit_of_the_deployment_to_the_last_pod() -> Result<()> {
+async fn rollout_status_waits_from_the_edit_of_the_deployment_to_the_last_pod() -> Result<()> {
     let mut site = Site::start().await?;
     let (admin, kubeconfig) = (
         site.scene.admin().clone(),
@@ -279,14 +280,27 @@ async fn both_commands_wait_from_the_edit_of_the_deployment_to_the_last_pod() ->
     admin
         .merge(DEPLOYMENT, name, &site.scene.operator.deployment())
         .await?;
+    // A role that was written for an earlier release keeps its answer.
+    let account = Account::create(&site.scene.cluster, "earlier").await?;
+    let rules = json!([
+        all_verbs("sriovnetwork.openshift.io", &["*"]),
+        all_verbs("", &["nodes", "pods"]),
+        all_verbs("apps", &["daemonsets"]),
+    ]);
+    account.grant("earlier", &rules, None).await?;
+    let earlier = account.write_kubeconfig().await?;
+    eventually(PATIENCE, "the role to apply", async || {
+        cli::run(&earlier, &["rollout", "status", "--watch=false"])
+            .await?
+            .succeeded()
+    })
+    .await?;
     for said in ["replaces the replicas", "the new leader has not applied"] {
         let outcome = follow("--watch=false").await?;
         ensure!(
             outcome.code == Some(3) && outcome.out.contains(said),
             "{outcome:?}"
         );
-        let status = cli::run(&kubeconfig, &["status", "-o", "json"]).await?.out;
-        ensure!(status.contains(said), "{status}");
         finish_rollout(&admin, &admin.must_get(DEPLOYMENT, name).await?).await?;
     }
     site.scene.operator.kill();

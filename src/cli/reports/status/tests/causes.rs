@@ -180,3 +180,32 @@ fn an_old_refusal_does_not_hide_the_error_of_a_new_pod() {
         world.pods = Readable::Read(vec![object(pod)]);
     });
 }
+
+#[test]
+fn a_new_replica_is_progress_until_it_crashes() {
+    let upgrade = |world: &mut StatusObjects, state: Value| {
+        let mut deployments = json!(world.deployments.read());
+        deployments[0]["metadata"] =
+            json!({"name": "op", "generation": 2, "managedFields": [{"time": world.now}]});
+        deployments[0]["status"] = json!({
+            "observedGeneration": 2, "replicas": 3, "updatedReplicas": 1, "readyReplicas": 2,
+        });
+        world.deployments = Readable::Read(object(deployments));
+        let mut new = operator_pod();
+        new["metadata"]["name"] = "new".into();
+        new["status"] = json!({"containerStatuses": [{"name": "main", "state": state}]});
+        world.pods = Readable::Read(vec![object(operator_pod()), object(new)]);
+    };
+    let mut starting = world();
+    upgrade(&mut starting, json!({"running": {}}));
+    starting.policies = Readable::Read(Vec::new());
+    let report = json!(StatusReport::new(&starting));
+    assert_eq!(report["verdict"], "Progressing");
+    assert_eq!(
+        report["summary"],
+        "deployment/op: Kubernetes replaces the replicas of the operator"
+    );
+    one_problem(&["has ended with code 0", "logs new -c main"], |world| {
+        upgrade(world, json!({"terminated": {"exitCode": 0}}));
+    });
+}
