@@ -305,15 +305,17 @@ async fn has_no_old_fields(scene: &Scene, was: &Value) -> Result<()> {
         .admin()
         .must_get(DAEMON_SET, "sriov-network-config-daemon")
         .await?;
+    let mut expected = was["spec"].clone();
+    expected["minReadySeconds"] = 30.into();
     ensure!(
-        was["spec"] == is["spec"],
-        "{} changed to {}",
-        was["spec"],
+        expected == is["spec"],
+        "{expected} changed to {}",
         is["spec"]
     );
+    let generation = "/metadata/annotations/deprecated.daemonset.template.generation";
     ensure!(
-        was["metadata"]["generation"] == is["metadata"]["generation"],
-        "the generation changed, so that pods are replaced"
+        !text(was, generation).is_empty() && text(was, generation) == text(&is, generation),
+        "the generation of the template changed, so that pods are replaced"
     );
     let plugin = scene
         .admin()
