@@ -12,7 +12,7 @@ use crate::{
     operator::cpu,
     report::{Limit, Report},
     sizes,
-    support::kinds::POLICY,
+    support::kinds::{POLICY, text},
     world,
     written::Written,
 };
@@ -33,6 +33,13 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
 async fn measure_hold(report: &mut Report, nodes: usize) -> Result<f64> {
     let mut scene = fleet::scene(nodes).await?;
     let admin = scene.admin().clone();
+    // The conditions of the other policies would take most of the time.
+    for policy in admin.list(POLICY).await? {
+        let name = text(&policy, "/metadata/name");
+        if name != EVERYWHERE {
+            admin.delete(POLICY, name).await?;
+        }
+    }
     create(&admin, (0..nodes).map(world::state)).await?;
     scene.operator.start()?;
     let mut written = Written::default();
