@@ -53,15 +53,23 @@ pub fn validate(
     view: ClusterView<'_>,
     settings: &ValidationSettings,
 ) -> Validation {
-    validate_with_former(subject, view, None, settings)
+    validate_in_preview(subject, view, None, settings)
 }
 
-/// Validates one of several objects that change together. `view` has all their changes, and
-/// `former` has none of them.
-pub(crate) fn validate_with_former(
+/// The facts that a preview has, and that admission lacks.
+#[derive(Clone, Copy)]
+pub(crate) struct PreviewFacts<'a> {
+    /// The cluster before the files of the preview.
+    pub(crate) former: &'a Cluster,
+    /// Returns true if the node with this name has applied its spec, and keeps it.
+    pub(crate) is_settled: &'a dyn Fn(&str) -> bool,
+}
+
+/// Validates one of several objects that change together. `view` has all their changes.
+pub(crate) fn validate_in_preview(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
-    former: Option<&Cluster>,
+    preview: Option<PreviewFacts<'_>>,
     settings: &ValidationSettings,
 ) -> Validation {
     let mut validation = Validation::default();
@@ -91,13 +99,14 @@ pub(crate) fn validate_with_former(
             return validation;
         }
     };
+    let former = preview.map(|it| it.former);
     let result = &mut validation;
     mtu::check(subject, result);
     match subject.kind {
         ResourceKind::OperatorConfig => {
             operator_config::validate(subject, view, former, settings, result);
         }
-        ResourceKind::NodePolicy => node_policy::validate(subject, view, former, settings, result),
+        ResourceKind::NodePolicy => node_policy::validate(subject, view, preview, settings, result),
         ResourceKind::PoolConfig => pool_config::validate(subject, view, former, settings, result),
         ResourceKind::Network => {
             network::validate::<SriovNetworkSpec>(

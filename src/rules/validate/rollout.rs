@@ -6,6 +6,7 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
+    PreviewFacts,
     node_groups::{NodeGroup, NodeGroups},
     undrained::UndrainedNodes,
     validation::Validation,
@@ -46,6 +47,8 @@ pub(crate) struct Rollout<'a> {
     cluster: &'a Cluster,
     /// In a preview, the cluster before its files. Other policies can change in the same step.
     pub(super) former: Option<&'a Cluster>,
+    /// In a preview, finds the nodes that already have the result of an edit.
+    is_settled: Option<&'a dyn Fn(&str) -> bool>,
     changes: Vec<GroupChange<'a>>,
 }
 
@@ -69,7 +72,18 @@ impl<'a> Rollout<'a> {
             settings_before: cluster.daemon_settings(),
             cluster,
             former: None,
+            is_settled: None,
             changes: Vec::new(),
+        }
+    }
+
+    /// Admission assumes that all nodes have the stored policy. A preview knows which nodes already
+    /// have the edited one, as after the revert of a held change.
+    pub(super) fn set_preview(&mut self, preview: PreviewFacts<'a>) {
+        self.former = Some(preview.former);
+        // An externally managed NIC changes later, when its VFs exist.
+        if self.old.is_some() && self.new.is_some_and(|it| !it.is_externally_managed()) {
+            self.is_settled = Some(preview.is_settled);
         }
     }
 
@@ -131,10 +145,13 @@ impl<'a> Rollout<'a> {
 
     fn add(
         &mut self,
-        group: NodeGroup<'a>,
+        mut group: NodeGroup<'a>,
         old: Option<&'a ParsedPolicy>,
         new: Option<&'a ParsedPolicy>,
     ) {
+        if let Some(is_settled) = self.is_settled {
+            group.nodes.retain(|node| !is_settled(node.name()));
+        }
         if group.nics.is_some() && !group.nodes.is_empty() {
             self.changes.push(GroupChange { group, old, new });
         }

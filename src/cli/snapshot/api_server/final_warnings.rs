@@ -19,7 +19,8 @@ use crate::{
         model::Cluster,
         rollout::change::next::NextChange,
         validate::{
-            ResourceKind, ValidationSettings, ValidationSubject, WarningKind, validate_with_former,
+            PreviewFacts, ResourceKind, ValidationSettings, ValidationSubject, WarningKind,
+            validate_in_preview,
         },
     },
 };
@@ -47,38 +48,20 @@ impl AppliedFiles<'_> {
             .collect();
         let view = (&self.state.cluster).into();
         let settled = OnceCell::new();
+        // Only the warnings about drains need this plan of all nodes.
+        let is_settled = |node: &str| {
+            self.names_drains && settled.get_or_init(|| self.settled_nodes()).contains(node)
+        };
+        let preview = PreviewFacts {
+            former: self.former,
+            is_settled: &is_settled,
+        };
         let warnings = subjects.iter().map(|(index, subject)| {
-            let validation = validate_with_former(subject, view, Some(self.former), self.rules);
-            let is_shown = |kind: &WarningKind| {
-                self.is_shown(kind, subject, &changed)
-                    && !(*kind == WarningKind::Rollout && self.changes_no_node(subject, &settled))
-            };
+            let validation = validate_in_preview(subject, view, Some(preview), self.rules);
+            let is_shown = |kind: &WarningKind| self.is_shown(kind, subject, &changed);
             (*index, validation.warnings_of(is_shown))
         });
         warnings.collect()
-    }
-
-    /// Returns true if all nodes of an edited policy already have the result, as after the revert
-    /// of a held change. Admission assumes that the nodes have the stored policy.
-    fn changes_no_node(
-        &self,
-        subject: &ValidationSubject<'_>,
-        settled: &OnceCell<HashSet<String>>,
-    ) -> bool {
-        let cluster = &self.state.cluster;
-        let versions = [self.former, cluster].map(|it| it.policy(subject.name));
-        let (ResourceKind::NodePolicy, [Some(old), Some(new)]) = (subject.kind, versions) else {
-            return false;
-        };
-        let settled = settled.get_or_init(|| self.settled_nodes());
-        // An externally managed NIC changes later, when its VFs exist.
-        !new.is_externally_managed()
-            && cluster
-                .daemon_nodes()
-                .filter(|it| {
-                    it.has_labels(old.node_selector()) || it.has_labels(new.node_selector())
-                })
-                .all(|node| settled.contains(node.name()))
     }
 
     /// Returns the nodes that have applied their spec, and keep it.

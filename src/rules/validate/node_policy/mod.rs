@@ -23,6 +23,7 @@ use serde::Deserialize;
 pub use self::claims::{NicClaim, claims};
 pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
 use super::{
+    PreviewFacts,
     rollout::Rollout,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::Validation,
@@ -30,7 +31,7 @@ use super::{
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
     rules::model::{
-        Cluster, ClusterView, ParsedPolicy,
+        ClusterView, ParsedPolicy,
         node_policy::{WAIT_FOR_NODES, parse_wait_for_nodes},
     },
 };
@@ -49,7 +50,7 @@ const REQUIRED: [(&str, &str); 4] = [
 pub(crate) fn validate(
     subject: &ValidationSubject<'_>,
     view: ClusterView<'_>,
-    former: Option<&Cluster>,
+    preview: Option<PreviewFacts<'_>>,
     settings: &ValidationSettings,
     validation: &mut Validation,
 ) {
@@ -70,7 +71,9 @@ pub(crate) fn validate(
     pci_addresses::warn(&spec.nic_selector, validation);
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
-    rollout.former = former;
+    if let Some(preview) = preview {
+        rollout.set_preview(preview);
+    }
     if let Some(cause) = without_nodes::find_wait(&policy, view.cluster) {
         without_nodes::check(&policy, &cause, view, validation);
         rollout.add_released(subject.name, view);

@@ -59,12 +59,12 @@ fn a_pool_announces_a_reboot_only_if_the_mode_of_a_node_changes() {
     }
 }
 
-#[test]
-fn the_revert_of_a_held_policy_announces_no_reboot() {
+/// Returns the warnings for a new `numVfs` in systemd mode. The stored policy asks for 16 VFs, and
+/// two nodes still have 4. `worker-2` has none.
+fn edit_held_policy(has_worker_2: bool, count: u32) -> String {
     let mut state = ClusterState::new(settings(&[]));
     for document in input::read(&[data_path("rollout.yaml")], FileLimit::Dump).unwrap() {
-        // This node has not got the policy yet.
-        if document.object["metadata"]["name"] != "worker-2" {
+        if has_worker_2 || document.object["metadata"]["name"] != "worker-2" {
             state.insert(&document.object);
         }
     }
@@ -74,13 +74,22 @@ fn the_revert_of_a_held_policy_announces_no_reboot() {
     policy["spec"]["numVfs"] = 16.into();
     state.insert(&config);
     state.insert(&policy);
+    policy["spec"]["numVfs"] = count.into();
+    Checker::new(state).replace(&policy).warnings.concat()
+}
+
+#[test]
+fn the_revert_of_a_held_policy_announces_no_reboot() {
     for (count, reboots) in [(4, false), (8, true)] {
-        policy["spec"]["numVfs"] = count.into();
-        let checked = Checker::new(state.clone()).replace(&policy);
-        assert_eq!(
-            checked.warnings.concat().contains("reboot"),
-            reboots,
-            "{checked:?}"
-        );
+        let warnings = edit_held_policy(false, count);
+        assert_eq!(warnings.contains("reboot"), reboots, "{warnings}");
+    }
+}
+
+#[test]
+fn a_revert_counts_only_the_nodes_that_lack_its_result() {
+    for (count, said) in [(4, "1 node will reboot"), (8, "3 nodes will reboot")] {
+        let warnings = edit_held_policy(true, count);
+        assert!(warnings.contains(said), "{warnings}");
     }
 }
