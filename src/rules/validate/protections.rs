@@ -205,11 +205,11 @@ pub(crate) fn misplaced_object(kind: ResourceKind, namespace: &str) -> Protectio
                 "has no effect, because the operator reads only the config \
                  {DEFAULT_CONFIG_NAME:?} in namespace {namespace:?}"
             ),
-            "apply it with that name and namespace, and delete this one",
+            "delete this one; if the operator has no config yet, apply it there first",
         ),
         ResourceKind::NodePolicy => (
             describe_other_namespace("policies", namespace),
-            "apply the policy in that namespace, and delete this one",
+            "delete this one; if that namespace lacks the policy, apply it there first",
         ),
         _ => (
             describe_other_namespace("pools", namespace),

@@ -86,6 +86,8 @@ async fn a_misplaced_config_is_named_and_misleads_no_command() -> Result<()> {
     scene.is_ready().await?;
     let (code, said) = run(&kubeconfig, "nics").await?;
     ensure!(code == Some(0) && said.contains(&named));
+    // An apply of the misplaced config would overwrite the one that works.
+    ensure!(said.contains("if the operator has no config yet"));
     has_logged_waits(&scene, 1).await?;
     admin.delete(CONFIG, "default").await?;
     has_logged_waits(&scene, 2).await

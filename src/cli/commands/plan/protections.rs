@@ -30,7 +30,9 @@ type ObjectId<'a> = [&'a str; 3];
 
 /// Adds the pools of other namespaces to the state, unless it has them.
 pub(super) async fn read_misplaced_pools(cluster: &ConnectedCluster, state: &mut ClusterState) {
-    for found in misplaced::read(cluster, &[PoolConfig]).await {
+    // The configs show which other namespaces have their own installation.
+    let objects = misplaced::read(cluster, &[OperatorConfig, PoolConfig]).await;
+    for found in objects.into_iter().filter(|it| it.kind == PoolConfig) {
         let metadata = json!({"namespace": found.namespace, "name": found.name});
         let kind = PoolConfig.as_str();
         let pool = json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata});

@@ -51,7 +51,7 @@ impl<'a> RepeatedObjects<'a> {
         CONTENT.iter().any(differs).then(|| {
             format!(
                 "metadata.name: {} and {} have different documents for this object, and the last \
-                 one overwrites the first; rename or remove one of them",
+                 one overwrites the first; rename or remove one of them, unless one is a patch",
                 place(earlier),
                 place(document)
             )

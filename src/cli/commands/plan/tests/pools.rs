@@ -130,3 +130,20 @@ fn the_comparisons_do_not_grow_with_the_pools() {
     let many = comparisons(100);
     assert!(many <= 2 * few, "{many} and {few}");
 }
+
+#[tokio::test]
+async fn the_pool_of_a_second_installation_is_not_misplaced() {
+    let in_use = [crate::api::OPERATOR_CONFIG_FINALIZER];
+    for (finalizers, is_named) in [(&in_use[..], false), (&[], true)] {
+        let api = FakeApi::default();
+        let collection = |plural| format!("/apis/sriovnetwork.openshift.io/v1/{plural}");
+        let metadata = json!({"namespace": "second", "finalizers": finalizers});
+        let other = with_metadata(config("default", json!({})), &metadata);
+        api.put(&collection("sriovoperatorconfigs"), other);
+        let pool = with_metadata(pool("own", json!({})), &json!({"namespace": "second"}));
+        api.put(&collection("sriovnetworkpoolconfigs"), pool.clone());
+        let (_, mut state) = dump_with(|_| {}).unwrap();
+        protections::read_misplaced_pools(&ConnectedCluster::fake(&api), &mut state).await;
+        assert_eq!(state.stored(&pool).is_some(), is_named);
+    }
+}
