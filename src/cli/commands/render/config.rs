@@ -18,6 +18,8 @@ use crate::{
 pub(crate) struct ConfigFile {
     pub(crate) namespace: Option<String>,
     pub(crate) spec: SriovOperatorConfigSpec,
+    /// The probable mistakes in its text.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl ConfigFile {
@@ -27,12 +29,12 @@ impl ConfigFile {
     }
 
     fn parse(text: &str) -> Result<Self> {
-        let documents: Vec<Value> = input::parse(text).context("must be YAML or JSON")?;
-        let is_config = |document: &&Value| {
+        let documents = input::parse_with_warnings(text).context("must be YAML or JSON")?;
+        let is_config = |(document, _): &(Value, _)| {
             document["apiVersion"] == API_VERSION && document["kind"] == "SriovOperatorConfig"
         };
-        let mut configs = documents.iter().filter(is_config);
-        let config = configs.next().with_context(|| {
+        let mut configs = documents.into_iter().filter(is_config);
+        let (config, warnings) = configs.next().with_context(|| {
             format!(
                 "must contain an object with apiVersion {API_VERSION} and kind SriovOperatorConfig"
             )
@@ -54,6 +56,7 @@ impl ConfigFile {
         Ok(Self {
             namespace: text("namespace"),
             spec,
+            warnings,
         })
     }
 }

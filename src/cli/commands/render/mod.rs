@@ -156,7 +156,10 @@ impl RenderCommand {
             injector_registration: &injector,
             injector_condition: &condition,
         };
-        let mut notes = RenderNotes::default();
+        let mut notes = RenderNotes {
+            warnings: config.warnings,
+            errors: Vec::new(),
+        };
         if let Some(namespace) = &config.namespace
             && *namespace != settings.process.namespace
         {
@@ -351,6 +354,20 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
         let (_, notes) = render(&config, &["--platform=kubernetes"]).unwrap();
         assert_eq!(notes.warnings.len(), 1);
         assert!(notes.warnings[0].starts_with("spec.featureGates: \"paralel\" is unknown"));
+    }
+
+    #[test]
+    fn a_no_break_space_that_empties_the_spec_is_named() {
+        let config = "apiVersion: sriovnetwork.openshift.io/v1\nkind: SriovOperatorConfig\n\
+            spec:\n\u{a0}\u{a0}enableInjector: true\n";
+        let (_, notes) = render(config, &["--platform=kubernetes"]).unwrap();
+        assert!(
+            notes
+                .warnings
+                .concat()
+                .contains("line 4 has a no-break space"),
+            "{notes:?}"
+        );
     }
 
     #[test]

@@ -106,8 +106,14 @@ pub(super) fn add_documents(
 /// Parses all documents. An error does not quote the text, because a symbolic link can lead to a
 /// file with secrets.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
+    let documents = parse_with_warnings(text)?.into_iter();
+    Ok(documents.map(|(value, _)| value).collect())
+}
+
+/// Parses like [`parse`], and also returns the probable mistakes in the text of each document.
+pub(crate) fn parse_with_warnings(text: &str) -> Result<Vec<(Value, Vec<String>)>> {
     let documents = parse_documents(text, false, MemoryBudget::for_objects())?.into_iter();
-    Ok(documents.map(|document| document.value).collect())
+    Ok(documents.map(|it| (it.value, it.warnings)).collect())
 }
 
 fn parse_documents(
