@@ -13,7 +13,7 @@ use super::{
     misfit::{filter_of, first_misfit},
 };
 use crate::{
-    api::node_policy::DEFAULT_POLICY_NAME,
+    api::node_policy::{DEFAULT_POLICY_NAME, E_SWITCH_LEGACY},
     base::{field_error::FieldError, text::quote},
     rules::{
         model::{
@@ -94,6 +94,13 @@ fn first_refused(
             // way, because the other one works without it.
             let mut owners = merged.groups.iter().map(|group| group.policy);
             let is_vdpa = limit == PfLimit::VdpaMode;
+            let overrider = policies.iter().rev().find(|it| {
+                let mode = it.spec().e_switch_mode.as_deref();
+                is_vdpa
+                    && policy.is_none()
+                    && it.nics().is_match(nic)
+                    && mode == Some(E_SWITCH_LEGACY)
+            });
             let policy = policy
                 .copied()
                 .or_else(|| owners.find(|it| !is_vdpa || it.uses_vdpa()))?;
@@ -102,10 +109,13 @@ fn first_refused(
             } else {
                 PfRequest::from(policy)
             };
+            let origin =
+                overrider.map(|it| format!(", so remove this value from policy {}", it.name()));
             let place = format!(
-                "interface {} {}",
+                "interface {} {}{}",
                 nic.label(),
-                limits.describe(limit, request)
+                limits.describe(limit, request),
+                origin.unwrap_or_default()
             );
             Some(PolicyProblem {
                 policy: policy.name().into(),

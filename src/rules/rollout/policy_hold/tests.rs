@@ -311,6 +311,11 @@ fn the_merged_settings_decide_about_vdpa() {
     scene.edit("fast", &merged(vdpa, &json!({"eSwitchMode": "switchdev"})));
     scene.edit("other", &sibling("legacy"));
     scene.assert_held("fast", "eSwitchMode");
+    let hold = scene.hold().unwrap();
+    assert!(
+        hold.contains("remove this value from policy other"),
+        "{hold}"
+    );
     scene.write_spec();
     let owners: Vec<_> = scene
         .spec
