@@ -15,7 +15,7 @@ use crate::{
     k8s::collection::Collection,
     rules::{
         drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
-        model::{drainer::Drainer, pod_fields::PodFields},
+        model::pod_fields::PodFields,
     },
 };
 
@@ -33,16 +33,16 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
     /// True if a drain evicts the pod, but its successor can start on the cordoned node.
     pub(crate) can_return: bool,
-    /// True if the pod asks for a restart after the drain, and the operator drains the nodes.
+    /// True if the pod asks for a restart after the drain, and the operator restarts it.
     pub(crate) restarts_after_drain: bool,
 }
 
-/// Returns the pods on these nodes, sorted by node.
+/// Returns the pods on `nodes`, sorted by node. The operator can restart those on `restarting`.
 pub(crate) async fn find(
     reader: &FactReader<'_>,
     nodes: &BTreeSet<&str>,
     resources: &BTreeMap<String, VfResources>,
-    drainer: Drainer,
+    restarting: &BTreeSet<&str>,
 ) -> Vec<DaemonSetPod> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
@@ -63,13 +63,14 @@ pub(crate) async fn find(
             let stays = !view.is_finished && (!is_evicted || pod.tolerates_cordon);
             if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {
                 let claims = claims_of(&pod);
+                let restarts_after_drain = pod.asks_for_restart && restarting.contains(&*pod.node);
                 let pod = DaemonSetPod {
                     node: pod.node.into(),
                     namespace: pod.namespace.into(),
                     name: pod.name.into(),
                     daemon_set: pod.daemon_set.map(String::from),
                     can_return: is_evicted,
-                    restarts_after_drain: pod.asks_for_restart && drainer == Drainer::Operator,
+                    restarts_after_drain,
                 };
                 pods.push((pod, claims));
             }
@@ -82,11 +83,13 @@ pub(crate) async fn find(
 }
 
 /// Names the annotation, if it would save the user from deleting one of these pods.
-pub(super) fn restart_advice(pods: &[DaemonSetPod], drainer: Drainer) -> Option<String> {
+pub(super) fn restart_advice(pods: &[DaemonSetPod], restarting: &BTreeSet<&str>) -> Option<String> {
     let lacks_it = |pod: &DaemonSetPod| {
-        !pod.restarts_after_drain && (pod.daemon_set.is_some() || pod.can_return)
+        restarting.contains(&*pod.node)
+            && !pod.restarts_after_drain
+            && (pod.daemon_set.is_some() || pod.can_return)
     };
-    (drainer == Drainer::Operator && pods.iter().any(lacks_it)).then(|| {
+    pods.iter().any(lacks_it).then(|| {
         format!(
             "To restart a pod, delete it after the drain, or give it the annotation \
              {RESTART_AFTER_DRAIN}=true, so that the operator does it."

@@ -172,7 +172,7 @@ impl PlanCommand {
             &reader,
             &report.disturbed_nodes(),
             &resources,
-            report.drainer,
+            &report.restarting_nodes(),
         )
         .await;
         report.moved_vf_pods =

@@ -128,6 +128,9 @@ pub(super) struct PlannedNode {
     /// True if the node has VFs, and the config no longer selects the node.
     #[serde(skip)]
     pub(super) loses_programs: bool,
+    /// True if the node moves to DRA or back.
+    #[serde(skip)]
+    pub(super) is_moving: bool,
     /// The pods that a drain evicts.
     #[serde(skip)]
     pub(super) eviction: Option<DrainRequest>,
@@ -254,10 +257,11 @@ impl<'a> NodeEffects<'a> {
         if allocation.mode != AllocationMode::DevicePlugin {
             plugin = None;
         }
-        let plugin = self.add_move(name, planned, &mut changes).or(plugin);
+        let moved_plugin = self.add_move(name, planned, &mut changes);
         let settings = self.state.cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
-        let mut node = self.planned(name, changes, plugin);
+        let mut node = self.planned(name, changes, moved_plugin.or(plugin));
+        node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {
             node.moved_resources = moved_resources(applied, &plan.spec);

@@ -195,6 +195,14 @@ impl PlanReport {
         let nodes = self.nodes.iter().filter(|node| node.disturbs_pods);
         nodes.map(|node| node.name.as_str()).collect()
     }
+
+    /// Returns the nodes on which the operator restarts the pods that ask for it. A move to DRA or
+    /// back waits until the user has removed them.
+    pub(crate) fn restarting_nodes(&self) -> BTreeSet<&str> {
+        let restarts = |node: &&PlannedNode| self.drainer == Drainer::Operator && !node.is_moving;
+        let nodes = self.nodes.iter().filter(restarts);
+        nodes.map(|node| node.name.as_str()).collect()
+    }
 }
 
 /// Adds the reboots for a MachineConfig to the sorted nodes, with or without a config daemon.

@@ -106,7 +106,7 @@ impl Report for PlanReport {
                 .collect(),
             protected_pods: Shortened::new(&self.protected_pods, MAX_ITEMS, is_wide),
             daemon_set_pods: Shortened::new(&self.daemon_set_pods, MAX_ITEMS, is_wide),
-            restart_advice: restart_advice(&self.daemon_set_pods, self.drainer),
+            restart_advice: restart_advice(&self.daemon_set_pods, &self.restarting_nodes()),
             moved_vf_pods: Shortened::new(&self.moved_vf_pods, MAX_ITEMS, is_wide),
             notes: Shortened::new(&self.notes, MAX_ITEMS, is_wide),
             counts: counts_text(&self.summary),

@@ -227,12 +227,33 @@ async fn a_pod_that_tolerates_the_cordon_is_listed() {
         &reader,
         &report.disturbed_nodes(),
         &resources,
-        report.drainer,
+        &report.restarting_nodes(),
     )
     .await;
     let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
     assert_eq!(names, ["all", "cordon"]);
     assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
+}
+
+#[test]
+fn the_operator_restarts_no_pod_on_a_node_that_moves_to_dra() {
+    let gate = json!({"spec": {"featureGates": {"draPools": true}}});
+    let key = crate::api::annotations::DEVICE_ALLOCATION;
+    for (mode, restarts) in [("dra", false), ("device-plugin", true)] {
+        let change = |items: &mut Vec<Value>| {
+            each(items, "SriovOperatorConfig", &gate);
+            let mode = json!({"metadata": {"annotations": {key: mode}}});
+            each(items, "SriovNetworkPoolConfig", &mode);
+        };
+        let report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
+        assert!(report.disturbed_nodes().contains("worker-1"));
+        let text = words(&report);
+        assert_eq!(
+            report.restarting_nodes().contains("worker-1"),
+            restarts,
+            "{text}"
+        );
+    }
 }
 
 #[tokio::test]
@@ -255,8 +276,13 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
         let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
         report.drainer = drainer;
-        report.daemon_set_pods =
-            daemon_set_pods::find(&reader, &report.disturbed_nodes(), &resources, drainer).await;
+        report.daemon_set_pods = daemon_set_pods::find(
+            &reader,
+            &report.disturbed_nodes(),
+            &resources,
+            &report.restarting_nodes(),
+        )
+        .await;
         assert_eq!(
             json!(report)["daemonSetPods"][0]["restartsAfterDrain"],
             restarts
