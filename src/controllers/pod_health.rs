@@ -104,12 +104,12 @@ fn plugin_pod(pod: &Pod) -> PluginPod {
     PluginPod {
         generation: label("pod-template-generation"),
         hash: label("controller-revision-hash"),
-        // A pod can stay ready during a quick restart.
-        ready_since: ready_since(pod).map(|since| container_starts(pod).fold(since, Ord::max)),
+        ready_since: ready_since(pod),
         blocked_since: container_starts(pod)
             .max()
             .filter(|_| pod.annotations().contains_key(WAIT_FOR_CONFIG)),
         error: error.map(|reason| describe_cause(reason, "").into()),
+        ..PluginPod::default()
     }
 }
 

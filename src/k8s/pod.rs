@@ -104,14 +104,17 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
         && conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }
 
-/// Returns the time since which a pod [is ready](is_ready). A missing time counts as long ago.
+/// Returns the time since which a pod has been [ready](is_ready) without a restart. A missing time
+/// counts as long ago.
 pub(crate) fn ready_since(pod: &Pod) -> Option<Timestamp> {
     let conditions = pod.status.as_ref()?.conditions.as_ref()?;
     let ready = conditions
         .iter()
         .find(|condition| condition.type_ == "Ready")?;
     let changed = ready.last_transition_time.as_ref();
-    is_ready(pod).then(|| changed.map_or(Timestamp::UNIX_EPOCH, |time| time.0))
+    let since = changed.map_or(Timestamp::UNIX_EPOCH, |time| time.0);
+    // A pod can stay ready during a quick restart.
+    is_ready(pod).then(|| container_starts(pod).fold(since, Ord::max))
 }
 
 /// Returns why a pod does not run, if its status says so.

@@ -121,16 +121,16 @@ impl DaemonSetUpdate<'_> {
     /// Returns true if no pod has run for `minReadySeconds` after an update. On a single node,
     /// nothing else waits for a program that crashes after some seconds.
     fn is_untested(&self) -> bool {
-        let available = self
-            .live
-            .status
-            .as_ref()
-            .and_then(|status| status.number_available);
+        // Kubernetes also counts a pod as available that has stayed ready during a restart.
+        let has_passed = |pod: &&WorkloadPod| {
+            pod.ready_since
+                .is_some_and(|at| span(at, self.workloads.now) >= self.min_ready())
+        };
         let is_on_trial =
             |pod: &&WorkloadPod| !pod.waits_for_daemon && self.is_new(pod, self.min_ready());
         self.is_recent()
             && !self.min_ready().is_zero()
-            && available.unwrap_or_default() == 0
+            && !self.pods.iter().any(has_passed)
             && self.pods.iter().any(is_on_trial)
     }
 

@@ -54,7 +54,9 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
             REPLACING_PODS,
             "Kubernetes replaces the replicas of the operator",
         )
-    } else if status.ready_replicas.unwrap_or_default() == 0 && lease.is_none_or(|it| !it.is_held) {
+    } else if status.ready_replicas.unwrap_or_default() == 0
+        && lease.map_or(is_recent, |it| !it.is_held)
+    {
         ("NotReconciled", "no replica of the operator is ready")
     } else if is_recent && lease.is_some_and(is_changing_hands)
         || (is_recent || is_leaderless) && lacks_image(workloads)

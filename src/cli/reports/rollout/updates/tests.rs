@@ -56,6 +56,7 @@ impl Cluster {
         cluster.daemon_set["spec"] = json!({"minReadySeconds": 30});
         cluster.daemon_set["status"]["numberAvailable"] = 2.into();
         cluster.pod.workload = Some(DEVICE_PLUGIN);
+        cluster.other_pods.push(cluster.pod.clone());
         cluster
     }
 
@@ -200,7 +201,7 @@ fn a_device_plugin_that_a_failed_node_blocks_delays_no_result() {
 fn one_pod_must_run_for_30_seconds_after_an_update_but_not_after_a_change_of_a_policy() {
     for (updated_ago, ready_for, waits) in [(60, 29, true), (60, 30, false), (900, 1, false)] {
         let mut cluster = Cluster::with_plugins(3);
-        cluster.daemon_set["status"]["numberAvailable"].take();
+        cluster.other_pods.clear();
         cluster.daemon_set["metadata"]["managedFields"][0]["time"] = json!(ago(updated_ago));
         (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(40)), Some(ago(ready_for)));
         assert_eq!(
@@ -209,6 +210,32 @@ fn one_pod_must_run_for_30_seconds_after_an_update_but_not_after_a_change_of_a_p
             "{ready_for}"
         );
     }
+}
+
+#[test]
+fn a_restart_begins_the_30_seconds_again_although_the_pod_has_stayed_ready() {
+    for (started, expected) in [(12, Waiting), (32, Complete)] {
+        let mut cluster = Cluster::with_plugins(3);
+        cluster.other_pods.clear();
+        cluster.pod = object(json!({
+            "metadata": {"labels": {"app": DEVICE_PLUGIN}, "creationTimestamp": ago(33)},
+            "spec": {"nodeName": "a"},
+            "status": {
+                "phase": "Running",
+                "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": ago(32)}],
+                "containerStatuses": [{"state": {"running": {"startedAt": ago(started)}}}],
+            },
+        }));
+        assert_eq!(cluster.report(Complete).state, expected);
+    }
+}
+
+#[test]
+fn without_the_lease_a_replica_that_is_not_ready_delays_only_an_upgrade() {
+    let mut cluster = Cluster::with_operator(&json!({"status": {"readyReplicas": null}}));
+    assert!(cluster.awaited().contains("no replica"));
+    cluster.deployment["metadata"]["managedFields"][0]["time"] = json!(ago(60));
+    assert_eq!(cluster.awaited(), "");
 }
 
 #[test]
