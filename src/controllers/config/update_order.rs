@@ -16,7 +16,10 @@ use crate::{
     },
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::daemon_update::{DaemonWait, PluginPod, PluginUpdate},
+        rollout::{
+            daemon_update::{DaemonWait, PluginPod, PluginUpdate},
+            stored::NodeStateSummary,
+        },
     },
 };
 
@@ -29,6 +32,7 @@ pub(crate) struct UpdateOrder {
     namespace: String,
     daemon_sets: Cache<LiveObject>,
     pods: Cache<ComponentPod>,
+    states: Cache<NodeStateSummary>,
     /// The fingerprint of an update of the device plugin, and the time since which the config
     /// daemons have waited for it without an error. A new leader waits the whole time again.
     untested: Mutex<Option<(u64, Instant)>>,
@@ -40,6 +44,7 @@ impl UpdateOrder {
             namespace: caches.namespace().to_owned(),
             daemon_sets: caches.daemon_sets(),
             pods: component_pods(caches),
+            states: caches.node_states(),
             untested: Mutex::default(),
         }
     }
@@ -94,7 +99,17 @@ impl UpdateOrder {
         self.pods.health().is_filled().then(|| {
             let pods = self.pods.list();
             pods.iter()
-                .filter_map(|pod| pod.plugin.as_deref().cloned())
+                .filter_map(|pod| {
+                    let plugin = pod.plugin.as_deref()?.clone();
+                    let state = self
+                        .states
+                        .get(&self.namespace, pod.node.as_deref().unwrap_or_default());
+                    let is_node_busy = state.is_some_and(|it| it.is_in_progress);
+                    Some(PluginPod {
+                        is_node_busy,
+                        ..plugin
+                    })
+                })
                 .collect()
         })
     }

@@ -38,6 +38,8 @@ pub(crate) struct PluginPod {
     pub(crate) ready_since: Option<Timestamp>,
     /// The time since which the pod has waited for its config daemon.
     pub(crate) blocked_since: Option<Timestamp>,
+    /// True if that config daemon is changing its node. A new one would bring no VFs sooner.
+    pub(crate) is_node_busy: bool,
     /// The reason why the pod cannot start, or has crashed.
     pub(crate) error: Option<Box<str>>,
 }
@@ -87,8 +89,10 @@ impl PluginUpdate<'_> {
             return None;
         }
         let stays_blocked = |pod: &&PluginPod| {
-            pod.blocked_since
-                .is_some_and(|since| span(since, now) >= BLOCKED_LIMIT)
+            !pod.is_node_busy
+                && pod
+                    .blocked_since
+                    .is_some_and(|since| span(since, now) >= BLOCKED_LIMIT)
         };
         match updated.iter().find_map(|pod| pod.error.clone()) {
             Some(error) => Some(DaemonWait::Failing(error)),
@@ -246,5 +250,16 @@ mod tests {
             let pods = [pod("1", "old", Some(900)), first, second];
             assert_eq!(waits(update(&pods))[0], wait);
         }
+    }
+
+    #[test]
+    fn a_device_plugin_on_a_node_that_is_changing_gets_the_whole_time() {
+        let blocked = PluginPod {
+            blocked_since: Timestamp::from_second(NOW - 100).ok(),
+            is_node_busy: true,
+            ..pod("3", "new", None)
+        };
+        let pods = [pod("1", "old", Some(900)), blocked];
+        assert_eq!(waits(update(&pods)), [Some(Untested), None]);
     }
 }
