@@ -73,7 +73,7 @@ use super::{
 };
 use crate::{
     caches::{Cache, ClusterStores},
-    k8s::{apply::LiveObject, call::CallSlots},
+    k8s::{apply::LiveObject, call::CallSlots, daemon_set::count_outdated},
     rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain},
 };
 
@@ -149,10 +149,7 @@ impl Controller for DrainController {
         inputs.subscriptions.push(daemon_sets.subscribe({
             let queue = inputs.queue().clone();
             move |change| {
-                if change
-                    .after
-                    .is_some_and(|live| waiting_plugins::has_old_pods(live))
-                {
+                if change.after.is_some_and(|live| has_old_pods(live)) {
                     queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
                 }
             }
@@ -246,4 +243,10 @@ impl Controller for DrainController {
             }
         }
     }
+}
+
+/// Returns true while Kubernetes replaces the pods of a DaemonSet.
+fn has_old_pods(live: &LiveObject) -> bool {
+    live.as_daemon_set()
+        .is_some_and(|it| count_outdated(it) > 0)
 }

@@ -9,12 +9,11 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use kube::ResourceExt;
 use tracing::info;
 
-use super::DrainController;
+use super::{DrainController, has_old_pods};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, event_reason::Reason},
     base::fingerprint::fingerprint,
     controllers::{Error, ReconcileOutcome},
-    k8s::{apply::LiveObject, daemon_set::count_outdated},
     rules::{
         drain::{
             CURRENT_STATE, DRAINING,
@@ -30,11 +29,6 @@ use crate::{
 /// The interval at which the controller checks if a node without a node state is held, or if a
 /// node counts as configured during an update.
 const CHECK_AGAIN: Duration = Duration::from_secs(5);
-
-pub(super) fn has_old_pods(live: &LiveObject) -> bool {
-    live.as_daemon_set()
-        .is_some_and(|it| count_outdated(it) > 0)
-}
 
 impl DrainController {
     /// Lets the pods start whose config daemon waits.

@@ -19,6 +19,7 @@ pub mod node_policy;
 mod operating_systems;
 mod operator_config;
 mod pool_config;
+mod preview_facts;
 pub(crate) mod protection_gap;
 pub(crate) mod protections;
 mod rollout;
@@ -30,6 +31,7 @@ pub mod validation;
 
 pub(crate) use self::{
     annotation_keys::{ineffective_annotations, ineffective_labels},
+    preview_facts::PreviewFacts,
     rollout_annotations::invalid_holds,
     validation::WarningKind,
 };
@@ -42,7 +44,7 @@ pub use self::{
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
     rules::{
-        model::{Cluster, ClusterView, daemon_settings::DaemonSettings},
+        model::{ClusterView, daemon_settings::DaemonSettings},
         network::NetworkKind,
     },
 };
@@ -54,15 +56,6 @@ pub fn validate(
     settings: &ValidationSettings,
 ) -> Validation {
     validate_in_preview(subject, view, None, settings)
-}
-
-/// The facts that a preview has, and that admission lacks.
-#[derive(Clone, Copy)]
-pub(crate) struct PreviewFacts<'a> {
-    /// The cluster before the files of the preview.
-    pub(crate) former: &'a Cluster,
-    /// Returns true if the node with this name has applied its spec, and keeps it.
-    pub(crate) is_settled: &'a dyn Fn(&str) -> bool,
 }
 
 /// Validates one of several objects that change together. `view` has all their changes.

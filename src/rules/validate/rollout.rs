@@ -6,8 +6,8 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
-    PreviewFacts,
     node_groups::{NodeGroup, NodeGroups},
+    preview_facts::PreviewFacts,
     undrained::UndrainedNodes,
     validation::Validation,
 };

@@ -23,7 +23,7 @@ use serde::Deserialize;
 pub use self::claims::{NicClaim, claims};
 pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
 use super::{
-    PreviewFacts,
+    preview_facts::PreviewFacts,
     rollout::Rollout,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
     validation::Validation,

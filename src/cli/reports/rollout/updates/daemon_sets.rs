@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 
-use super::{REPLACING_PODS, RolloutPhase, UpdateRow, WorkloadPod, Workloads, with_error};
+use super::workloads::{REPLACING_PODS, UpdateRow, WorkloadPod, Workloads, with_error};
 use crate::{
     base::time::span,
-    cli::snapshot::cluster::listed_state::ListedNodeState,
+    cli::{reports::rollout::RolloutPhase, snapshot::cluster::listed_state::ListedNodeState},
     k8s::daemon_set::{UPDATE_STEP, count_outdated, has_recent_step, has_unread_spec},
     rules::render::CONFIG_DAEMON,
 };

@@ -6,11 +6,14 @@ use std::time::Duration;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment};
 use kube::ResourceExt as _;
 
-use super::{REPLACING_PODS, RolloutPhase, UpdateRow, Workloads, with_error};
+use super::workloads::{REPLACING_PODS, UpdateRow, Workloads, with_error};
 use crate::{
     api::OPERATOR_NAME,
     base::time::span,
-    cli::snapshot::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
+    cli::{
+        reports::rollout::RolloutPhase,
+        snapshot::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
+    },
     k8s::{
         deployment::{count_outdated, has_recent_step},
         lease::ObservedLease,

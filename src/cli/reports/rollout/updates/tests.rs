@@ -1,10 +1,14 @@
 //! Tests for which updates a rollout waits.
 
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{RolloutPhase::*, *};
 use crate::{
-    rules::model::NodeSummary,
+    api::{OPERATOR_LABEL, OPERATOR_NAME},
+    cli::snapshot::cluster::node::NodesByName,
+    k8s::lease::ObservedLease,
+    rules::{model::NodeSummary, render::DEVICE_PLUGIN},
     testing::{merged, object},
 };
 
