@@ -20,6 +20,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=tests/tools/linux.sh
 source tests/tools/linux.sh
+# shellcheck source=tests/tools/log.sh
+source tests/tools/log.sh
 
 cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}
@@ -40,7 +42,7 @@ step() {
 }
 
 # Runs a test harness, and keeps its output for the total.
-counted() { "$@" --format "$format" | tee -a "$results"; }
+counted() { "$@" --format "$format" | keep_in "$results"; }
 
 # suite THREADS ARGUMENT...: runs the tests of the suite that the arguments select.
 suite() {

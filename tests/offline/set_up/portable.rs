@@ -28,6 +28,21 @@ fn the_tests_run_although_sort_and_comm_disagree_about_the_locale() -> Result<()
     Ok(())
 }
 
+/// In uutils 0.8, `tee` ends after its first short read.
+#[test]
+fn the_whole_output_of_the_tests_counts_although_tee_ends_early() -> Result<()> {
+    let tools = tools()?;
+    tools.add("tee", r#"read -r line; echo "$line""#)?;
+    let output = "running 3 tests\n..i\n\ntest result: ok. 2 passed; 0 failed;\n";
+    let harness = format!("[[ $* != *--format* ]] || printf '{output}'");
+    tools.add("cargo", &harness)?;
+    let run = tools.run("TIER=unit THREADS=1 tests/tools/run.sh", &[])?;
+    let said = run.succeeded()?;
+    ensure!(said.contains(output), "{said}");
+    ensure!(said.contains("2 passed, 0 failed"), "{said}");
+    Ok(())
+}
+
 #[test]
 fn no_script_gives_a_long_option_to_a_core_tool() -> Result<()> {
     let names = "base64|comm|cp|cut|date|head|install|ln|mkdir|mktemp|mv|rm|sed|sha[0-9]+sum|sort\
