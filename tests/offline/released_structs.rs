@@ -1,13 +1,20 @@
 //! Builds each released struct of `api` from all its fields, as a caller of the library can. With a
 //! new field, this file does not compile, and neither would that caller. "Add a field" in
 //! `docs/develop/changes.md` says where the field belongs instead. The same applies to the types
-//! that a new feature gate or component would extend.
+//! that the other recipes of that page would extend.
 
 use std::collections::BTreeSet;
 
 use anyhow::Result;
 use sriov_operator::api::{self, features::Feature};
-use sriov_operator::rules::render::Component;
+use sriov_operator::cluster::nic_selector::Nic;
+use sriov_operator::controllers::config::ConfigKey;
+use sriov_operator::node_state::NodePlan;
+use sriov_operator::node_state::plugin::Selectors;
+use sriov_operator::rollout_hold::HoldReason;
+use sriov_operator::rollout_plan::{ReportedPf, ReportedVfs};
+use sriov_operator::rules::render::{Component, RenderInput};
+use sriov_operator::rules::rollout::stored::{StoredPolicy, StoredPool, WrittenState};
 use sriov_operator::settings::{DaemonSetSettings, PodSettings};
 
 use crate::support::kinds::text;
@@ -138,6 +145,52 @@ fn callers_can_build_the_settings_of_the_daemon_sets() {
     };
     assert_eq!(built, DaemonSetSettings::default());
 }
+
+/// Takes each struct apart without `..`, as a caller can. The compiler is the only check.
+macro_rules! take_apart {
+    ($($name:ident { $($field:ident),* })*) => {
+        $(const _: fn(&$name) = |$name { $($field: _),* }| ();)*
+    };
+}
+
+take_apart! {
+    Nic {
+        name, alt_names, pci_address, vendor, device_id, total_vfs, num_vfs, mtu, link_type,
+        e_switch_mode, net_filter
+    }
+    NodePlan { spec, enabled, resources, problems, waiting }
+    RenderInput {
+        config, settings, hypershift, has_control_plane_nodes, cluster_tls, operator_registration,
+        validating_registration, injector_registration, default_nodes, injector_condition
+    }
+    ReportedPf {
+        name, pci_address, is_mellanox, is_virtual, is_down, total_vfs, num_vfs, mtu, link_type,
+        e_switch_mode, vfs, zero_guids, has_all_guids
+    }
+    ReportedVfs { range, driver, mtu, vdpa_type }
+    Selectors {
+        vendors, devices, pci_addresses, pf_names, root_devices, link_types, is_rdma,
+        need_vhost_net, vdpa_type
+    }
+    StoredPolicy { parsed, status }
+    StoredPool { nodes, offload, finalizers, is_terminating, drain_timeout, status }
+    WrittenState {
+        spec_hash, configures, policies, nics, resources, rdma_mode, owner, keep_until, away_until,
+        canary
+    }
+}
+
+// These patterns do not compile if their enum gets a variant.
+const _: fn(ConfigKey) = |key| {
+    let (ConfigKey::Config | ConfigKey::Certificates | ConfigKey::Component(_) | ConfigKey::Status) =
+        key;
+};
+const _: fn(HoldReason) = |reason| {
+    let (HoldReason::Paused
+    | HoldReason::WaitingForCanary
+    | HoldReason::CanaryFailed
+    | HoldReason::OutsideMaintenanceWindow) = reason;
+};
 
 /// Returns the public structs in the source of `api`, so that the list above misses none.
 fn public_structs() -> Result<BTreeSet<String>> {
