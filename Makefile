@@ -73,7 +73,7 @@ else
 	@exec tests/e2e/run.sh
 endif
 
-bench: tools ## measure speed and memory and compare them with the limits (50 minutes after the build); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
+bench: tools ## measure speed and memory and compare them with the limits (an hour after the build); BENCH_QUICK=1 for less, BENCH_JSON=file for machines
 	@CONTROL_PLANE_ASSETS=$$(tests/tools/control-plane/build.sh); export CONTROL_PLANE_ASSETS; \
 	$(CARGO) bench --profile dist --bench bench --no-run; \
 	if [[ -z "$${BENCH_QUICK:-}" ]]; then export BENCH_PLOTS=$${BENCH_PLOTS-docs/images}; fi; \
