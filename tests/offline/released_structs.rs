@@ -185,11 +185,10 @@ const _: fn(ConfigKey) = |key| {
     let (ConfigKey::Config | ConfigKey::Certificates | ConfigKey::Component(_) | ConfigKey::Status) =
         key;
 };
-const _: fn(HoldReason) = |reason| {
-    let (HoldReason::Paused
-    | HoldReason::WaitingForCanary
-    | HoldReason::CanaryFailed
-    | HoldReason::OutsideMaintenanceWindow) = reason;
+const _: fn() -> [HoldReason; 4] = || {
+    variants! {
+        HoldReason { Paused, WaitingForCanary, CanaryFailed, OutsideMaintenanceWindow }
+    }
 };
 
 /// Returns the public structs in the source of `api`, so that the list above misses none.
