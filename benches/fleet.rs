@@ -4,10 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use futures::{StreamExt, TryStreamExt, stream};
-use kube::{Api, api::Patch};
 use serde_json::{Value, json};
-use sriov_operator::{api::SriovNetworkNodeState, k8s::apply::patch_params};
 
 use crate::{
     changes::start,
@@ -17,13 +14,8 @@ use crate::{
     operator::{cpu, heap, memory},
     report::{Limit, Report},
     sizes,
-    support::{
-        NAMESPACE,
-        kinds::{NODE_STATE, POLICY},
-        scene::Scene,
-        user::User,
-    },
-    world,
+    support::{NAMESPACE, kinds::POLICY, scene::Scene},
+    world, write_ratio,
     written::{Written, most_of},
 };
 
@@ -33,19 +25,14 @@ const POLICIES: usize = 100;
 const RACKS: usize = POLICIES - 1;
 /// The policy that selects every node.
 pub(crate) const EVERYWHERE: &str = "all";
-/// The number of concurrent requests of the plain client.
-const PLAIN_WRITERS: usize = 16;
 /// The time after which a new leader has listed the nodes again. The audit log shows no write for
 /// this work.
 pub(crate) const LEADS: Duration = Duration::from_secs(30);
-// These three limits are above the goals in docs/develop/benchmarks.md. The causes come from perf,
+// These two limits are above the goals in docs/develop/benchmarks.md. The causes come from perf,
 // heaptrack and `cargo bench --profile cli --bench bench -- fleet 5000`.
 /// The caches, the index of labels and the verdicts need about 5 KB for each node, although nodes
 /// share equal NICs and origins. The allocator also keeps memory that a rollout has freed.
 const MOST_HEAP: Limit = Limit::AtMost(56.0);
-/// The operator shares its cores with the API server. It plans each node and decodes each watch
-/// event, which adds a quarter to the CPU time of the API server.
-const MOST_WRITE_RATIO: Limit = Limit::AtMost(1.7);
 /// The ratio depends on the machine and the build. The periodic reconciles of all nodes take most
 /// of the time, and no step of them dominates.
 const MOST_IDLE_RATIO: Limit = Limit::AtMost(0.45);
@@ -108,11 +95,11 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
         report.add_without_limit(format!("{what}: time until the last spec"), took, "s");
         let (name, specs) = (format!("{what}: specs written"), written.states - before);
         report.figure(name, count(specs), "writes", Limit::AtMost(count(nodes)));
-        anyhow::Ok((took, most_of(&written.statuses)))
+        anyhow::Ok(most_of(&written.statuses))
     };
     let what = "a policy of every node";
     let before = cpu(process)?;
-    let (took, statuses) = change(report, what, EVERYWHERE, &mtu, nodes).await?;
+    let statuses = change(report, what, EVERYWHERE, &mtu, nodes).await?;
     let used = (cpu(process)? - before) / count(nodes);
     report.add_without_limit(format!("{what}: processor time for a node"), used, "us");
     let name = format!("{what}: most status writes of a node");
@@ -124,11 +111,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     report.figure("heap afterwards", heap(process)?, "MiB", MOST_HEAP);
     report.add_without_limit("highest memory", most, "MiB");
     measure_idle(report, &mut scene, &mut written, idle).await?;
-    scene.operator.stop().await?;
-    let plain = time_plain_writes(&scene.operator.account().await?).await?;
-    report.add_without_limit("a plain client writes every spec", plain, "s");
-    let name = format!("{what}: time compared to the plain client");
-    report.figure(name, took / plain, "times", MOST_WRITE_RATIO);
+    write_ratio::measure(report, &mut scene, written.restart(), nodes).await?;
     sizes::finish(scene)
 }
 
@@ -188,30 +171,6 @@ impl IdleWork {
             reconciles: reconciles().await? - earlier,
         })
     }
-}
-
-/// Returns the seconds in which a client without any logic changes the MTU in all node states, with
-/// the same writes as the operator. The client has the account of the operator, so that
-/// authentication and the audit log cost the same.
-async fn time_plain_writes(account: &User) -> Result<f64> {
-    let mut patches = Vec::new();
-    for mut state in account.list(NODE_STATE).await? {
-        let mut interfaces = state["spec"]["interfaces"].take();
-        for interface in interfaces.as_array_mut().into_iter().flatten() {
-            interface["mtu"] = 8000.into();
-        }
-        let name = state["metadata"]["name"].as_str().unwrap_or_default();
-        let patch = json!({ "spec": { "interfaces": interfaces } });
-        patches.push((name.to_owned(), Patch::Merge(patch)));
-    }
-    let states: Api<SriovNetworkNodeState> = Api::namespaced(account.client(), NAMESPACE);
-    let (params, began) = (patch_params(), Instant::now());
-    stream::iter(&patches)
-        .map(|(name, patch)| states.patch_metadata(name, &params, patch))
-        .buffer_unordered(PLAIN_WRITERS)
-        .try_for_each(async |_| Ok(()))
-        .await?;
-    Ok(began.elapsed().as_secs_f64())
 }
 
 fn in_rack(number: usize, rack: &str) -> Value {

@@ -13,6 +13,7 @@
 //! leases       measures validations while many Leases are written
 //! fleet        measures how a large cluster follows its policies, and the idle operator
 //! gpu_fleet    measures the same for nodes with eight NICs and eight resources
+//! write_ratio  compares the time to write all specs with that of a plain client
 //! held         measures a policy that holds all nodes
 //! released     compares the CPU time for a changed node with that of a release
 //! written      counts the writes of the operator
@@ -59,6 +60,7 @@ mod report;
 mod served;
 mod sizes;
 mod world;
+mod write_ratio;
 mod written;
 
 use std::{path::PathBuf, process::ExitCode};

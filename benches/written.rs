@@ -14,6 +14,8 @@ use crate::{load::count, support::scene::Scene};
 const QUIET: Duration = Duration::from_secs(12);
 /// The time limit until the operator has finished.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
+/// The interval in which the audit log is read.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The number of writes of the operator.
 #[derive(Default)]
@@ -58,7 +60,7 @@ impl Written {
                 began.elapsed() < SETTLE_TIMEOUT,
                 "the operator does not become idle"
             );
-            tokio::time::sleep(Duration::from_millis(250)).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let (all, specs) = (self.all, self.states);
             self.count(scene)?;
             if self.all != all {
@@ -69,6 +71,22 @@ impl Written {
             }
         }
         Ok(at)
+    }
+
+    /// Waits until the operator has written this number of node states, but not for the conditions
+    /// that it writes afterwards.
+    pub(crate) async fn wait_for_specs(&mut self, scene: &Scene, states: usize) -> Result<()> {
+        let began = Instant::now();
+        while self.states < states {
+            ensure!(
+                began.elapsed() < SETTLE_TIMEOUT,
+                "the operator has written only {} of {states} specs",
+                self.states
+            );
+            tokio::time::sleep(POLL_INTERVAL).await;
+            self.count(scene)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn count(&mut self, scene: &Scene) -> Result<()> {

@@ -115,6 +115,12 @@ impl Cluster {
         Gateway::start(&kubeconfig, self.plane.addresses.replica(number)).await
     }
 
+    /// Returns the process IDs of the API server and etcd.
+    #[allow(dead_code, reason = "only the bench measures the control plane")]
+    pub(crate) fn process_ids(&self) -> [u32; 2] {
+        self.plane.process_ids()
+    }
+
     /// Returns the certificates of the cluster.
     pub(crate) fn pki(&self) -> &Pki {
         &self.plane.pki
