@@ -29,15 +29,22 @@ const VFS: usize = 8;
 const PLUGIN_CONFIG: &str = "device-plugin-config";
 const PROGRAMS: [&str; 3] = ["operator", "plan", "status"];
 
-/// Measures a cluster with this number of nodes, and one with a tenth of them.
+/// Measures a cluster with this number of nodes, and one with a tenth of them. The small cluster
+/// runs before and after the large one, because its CPU times are so short that they vary by a
+/// tenth with the speed of the machine.
 pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
-    let small = measure_size(report, nodes / 10).await?;
+    let tenth = nodes / 10;
+    report.section(&format!("{tenth} GPU nodes"));
+    let before = measure_size(report, tenth).await?;
+    report.section(&format!("{nodes} GPU nodes"));
     let large = measure_size(report, nodes).await?;
+    report.section(&format!("{tenth} GPU nodes, again"));
+    let after = measure_size(report, tenth).await?;
     report.section("GPU nodes: CPU time for ten times the nodes");
     for (index, program) in PROGRAMS.into_iter().enumerate() {
         report.figure(
             program,
-            large[index] / small[index],
+            large[index] / f64::midpoint(before[index], after[index]),
             "times",
             Limit::AtMost(12.0),
         );
@@ -47,7 +54,6 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
 
 /// Returns the CPU time of each of the [`PROGRAMS`] in milliseconds.
 async fn measure_size(report: &mut Report, nodes: usize) -> Result<[f64; 3]> {
-    report.section(&format!("{nodes} GPU nodes"));
     let mut scene = sizes::scene().await?;
     let admin = &scene.admin().clone();
     let ids = json!({ "data": { "Nvidia_mlx5_ConnectX-7": "15b3 1021 101e" } });
