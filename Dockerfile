@@ -61,7 +61,8 @@ ARG PROFILE=dist
 # Builds the same bytes from the same sources: without paths and times, and with the locked dependencies.
 # The next build reuses the compiled dependencies. Cargo compares only the times of our own files, so without `touch`, it could take
 # the program of another checkout for current.
-RUN --mount=type=cache,target=/usr/local/cargo/registry \
+# Each platform has its own caches, because both build at once, and Cargo's lock is outside of them.
+RUN --mount=type=cache,target=/usr/local/cargo/registry,id=sriov-operator-registry-${TARGETARCH},sharing=locked \
     --mount=type=cache,target=/src/target,id=sriov-operator-target-${TARGETARCH},sharing=locked \
     set -eu; \
     find build.rs src templates deploy -exec touch {} +; \
