@@ -13,6 +13,7 @@
 
 mod classes;
 mod finalizers;
+mod jobs;
 mod leader;
 mod nodes;
 mod problem;
@@ -60,9 +61,10 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all
 /// components and the certificates. Then it removes the finalizers, labels and annotations of the
-/// operator from other objects. Policies, networks, pools, the CRDs and the node states with
-/// settings stay. You can repeat the command. If it fails, it names what is left. It changes
-/// nothing if the operator is in another namespace.
+/// operator from other objects, and deletes a Job that an interrupted uninstallation has left.
+/// Policies, networks, pools, the CRDs and the node states with settings stay. You can repeat the
+/// command. If it fails, it names what is left. It changes nothing if the operator is in another
+/// namespace.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator cleanup --dry-run
@@ -93,6 +95,12 @@ impl CleanupCommand {
 
     async fn clean(&self) -> Result<()> {
         let cluster = self.cluster.connect().await?;
+        let own_job = jobs::own_job_name();
+        if let Some(name) = &own_job
+            && !jobs::may_act(&cluster, name).await?
+        {
+            return Ok(());
+        }
         if !self.cert_manager_secrets.is_empty() {
             let api = Api::namespaced(cluster.client, &cluster.namespace);
             for secret in removal::delete_of_cert_manager(&api, &self.cert_manager_secrets).await {
@@ -120,6 +128,9 @@ impl CleanupCommand {
             warnings::print(&cluster).await;
         }
         Box::pin(cleaner.clean(LeaderElection::defaults()?, self.timeout)).await;
+        if own_job.is_none() {
+            cleaner.delete_left_jobs(&cluster).await;
+        }
         if !cleaner.problems.is_empty() {
             for problem in &cleaner.problems {
                 output::print_to_stderr(&problem.text);

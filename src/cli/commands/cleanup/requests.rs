@@ -4,7 +4,7 @@ use std::fmt;
 
 use kube::{
     Api, Resource,
-    api::{ObjectMeta, Patch},
+    api::{DeleteParams, ObjectMeta, Patch, PropagationPolicy},
     core::NamespaceResourceScope,
 };
 use serde::{Serialize, de::DeserializeOwned};
@@ -53,7 +53,11 @@ impl Cleaner {
             return Ok(());
         }
         let name = metadata.name.as_deref().unwrap_or_default();
-        let params = with_uid(metadata.uid.as_deref().unwrap_or_default());
+        let params = DeleteParams {
+            // This is the default for most kinds, but a Job would leave its pods running.
+            propagation_policy: Some(PropagationPolicy::Background),
+            ..with_uid(metadata.uid.as_deref().unwrap_or_default())
+        };
         found(
             call(
                 "delete",

@@ -12,7 +12,9 @@ use crate::{
     base::text::{ShortList, node_count, quote},
     cli::{
         reports::kept_states::KeptStates,
-        snapshot::cluster::{live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT},
+        snapshot::cluster::{
+            cleanup_job::CleanupJob, live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT,
+        },
     },
     k8s::apply::Kind,
     rules::{
@@ -47,6 +49,13 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
             .with_fix(KeptStates::advice())
             .with_fix(kept.command());
         checks.push(("nodeStates", "Node states", finding));
+    }
+    for job in &facts.cleanup_jobs {
+        let finding = Warning
+            .because(job.problem())
+            .with_fix(format!("{}.", CleanupJob::ADVICE))
+            .with_fix(job.delete_command());
+        checks.push(("cleanupJob", "Cleanup Job", finding));
     }
     let checks: Vec<Check> = checks
         .into_iter()

@@ -17,6 +17,7 @@ use crate::{
     cli::{
         reports::kept_states::KeptStates,
         snapshot::cluster::{
+            cleanup_job::CleanupJob,
             client::ConnectedCluster,
             operator_settings::{OPERATOR_VARIABLE, is_operator},
             readable::Readable,
@@ -51,6 +52,8 @@ pub(super) struct ClusterFacts {
     pub(super) missing_permissions: Readable<Vec<String>>,
     /// The node states of an earlier installation. `None` beside an operator.
     pub(super) kept_states: Option<KeptStates>,
+    /// The Jobs that can uninstall the operator. Empty if the user may not list them.
+    pub(super) cleanup_jobs: Vec<CleanupJob>,
 }
 
 /// The DaemonSets that the operator needs, or that compete with it.
@@ -152,6 +155,7 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     }
     Ok(ClusterFacts {
         kept_states,
+        cleanup_jobs: CleanupJob::list_hooks(cluster).await,
         namespace: cluster.namespace.clone(),
         version,
         has_exclusive_cilium: read_exclusive_cilium(&reader, &api_groups).await,

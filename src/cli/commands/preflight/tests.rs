@@ -71,6 +71,7 @@ fn ready_cluster() -> ClusterFacts {
         other_injectors: Vec::new(),
         listed_webhooks: Readable::Read(()),
         kept_states: None,
+        cleanup_jobs: Vec::new(),
     }
 }
 

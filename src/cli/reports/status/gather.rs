@@ -29,6 +29,7 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::snapshot::{
         cluster::{
+            cleanup_job::CleanupJob,
             client::ConnectedCluster,
             daemon_log::DaemonLog,
             installation::read_lease,
@@ -70,6 +71,8 @@ pub(crate) struct StatusObjects {
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
     /// The objects of all namespaces that the operator ignores.
     pub(crate) misplaced: Vec<MisplacedObject>,
+    /// The Jobs that can uninstall the operator. Empty if the user may not list them.
+    pub(crate) cleanup_jobs: Vec<CleanupJob>,
     pub(crate) node_states: Readable<Vec<ListedNodeState>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
@@ -179,6 +182,7 @@ pub(crate) async fn gather(
         nads,
         machine_pools,
         machine_configs,
+        cleanup_jobs,
     ) = tokio::join!(
         FactReader::keeping(cluster, &parts),
         reader.list_node_states(),
@@ -195,6 +199,7 @@ pub(crate) async fn gather(
         reader.list(&nads),
         reader.list(&pools),
         reader.list(&machine_configs),
+        CleanupJob::list_hooks(cluster),
     );
     let nodes = kept.all::<NameAndNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
@@ -221,6 +226,7 @@ pub(crate) async fn gather(
         policies: kept.all(Part::POLICIES).await,
         pools: kept.all(Part::POOLS).await,
         misplaced: misplaced::read(cluster, misplaced::ALL_KINDS).await,
+        cleanup_jobs,
         node_states,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),

@@ -28,7 +28,7 @@ use crate::{
     },
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{
-        cluster::{daemon_log::DaemonLog, readable::Readable},
+        cluster::{cleanup_job::CleanupJob, daemon_log::DaemonLog, readable::Readable},
         preview::held_nodes::HeldGroup,
     },
     k8s::lease::ObservedLease,
@@ -172,6 +172,10 @@ impl StatusReport {
                 .read()
                 .and_then(AdmissionPolicies::warning)
                 .into_iter()
+                .chain(gathered.cleanup_jobs.iter().map(|job| {
+                    let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);
+                    (what, job.delete_command())
+                }))
                 .chain(drain_warning::find(gathered))
                 .chain(gaps.unwrap_or_default())
                 .map(|(what, remedy)| StatusProblem { what, remedy })

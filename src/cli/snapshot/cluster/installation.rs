@@ -8,6 +8,7 @@ use kube::api::{ObjectMeta, PartialObjectMeta};
 use serde::de::IgnoredAny;
 
 use super::{
+    cleanup_job::CLEANUP_POD_NAME,
     part::Part,
     readable::Readable,
     reader::{ConnectedCluster, FactReader},
@@ -116,8 +117,7 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
     let is_true = |part: Readable<bool>| part == Readable::Read(true);
     // The Job of the chart also runs after the config and the Deployment are gone, and may not
     // search other namespaces.
-    let job =
-        Collection::of::<Pod>(Some(namespace)).with_label(OPERATOR_LABEL, "sriov-operator-cleanup");
+    let job = Collection::of::<Pod>(Some(namespace)).with_label(OPERATOR_LABEL, CLEANUP_POD_NAME);
     for sign in [node_states(namespace), operators(Some(namespace)), job] {
         if is_true(has_any(&reader, sign).await) {
             return Ok(());

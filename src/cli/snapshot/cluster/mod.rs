@@ -1,6 +1,7 @@
 //! Connects to a running cluster, and reads its parts.
 
 pub(crate) mod claims;
+pub(crate) mod cleanup_job;
 pub(crate) mod client;
 pub(crate) mod daemon_log;
 pub(crate) mod installation;

@@ -99,6 +99,7 @@ fn world() -> StatusObjects {
         replica_nodes: BTreeMap::new(),
         pools: Readable::Read(Vec::new()),
         misplaced: Vec::new(),
+        cleanup_jobs: Vec::new(),
         held_nodes: Readable::Read(Vec::new()),
         admission_policies: Readable::Read(AdmissionPolicies::default()),
         now: now(),
