@@ -386,6 +386,10 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets, deployments]
     verbs: [get, list]
+  # status and preflight name a Job that an uninstallation has left.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]
@@ -666,6 +670,9 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
   # The objects of the components.
   - apiGroups:
     - ""
@@ -932,6 +939,8 @@ metadata:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
     app.kubernetes.io/version: "0.8.0"
+  annotations:
+    sriovnetwork.openshift.io/release-has-config: "false"
 spec:
   replicas: 2
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.

@@ -142,7 +142,7 @@ wait_until_ready() {
   say "waiting for the replicas of the operator"
   poll 300 check_replicas || fail "failed to start the replicas: $obstacle. $help"
   config=$(get sriovoperatorconfig default --ignore-not-found --output name)
-  [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with -f $recommended"
+  [[ -n $config ]] || fail "the operator runs, but has no SriovOperatorConfig. Create one, or upgrade the release with --reset-then-reuse-values -f $recommended"
   say "waiting for the config daemon, the device plugin and the condition Ready"
   # A copy of the templates, or a policy engine, can give the DaemonSets other images on purpose.
   poll 60 check_templates || say "note: $obstacle"

@@ -171,8 +171,8 @@ flowControl:
   shares: 20
 
 sriovOperatorConfig:
-  # -- Create the `SriovOperatorConfig` named `default`.
-  deploy: false
+  # -- Create the `SriovOperatorConfig` named `default`. `null` acts like `false`, but an upgrade then fails if it would delete the config of the release.
+  deploy: null
   # -- Turn the injector on or off. With `null`, it follows `operator.admissionControllers.enabled`.
   enableInjector: null
   # -- Turn the operator webhook on or off. With `null`, it follows `operator.admissionControllers.enabled`.

@@ -76,12 +76,13 @@ async fn follow_daemon_sets(admin: &User) -> Result<()> {
 /// Reports that the rollout of a Deployment has ended. Its pods have no node, because the operator
 /// runs as a process of this machine.
 pub(crate) async fn finish_rollout(admin: &User, deployment: &Value) -> Result<()> {
+    let name = text(deployment, "/metadata/name");
     for pod in admin.list(POD).await? {
-        if pod["metadata"]["ownerReferences"][0]["uid"] == deployment["metadata"]["uid"] {
+        // Without a garbage collector, the pods of an earlier Deployment with this name stay too.
+        if pod["metadata"]["ownerReferences"][0]["name"] == name {
             admin.delete(POD, text(&pod, "/metadata/name")).await?;
         }
     }
-    let name = text(deployment, "/metadata/name");
     let generation = &deployment["metadata"]["generation"];
     let replicas = deployment["spec"]["replicas"].as_u64().unwrap_or_default();
     for number in 0..replicas {

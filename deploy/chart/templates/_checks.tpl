@@ -18,6 +18,7 @@
 {{- end -}}
 {{- include "sriov-operator.checkInstallations" . -}}
 {{- include "sriov-operator.checkConfig" . -}}
+{{- include "sriov-operator.checkDroppedConfig" . -}}
 {{- include "sriov-operator.checkModeChange" . -}}
 {{- end -}}
 
@@ -40,12 +41,12 @@ The upstream operator lacks ADMISSION_SERVING, and always has another backend.
 */ -}}
 {{- $platform := get $live "CLUSTER_TYPE" -}}
 {{- if and (has $platform (list "kubernetes" "openshift")) (ne $platform $wanted.CLUSTER_TYPE) (ne (get $live "ADMISSION_SERVING") $wanted.ADMISSION_SERVING) -}}
-{{- fail (printf "operator.clusterType changes the issuer of the certificates, so it cannot change together with operator.admissionControllers.serving, or in a migration. First upgrade with operator.clusterType=%s, and wait until the SriovOperatorConfig is Ready. Then change operator.clusterType" $platform) -}}
+{{- fail (printf "operator.clusterType changes the issuer of the certificates, so it cannot change together with operator.admissionControllers.serving, or in a migration. First upgrade with --reset-then-reuse-values and operator.clusterType=%s, and wait until the SriovOperatorConfig is Ready. Then change operator.clusterType" $platform) -}}
 {{- end -}}
 {{- /* The running replicas would not publish the new CA, so that no new replica becomes ready. */ -}}
 {{- $isGenerated := and (eq (include "sriov-operator.certificateMode" .) "cert-manager") .Values.operator.admissionControllers.certificates.certManager.generateSelfSigned -}}
 {{- if and $isGenerated (hasKey $live "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_CA_CRT") (eq $platform "kubernetes") (not (get $live "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENABLED")) -}}
-{{- fail "cert-manager would replace your provided certificates before the webhooks trust its CA. First upgrade with certManager.enabled=false and custom.enabled=false below operator.admissionControllers.certificates, and delete the two serving Secrets after the rollout. Then enable cert-manager. See docs/operate/certificates.md" -}}
+{{- fail "cert-manager would replace your provided certificates before the webhooks trust its CA. First upgrade with --reset-then-reuse-values, and set certManager.enabled and custom.enabled below operator.admissionControllers.certificates to false. Delete the two serving Secrets after the rollout. Then enable cert-manager. See docs/operate/certificates.md" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -56,6 +57,26 @@ The upstream operator lacks ADMISSION_SERVING, and always has another backend.
 {{- $config := lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" -}}
 {{- if dig "metadata" "deletionTimestamp" "" $config -}}
 {{- fail (printf "the SriovOperatorConfig of an earlier installation is still terminating. Run `kubectl sriov cleanup --namespace %s`, and install again. The nodes keep their VFs" .Release.Namespace) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Fails if an upgrade would delete the config of the release only because it lacks the earlier values.
+
+A forbidden lookup fails the upgrade, so the chart reads the config only if the release can own it.
+The Deployment says that. That of an older chart does not, and then a subchart assumes that the
+config belongs to its parent.
+*/}}
+{{- define "sriov-operator.checkDroppedConfig" -}}
+{{- if and .Release.IsUpgrade .OmitsDeploy (not (include "sriov-operator.hasConfig" .)) (.Capabilities.APIVersions.Has "sriovnetwork.openshift.io/v1/SriovOperatorConfig") -}}
+{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .) -}}
+{{- $hadConfig := dig "metadata" "annotations" "sriovnetwork.openshift.io/release-has-config" (toString .Chart.IsRoot) $deployment -}}
+{{- if eq $hadConfig "true" -}}
+{{- $annotations := lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" | dig "metadata" "annotations" dict -}}
+{{- if and (eq (get $annotations "meta.helm.sh/release-name") .Release.Name) (ne (get $annotations "helm.sh/resource-policy") "keep") -}}
+{{- fail (printf "this upgrade would delete the SriovOperatorConfig, because its values do not set %s. New pods would then get no VFs. To keep your earlier values, add --reset-then-reuse-values. To delete the config, set that value to false" (include "sriov-operator.valuePath" (list . "sriovOperatorConfig.deploy"))) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

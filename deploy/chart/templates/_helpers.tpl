@@ -129,67 +129,6 @@ imagePullSecrets:
 {{- end }}
 {{- end -}}
 
-{{- define "sriov-operator.cleanupName" -}}
-{{- include "sriov-operator.fullname" . | trunc 50 | trimSuffix "-" -}}-cleanup
-{{- end -}}
-
-{{/*
-The labels and annotations of the pod of a Job. They turn off the sidecars of Istio, Kuma, Linkerd
-and Consul, because a sidecar keeps the pod running, and Helm waits for its end.
-*/}}
-{{- define "sriov-operator.cleanupPodMetadata" -}}
-labels:
-  # The labels differ from those of the operator's pods, so that no Service selects this pod.
-  app.kubernetes.io/name: sriov-operator-cleanup
-  app.kubernetes.io/instance: {{ .Release.Name | quote }}
-  sidecar.istio.io/inject: "false"
-  kuma.io/sidecar-injection: disabled
-annotations:
-  openshift.io/required-scc: restricted-v2
-  linkerd.io/inject: disabled
-  consul.hashicorp.com/connect-inject: "false"
-{{- end -}}
-
-{{/* The annotations of the objects that the cleanup needs. */}}
-{{- define "sriov-operator.cleanupHook" -}}
-helm.sh/hook: pre-delete
-helm.sh/hook-weight: "0"
-helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-{{- end -}}
-
-{{/*
-The NetworkPolicy with which a Job reaches the API server under a default denial of egress. Takes a dict of root, name and hook.
-It is a hook, because Helm deletes the policy of the replicas before the last Job, and replicas in the host network have none.
-*/}}
-{{- define "sriov-operator.cleanupEgress" -}}
-{{- $settings := .root.Values.networkPolicy -}}
-{{- if and $settings.enabled $settings.apiServerPorts }}
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: {{ .name | quote }}
-  namespace: {{ .root.Release.Namespace | quote }}
-  labels:
-    {{- include "sriov-operator.labels" .root | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ .hook }}
-    helm.sh/hook-weight: "0"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: sriov-operator-cleanup
-  policyTypes: [Egress]
-  egress:
-    - ports:
-        {{- range $settings.apiServerPorts }}
-        - port: {{ . }}
-          protocol: TCP
-        {{- end }}
-{{- end }}
-{{- end -}}
-
 {{/* The operator's rules for the objects of the components, below the keys `namespace` and `cluster`. */}}
 {{- define "sriov-operator.objectRights" -}}
 {{- get (.Files.Get "files/object-rights.yaml" | fromYaml) .Values.operator.admissionControllers.serving | toYaml }}
@@ -210,4 +149,27 @@ spec:
 {{/* Not empty if pools can choose DRA. With `helm upgrade --reuse-values`, the values of an earlier release lack the mapping. */}}
 {{- define "sriov-operator.hasDra" -}}
 {{- if (.Values.dra | default dict).enabled -}}true{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the release has a SriovOperatorConfig, from its own template or from extraDeploy. */}}
+{{- define "sriov-operator.hasConfig" -}}
+{{- if or .Values.sriovOperatorConfig.deploy (regexMatch "kind\\W+SriovOperatorConfig\\b" (toJson .Values.extraDeploy)) -}}true{{- end -}}
+{{- end -}}
+
+{{/* The path of a value as the user sets it. Takes the context and the path in this chart. */}}
+{{- define "sriov-operator.valuePath" -}}
+{{- if not (first .).Chart.IsRoot -}}{{- (first .).Chart.Name -}}.{{- end -}}{{- last . -}}
+{{- end -}}
+
+{{/*
+The command that turns values on, and keeps all others. Takes the context and the paths of the
+values. A subchart does not know the chart of its release, and must not replace it.
+*/}}
+{{- define "sriov-operator.upgradeCommand" -}}
+{{- $root := first . -}}
+{{- $values := list -}}
+{{- range rest . -}}
+{{- $values = append $values (printf "%s=true" (include "sriov-operator.valuePath" (list $root .))) -}}
+{{- end -}}
+helm -n {{ $root.Release.Namespace }} upgrade {{ $root.Release.Name }} {{ ternary "deploy/chart" "YOUR_CHART" $root.Chart.IsRoot }} --reset-then-reuse-values --set {{ join "," $values }}
 {{- end -}}

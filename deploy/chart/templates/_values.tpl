@@ -5,6 +5,7 @@ and only the first call does the work. It sets these fields of the context:
   .Values          a copy in which each key of files/shared-values.yaml exists and has its type
   .IgnoredValues   the keys that have no effect, each with the reason
   .UnknownValues   those of them that the chart does not have
+  .OmitsDeploy     true if the values do not mention sriovOperatorConfig.deploy
 */}}
 {{- define "sriov-operator.readValues" -}}
 {{- if not (hasKey . "IgnoredValues") -}}
@@ -12,6 +13,7 @@ and only the first call does the work. It sets these fields of the context:
 {{- $_ := set . "Values" (deepCopy .Values) -}}
 {{- $_ := set . "IgnoredValues" dict -}}
 {{- $_ := set . "UnknownValues" list -}}
+{{- $_ := set . "OmitsDeploy" (kindIs "invalid" (.Values.sriovOperatorConfig | default dict).deploy) -}}
 {{- range $group := list "networkPolicy" "flowControl" "monitoring" "cleanup" -}}
 {{- if not (get $.Values $group) -}}
 {{- fail (printf "%s is empty. Remove the key from your values, or use --reset-then-reuse-values instead of --reuse-values" $group) -}}

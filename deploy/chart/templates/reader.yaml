@@ -31,6 +31,10 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets, deployments]
     verbs: [get, list]
+  # status and preflight name a Job that an uninstallation has left.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]

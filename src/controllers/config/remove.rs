@@ -26,7 +26,7 @@ const STOP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The advice for a config that an earlier installation has left. Applying it again had no effect.
 const LEFT_TERMINATING: &str = "the SriovOperatorConfig was already terminating when this \
     operator started, and is now deleted; to use the operator, create the config again: apply \
-    your manifests again, or run helm upgrade";
+    your manifests again, or run helm upgrade with --reset-then-reuse-values";
 
 impl ConfigController {
     /// Deletes what a key has created. Returns `None` if it has to wait for another key, which

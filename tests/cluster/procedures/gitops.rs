@@ -6,13 +6,14 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::argocd::{ArgoCd, has_synced, health, install};
+use super::job_pod::JobPod;
 use super::release::Release;
 use crate::offline::docs::pages::commands;
 use crate::support::account::Account;
 use crate::support::helm::{Helm, RELEASE};
 use crate::support::kinds::{
-    APPLICATION, CONFIG, DEPLOYMENT, EVENT, JOB, NAMESPACES, NETWORK, NODE_STATE, POD, POLICY,
-    POOL, text,
+    APPLICATION, CONFIG, DEPLOYMENT, EVENT, NAMESPACES, NETWORK, NODE_STATE, POD, POLICY, POOL,
+    text,
 };
 use crate::support::load::is_answered;
 use crate::support::rights::has_right;
@@ -253,20 +254,8 @@ impl GitCluster {
         const NAME: &str = "argocd/sriov-operator";
         let hook = format!("{RELEASE}-pre-delete-hook");
         self.release.admin().delete(APPLICATION, NAME).await?;
-        let find_hook = async |admin: &User| admin.must_get(JOB, &hook).await;
-        let job = self.release.until("the hook", find_hook).await?;
-        let arguments = job["spec"]["template"]["spec"]["containers"][0]["args"].clone();
-        let arguments: Vec<String> = serde_json::from_value(arguments)?;
-        let command = format!("sriov-operator {}", arguments.join(" "));
-        self.release.run(&command).await?;
-        let time = &job["metadata"]["creationTimestamp"];
-        let conditions =
-            ["SuccessCriteriaMet", "Complete"].map(|it| json!({ "type": it, "status": "True" }));
-        let status = json!({
-            "succeeded": 1, "startTime": time, "completionTime": time, "conditions": conditions,
-        });
-        let admin = self.release.admin();
-        admin.merge_status(JOB, &hook, &status).await?;
+        let pod = JobPod::of(&mut self.release, &hook).await?;
+        pod.complete(&mut self.release).await?;
         self.release
             .until("the uninstallation", async |admin| {
                 for (kind, name) in [(DEPLOYMENT, RELEASE), (APPLICATION, NAME)] {

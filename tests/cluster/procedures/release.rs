@@ -113,6 +113,12 @@ impl Release {
         tokio::try_join!(user, cluster).map(drop)
     }
 
+    /// Runs a script like [`Self::run`], and returns its standard output.
+    pub(super) async fn output(&mut self, script: &str) -> Result<String> {
+        self.run(&format!("{{ {script}; }} >output")).await?;
+        Ok(std::fs::read_to_string(self.shell.home().join("output"))?)
+    }
+
     /// Repeats `attempt` until it succeeds, while the replicas and the nodes work as in
     /// [`Self::run`].
     pub(super) async fn until<T>(

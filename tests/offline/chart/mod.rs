@@ -1,6 +1,7 @@
 //! The objects that the chart renders, and the files that are generated from it.
 
 pub(crate) mod bundle;
+mod cleanup_jobs;
 mod documents;
 mod footprint;
 mod hardened;

@@ -449,8 +449,13 @@ fn the_cleanup_runs_before_the_deletion_with_its_own_service_account() -> Result
         let annotations = &object["metadata"]["annotations"];
         let is_the_cleanups =
             text(object, "/metadata/name").contains("cleanup") || object["kind"] == "Job";
+        let hooks = if object["kind"] == "ServiceAccount" {
+            "pre-delete,pre-install,pre-upgrade,pre-rollback"
+        } else {
+            "pre-delete"
+        };
         ensure!(
-            is_the_cleanups == (annotations["helm.sh/hook"] == "pre-delete"),
+            is_the_cleanups == (annotations["helm.sh/hook"] == hooks),
             "{object}"
         );
         if object["kind"] == "ServiceAccount" && is_the_cleanups {

@@ -8,4 +8,5 @@ mod e2e;
 mod examples;
 mod generated;
 pub(crate) mod pages;
+mod upgrades;
 mod workloads;

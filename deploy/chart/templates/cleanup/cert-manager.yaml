@@ -1,13 +1,18 @@
 {{- include "sriov-operator.readValues" . -}}
 {{- $certificates := .Values.operator.admissionControllers.certificates }}
-{{- if and .Values.cleanup.enabled (eq (include "sriov-operator.certificateMode" .) "cert-manager") $certificates.certManager.generateSelfSigned }}
-{{- $name := printf "%s-secrets" (include "sriov-operator.cleanupName" . | trunc 54 | trimSuffix "-") }}
+{{- $hasJob := and .Values.cleanup.enabled (eq (include "sriov-operator.certificateMode" .) "cert-manager") $certificates.certManager.generateSelfSigned }}
+{{- $name := include "sriov-operator.secretCleanupName" . }}
+{{- include "sriov-operator.cleanupAccount" (dict "root" . "name" $name "hook" "post-delete" "hasJob" $hasJob) }}
+{{- if $hasJob }}
 {{- $secrets := list $certificates.secretNames.operator $certificates.secretNames.injector "sriov-operator-cert-manager-ca" }}
-# cert-manager keeps the Secrets of deleted Certificates. This hook deletes the Secrets of the Certificates above. It runs after
-# Helm has deleted the Certificates, because cert-manager would create the Secrets again.
-{{- range $kind := list "ServiceAccount" "Role" "RoleBinding" "Job" }}
+{{- /*
+cert-manager keeps the Secrets of deleted Certificates. This hook deletes the Secrets of the
+Certificates of the chart. It runs after Helm has deleted the Certificates, because cert-manager
+would create the Secrets again.
+*/}}
+{{- range $kind := list "Role" "RoleBinding" "Job" }}
 ---
-apiVersion: {{ get (dict "ServiceAccount" "v1" "Job" "batch/v1") $kind | default "rbac.authorization.k8s.io/v1" }}
+apiVersion: {{ eq $kind "Job" | ternary "batch/v1" "rbac.authorization.k8s.io/v1" }}
 kind: {{ $kind }}
 metadata:
   name: {{ $name | quote }}
@@ -18,16 +23,13 @@ metadata:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: {{ eq $kind "Job" | ternary "1" "0" | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-{{- if eq $kind "ServiceAccount" }}
-{{- with include "sriov-operator.pullSecrets" $ }}
-{{ . }}
-{{- end }}
-{{- else if eq $kind "Role" }}
+{{- if eq $kind "Role" }}
 rules:
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: {{ $secrets | toJson }}
     verbs: [get, delete]
+  {{- include "sriov-operator.ownJobRule" $name | nindent 2 }}
 {{- else if eq $kind "RoleBinding" }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -37,7 +39,7 @@ subjects:
   {{- include "sriov-operator.subject" (dict "root" $ "name" $name) | nindent 2 }}
 {{- else }}
 spec:
-  backoffLimit: 2
+  {{- include "sriov-operator.cleanupLimits" $ | nindent 2 }}
   template:
     metadata:
       {{- include "sriov-operator.cleanupPodMetadata" $ | nindent 6 }}
@@ -58,6 +60,9 @@ spec:
             - cleanup
             - --namespace={{ $.Release.Namespace }}
             - --cert-manager-secrets={{ join "," $secrets }}
+          env:
+            - name: CLEANUP_JOB_NAME
+              value: {{ $name | quote }}
           # A ResourceQuota that admits the replicas must admit this pod too.
           resources:
             {{- toYaml $.Values.operator.resources | nindent 12 }}

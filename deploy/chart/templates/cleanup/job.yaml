@@ -4,7 +4,7 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "sriov-operator.fullname" . | trunc 46 | trimSuffix "-" }}-pre-delete-hook
+  name: {{ include "sriov-operator.cleanupJobName" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
@@ -13,7 +13,7 @@ metadata:
     helm.sh/hook-weight: "1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 spec:
-  backoffLimit: 2
+  {{- include "sriov-operator.cleanupLimits" . | nindent 2 }}
   template:
     metadata:
       {{- include "sriov-operator.cleanupPodMetadata" . | nindent 6 }}
@@ -34,8 +34,10 @@ spec:
             - cleanup
             - --namespace={{ .Release.Namespace }}
             - --timeout={{ .Values.cleanup.timeout }}
-          {{- with .Values.operator.admissionControllers.certificates.secretNames }}
           env:
+            - name: CLEANUP_JOB_NAME
+              value: {{ include "sriov-operator.cleanupJobName" . | quote }}
+          {{- with .Values.operator.admissionControllers.certificates.secretNames }}
             - name: ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_SECRET_NAME
               value: {{ .operator | quote }}
             - name: ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_SECRET_NAME

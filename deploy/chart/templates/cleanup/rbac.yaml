@@ -1,21 +1,10 @@
 {{- include "sriov-operator.readValues" . -}}
-{{- if .Values.cleanup.enabled }}
 {{- $name := include "sriov-operator.cleanupName" . }}
-# The account of the cleanup exists only while Helm deletes the release. It has the roles of the operator, because the operator may be
-# deleted already, and some rights that the operator does not need.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "sriov-operator.labels" . | nindent 4 }}
-  annotations:
-    {{- include "sriov-operator.cleanupHook" . | nindent 4 }}
-{{- with include "sriov-operator.pullSecrets" . }}
-{{ . }}
-{{- end }}
+{{- include "sriov-operator.cleanupAccount" (dict "root" . "name" $name "hook" "pre-delete" "hasJob" .Values.cleanup.enabled) }}
+{{- if .Values.cleanup.enabled }}
 ---
+# The account of the cleanup has the roles of the operator, because the operator may be deleted
+# already, and some permissions that the operator does not need.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -35,6 +24,7 @@ rules:
     resources: [leases]
     resourceNames: [sriov-operator]
     verbs: [delete]
+  {{- include "sriov-operator.ownJobRule" (include "sriov-operator.cleanupJobName" .) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

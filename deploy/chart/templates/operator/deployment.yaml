@@ -7,11 +7,13 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "sriov-operator.labels" . | nindent 4 }}
-  {{- /* Users of a subchart, of "helm template" or of GitOps do not see NOTES.txt. */}}
-  {{- with .UnknownValues }}
   annotations:
+    {{- /* The next upgrade reads this, so that it does not drop the config by mistake. */}}
+    sriovnetwork.openshift.io/release-has-config: {{ include "sriov-operator.hasConfig" . | default "false" | quote }}
+    {{- /* Users of a subchart, of "helm template" or of GitOps do not see NOTES.txt. */}}
+    {{- with .UnknownValues }}
     sriovnetwork.openshift.io/unknown-values: {{ join ", " . | quote }}
-  {{- end }}
+    {{- end }}
 spec:
   replicas: {{ .Values.operator.replicas }}
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.

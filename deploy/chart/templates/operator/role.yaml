@@ -70,6 +70,9 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
   # The objects of the components.
   {{- (include "sriov-operator.objectRights" . | fromYaml).namespace | toYaml | nindent 2 }}
   {{- if include "sriov-operator.hasDra" . }}

@@ -1,0 +1,227 @@
+//! The cleanup Jobs act only for an uninstallation that is under way.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+
+use super::job_pod::JobPod;
+use super::release::Release;
+use crate::offline::docs::pages::commands;
+use crate::support::account::Account;
+use crate::support::helm::{Helm, RELEASE};
+use crate::support::kinds::{ACCOUNT, CONFIG, DAEMON_SET, DEPLOYMENT, JOB, SECRET, text};
+use crate::support::user::User;
+use crate::support::{NAMESPACE, cli, manifests};
+
+const HOOK: &str = "sriov-network-operator-pre-delete-hook";
+const SECRET_HOOK: &str = "sriov-network-operator-cleanup-secrets";
+const HELM: &str = "helm -n sriov-network-operator";
+const CERT_MANAGER: &str = "--set operator.admissionControllers.certificates.certManager.enabled=true \
+    --set operator.admissionControllers.certificates.certManager.generateSelfSigned=true";
+
+/// Returns the uids of the config and of the DaemonSets. Fails if one of them is terminating.
+async fn uids(admin: &User) -> Result<BTreeMap<String, Value>> {
+    let mut objects = admin.list(DAEMON_SET).await?;
+    ensure!(objects.len() >= 2, "a DaemonSet is missing");
+    objects.push(admin.must_get(CONFIG, "default").await?);
+    let mut uids = BTreeMap::new();
+    for object in objects {
+        let metadata = &object["metadata"];
+        ensure!(metadata["deletionTimestamp"].is_null(), "{metadata}");
+        uids.insert(text(metadata, "/name").to_owned(), metadata["uid"].clone());
+    }
+    Ok(uids)
+}
+
+/// Starts `helm uninstall`, which then waits for its Job.
+async fn begin_uninstallation(release: &mut Release) -> Result<()> {
+    // With job control, the command does not inherit an ignored SIGINT.
+    let script = format!("set -m; {HELM} uninstall {RELEASE} >helm.log 2>&1 & echo $! >helm.pid");
+    release.run(&script).await
+}
+
+/// Waits until Helm has ended.
+async fn end_of_helm(release: &mut Release) -> Result<()> {
+    let script = "while grep -qs '^State:.[^Z]' /proc/$(<helm.pid)/status; do sleep 0.2; done";
+    release.run(script).await
+}
+
+async fn press_ctrl_c(release: &mut Release) -> Result<()> {
+    release.run("kill -INT $(<helm.pid)").await?;
+    end_of_helm(release).await
+}
+
+/// Interrupts an uninstallation while the image of its Job is being pulled.
+async fn abandon_uninstallation(release: &mut Release) -> Result<JobPod> {
+    let old = release.admin().get(JOB, HOOK).await?;
+    begin_uninstallation(release).await?;
+    release
+        .until("a new Job", async |admin| {
+            let job = admin.must_get(JOB, HOOK).await?;
+            let is_old = |old: &Value| old["metadata"]["uid"] == job["metadata"]["uid"];
+            ensure!(!old.as_ref().is_some_and(is_old), "the old Job exists");
+            Ok(())
+        })
+        .await?;
+    let pod = JobPod::of(release, HOOK).await?;
+    press_ctrl_c(release).await?;
+    Ok(pod)
+}
+
+async fn changes_nothing(release: &mut Release, old: &JobPod) -> Result<()> {
+    let before = release.until("the installation", uids).await?;
+    let error = old.run(release).await.err().context("the old Job acts")?;
+    ensure!(format!("{error:#}").contains("Unauthorized"), "{error:#}");
+    ensure!(uids(release.admin()).await? == before);
+    Ok(())
+}
+
+async fn an_abandoned_job_removes_nothing(helm: Helm) -> Result<()> {
+    let mut release = Release::installed(helm).await?;
+    let before = uids(release.admin()).await?;
+    let old = abandon_uninstallation(&mut release).await?;
+    let deploy = release.run("IMAGE=example.com/op:1 deploy/deploy.sh install");
+    let error = deploy.await.err().context("it has deployed")?.to_string();
+    let rollback = commands("test:keep-release")?;
+    ensure!(error.contains(rollback.trim()), "{error}");
+    release.run(&rollback).await?;
+    changes_nothing(&mut release, &old).await?;
+    ensure!(uids(release.admin()).await? == before);
+    for command in ["status", "preflight || true"] {
+        let said = release.output(&format!("kubectl sriov {command}")).await?;
+        ensure!(said.contains(&format!("delete job {HOOK}")), "{said}");
+    }
+
+    // The user follows the page, but may not delete Jobs. The new release has no Job itself.
+    let old = abandon_uninstallation(&mut release).await?;
+    let user = Account::create(&release.cluster, "user").await?;
+    let groups = [
+        "",
+        "admissionregistration.k8s.io",
+        "apps",
+        "config.openshift.io",
+        "coordination.k8s.io",
+        "machineconfiguration.openshift.io",
+        "monitoring.coreos.com",
+        "networking.k8s.io",
+        "rbac.authorization.k8s.io",
+        "resource.k8s.io",
+        "sriovnetwork.openshift.io",
+    ];
+    let rules = json!([
+        { "apiGroups": groups, "resources": ["*"], "verbs": ["*"] },
+        { "apiGroups": ["batch"], "resources": ["jobs"], "verbs": ["list"] },
+    ]);
+    user.grant("user", &rules, None).await?;
+    let cleanup = cli::run(&user.write_kubeconfig().await?, &["cleanup"]).await?;
+    ensure!(cleanup.success && cleanup.err.contains(HOOK), "{cleanup:?}");
+    release.follow(&["e2e:uninstall-without-job"]).await?;
+    let install = commands("e2e:install")?;
+    let install = format!("{} --set cleanup.enabled=false", install.trim_end());
+    release.run(&install).await?;
+    changes_nothing(&mut release, &old).await?;
+
+    let own = format!("HOSTNAME={HOOK}-x7k2p sriov-operator cleanup --dry-run");
+    ensure!(!release.output(&own).await?.contains("remove Job"));
+    release.run("kubectl sriov cleanup --dry-run").await?;
+    release.admin().must_get(JOB, HOOK).await?;
+    release.run("kubectl sriov cleanup").await?;
+    ensure!(release.admin().get(JOB, HOOK).await?.is_none());
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_job_that_helm_3_has_left_removes_no_installation() -> Result<()> {
+    an_abandoned_job_removes_nothing(Helm::Three).await
+}
+
+#[tokio::test]
+async fn the_job_that_helm_4_has_left_removes_no_installation() -> Result<()> {
+    an_abandoned_job_removes_nothing(Helm::Four).await
+}
+
+#[tokio::test]
+async fn both_jobs_act_for_helm_and_the_last_one_not_for_a_later_release() -> Result<()> {
+    let mut release = Release::missing(Helm::Three).await?;
+    let admin = &release.admin().clone();
+    let kinds = [("Certificate", "certificates"), ("Issuer", "issuers")];
+    let crds = kinds
+        .map(|(kind, plural)| manifests::stand_in("cert-manager.io", kind, plural, "Namespaced"));
+    manifests::apply(admin, &crds).await?;
+    release.follow(&["e2e:create-namespace"]).await?;
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret",
+        "metadata": {
+            "name": "operator-webhook-cert", "namespace": NAMESPACE,
+            "annotations": { "cert-manager.io/certificate-name": "operator-webhook-cert" },
+        },
+    });
+    let install = format!(
+        "{HELM} install {RELEASE} deploy/chart {CERT_MANAGER} --set sriovOperatorConfig.deploy=true"
+    );
+    let mut old = None;
+    for is_interrupted in [true, false] {
+        release.run(&install).await?;
+        admin.ensure(&secret).await?;
+        release.until("the installation", uids).await?;
+        if let Some(old) = &old {
+            changes_nothing(&mut release, old).await?;
+            admin.must_get(SECRET, "operator-webhook-cert").await?;
+            admin.delete(JOB, SECRET_HOOK).await?;
+            // Without a garbage collector, the finalizer for its pods would keep the Job.
+            let patch = json!({ "metadata": { "finalizers": null } });
+            admin.merge(JOB, SECRET_HOOK, &patch).await?;
+        }
+        begin_uninstallation(&mut release).await?;
+        let pod = JobPod::of(&mut release, HOOK).await?;
+        pod.complete(&mut release).await?;
+        let pod = JobPod::of(&mut release, SECRET_HOOK).await?;
+        if is_interrupted {
+            press_ctrl_c(&mut release).await?;
+            release.follow(&["e2e:uninstall-without-job"]).await?;
+            old = Some(pod);
+        } else {
+            pod.complete(&mut release).await?;
+            end_of_helm(&mut release).await?;
+        }
+    }
+    for kind in [CONFIG, DAEMON_SET, DEPLOYMENT, JOB, SECRET, ACCOUNT] {
+        let left = admin.list(kind).await?;
+        ensure!(left.is_empty(), "{}: {left:?}", kind.name);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_applied_output_of_helm_template_leaves_a_working_installation() -> Result<()> {
+    let mut release = Release::missing(Helm::Four).await?;
+    let crds = "kubectl apply --server-side -f deploy/namespace-and-crds.yaml
+        kubectl wait --for=condition=Established -f deploy/chart/crds";
+    release.run(crds).await?;
+    let render = format!("{HELM} template {RELEASE} deploy/chart --kube-version 1.30.0");
+    let values = "-f deploy/chart/values-recommended.yaml";
+    let mut installed = None;
+    for flags in [
+        "",
+        "--server-side --force-conflicts",
+        "--server-side --force-conflicts --field-manager=kustomize-controller",
+    ] {
+        let apply = format!("{render} {values} | kubectl apply {flags} -f -");
+        release.run(&apply).await?;
+        let now = release.until("the installation", uids).await?;
+        let pod = JobPod::of(&mut release, HOOK).await?;
+        let said = pod.run(&mut release).await?;
+        ensure!(said.contains("as an ordinary manifest"), "{said}");
+        let status = release.output("kubectl sriov status --wait").await?;
+        ensure!(!status.contains(HOOK), "{status}");
+
+        // A pod that outlasts its Job cannot know who has created that Job.
+        let delete = format!("kubectl -n {NAMESPACE} delete job {HOOK}");
+        release.run(&delete).await?;
+        let error = pod.run(&mut release).await.err().context("it acts")?;
+        ensure!(error.to_string().contains("nothing was changed"), "{error}");
+        ensure!(uids(release.admin()).await? == *installed.get_or_insert(now));
+    }
+    Ok(())
+}
