@@ -32,15 +32,19 @@ choose_context() {
   say "the context is $context, and the namespace is $namespace"
 }
 
-# Sets `chart` to the chart of the release, or to nothing. Fails if the cluster has an installation that is not this release.
+# Sets `chart`, `state` and `revision` to those of the release, or to nothing. Fails if the cluster
+# has an installation that is not this release.
 find_release() {
-  local operators place name
+  local operators place name listed
   # `kubectl sriov preflight` finds operators by the same variable and label.
   local variable='{.spec.template.spec.containers[*].env[?(@.name=="SRIOV_NETWORK_CONFIG_DAEMON_IMAGE")].name}'
   local fields='{.metadata.namespace}/{.metadata.name} {.spec.template.metadata.labels.app\.kubernetes\.io/name}'
   operators=$(kubectl get deployments --all-namespaces --output "jsonpath={range .items[*]}$variable=$fields{\"\\n\"}{end}" |
     sed -n 's/^SRIOV[^=]*=//p')
-  chart=$(helm list --deployed --failed --pending --filter "^$release\$" --output yaml | sed -n 's/^[ -] chart: //p')
+  listed=$(helm list --deployed --failed --pending --uninstalling --filter "^$release\$" --output yaml)
+  chart=$(sed -n 's/^[ -] chart: //p' <<<"$listed")
+  state=$(sed -n 's/^[ -] status: //p' <<<"$listed")
+  revision=$(sed -n 's/^[ -] revision: "\{0,1\}\([0-9]*\).*/\1/p' <<<"$listed")
   while read -r place name; do
     [[ -n $place ]] || continue
     [[ $name == sriov-operator ]] || fail "the Deployment $place runs the upstream operator. To replace it, follow docs/install/migrate.md"
@@ -49,6 +53,28 @@ find_release() {
   done <<<"$operators"
   [[ $chart != sriov-network-operator-* ]] || fail "the release has the upstream chart. To replace it, follow docs/install/migrate.md"
   [[ -z $chart || $chart == sriov-operator-[0-9]* ]] || fail "the release $release has another chart, $chart. Follow $1"
+}
+
+# Prints how to keep the operator after an uninstallation that has not finished. Without the
+# revision, Helm would return to the one before.
+way_back() {
+  echo "To keep the operator, run helm -n $namespace rollback $release $revision, and then make deploy"
+}
+
+# Fails with the way out if Helm refuses to upgrade a release in this state.
+check_state() {
+  local running="If no Helm command is running"
+  case $state in
+    uninstalling)
+      fail "an uninstallation of the release has not finished. $(way_back). To finish the uninstallation, run make undeploy"
+      ;;
+    pending-install)
+      fail "the installation of the release has not finished. $running, run helm -n $namespace rollback $release $revision, and then make deploy"
+      ;;
+    pending-*)
+      fail "a change of the release has not finished. $running, find the last deployed revision with helm -n $namespace history $release. Run helm -n $namespace rollback $release with that revision, and then make deploy"
+      ;;
+  esac
 }
 
 has_tag() { [[ ${1##*/} == *:* ]]; }
@@ -109,6 +135,7 @@ install() {
   check_image "$image"
   choose_context
   find_release docs/install/upgrade.md
+  check_state
   if [[ -z $chart ]]; then
     values=(--values "$recommended")
     groups=$(kubectl api-versions)
@@ -137,7 +164,9 @@ uninstall() {
   local driver
   driver=$(kubectl -n "$namespace" get daemonset sriov-dra-driver --ignore-not-found --output name)
   [[ -z $driver ]] || fail "the DRA driver still runs. Move the pools back first: docs/networks/dra.md"
-  helm uninstall "$release" || fail "failed to uninstall the release. docs/install/uninstall.md shows how to do it without the Job"
+  local without_job="To uninstall without the cleanup Job, run kubectl sriov cleanup, and then helm -n $namespace uninstall $release --no-hooks"
+  [[ $state != uninstalling ]] || say "repeating an uninstallation that has not finished. $without_job"
+  helm uninstall "$release" || fail "failed to uninstall the release. $without_job. $(way_back)"
   say "the operator is uninstalled. docs/install/uninstall.md lists the objects that stay"
 }
 

@@ -15,7 +15,7 @@ const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
 /// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
-/// `NODES`, `READY` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`, and
+/// `NODES`, `READY`, `STATE` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`, and
 /// `FIRST_ROWS` can replace it for three checks. `CHECKS` in `ROWS` stands for their number.
 pub(super) fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
@@ -30,7 +30,7 @@ pub(super) fn tools() -> Result<StandIns> {
         *.message*) echo "${READY:-2 pods fail}" ;;
         *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
-    let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n' "$CHART""#;
+    let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n  revision: "7"\n  status: %s\n' "$CHART" "${STATE:-deployed}""#;
     let docker = r#"[[ $1 != --version ]] || echo "Docker version 28.2.2, build e6534b4""#;
     for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", docker)] {
         tools.add(name, &format!("{fails}\n{script}"))?;
@@ -236,6 +236,31 @@ fn an_invalid_image_is_named_before_any_call() -> Result<()> {
         );
     }
     ensure!(tools.take_calls()?.is_empty());
+    Ok(())
+}
+
+#[test]
+fn each_unfinished_state_of_the_release_has_a_way_out() -> Result<()> {
+    let tools = tools()?;
+    let rollback = "rollback sriov-network-operator 7,";
+    for (state, said) in [
+        ("uninstalling", rollback),
+        ("pending-install", rollback),
+        ("pending-upgrade", "history sriov-network-operator"),
+        ("pending-rollback", "history sriov-network-operator"),
+    ] {
+        let cluster = [OWN_CHART, OWN_OPERATOR, ("STATE", state)];
+        let line = format!("make deploy IMAGE={REPOSITORY}");
+        let error = tools.run(&line, &cluster)?.failed()?;
+        ensure!(error.contains(said), "{state}: {error}");
+        let calls = tools.take_calls()?;
+        ensure!(changes_nothing(&calls) && !calls.contains("docker"));
+        tools.run("make undeploy", &cluster)?.succeeded()?;
+        call(&tools.take_calls()?, " uninstall ")?;
+    }
+    let cluster = [OWN_CHART, OWN_OPERATOR, ("FAILS", "uninstall")];
+    let error = tools.run("make undeploy", &cluster)?.failed()?;
+    ensure!(error.contains("--no-hooks") && error.contains(rollback));
     Ok(())
 }
 
