@@ -57,7 +57,7 @@ function check_replica() {
 function check_node_program() {
   if (is_down) {
     excuse("is down")
-  } else if (is_deleted || owner == held || hash != newest_hash[owner]) {
+  } else if (is_deleted || index(held, " " owner " ") || hash != newest_hash[owner]) {
     if (is_ready && !is_deleted) outdated[owner]++
   } else if (is_ready) {
     running[owner]++

@@ -24,7 +24,15 @@ rows() { get "$1" --output "jsonpath={range .items[*]}$1|$2{\"\\n\"}{end}" "${@:
 
 ready_message() { get sriovoperatorconfig default --output 'jsonpath={.status.conditions[?(@.type=="Ready")].message}'; }
 
-are_daemons_held() { [[ $(ready_message) == *"waiting for a new device plugin"* ]]; }
+# Prints the DaemonSets whose new templates wait, each between spaces.
+held_daemon_sets() {
+  local message name
+  message=$(ready_message) || true
+  [[ $message != *"waiting for a new device plugin"* ]] || printf ' %s ' sriov-network-config-daemon
+  for name in sriov-network-config-daemon sriov-device-plugin sriov-dra-driver; do
+    [[ $message != *"waiting for the young pods of DaemonSet $name "* ]] || printf ' %s ' "$name"
+  done
+}
 
 # Sets `earlier_states`. A node that has failed before the upgrade is no fault of the new images.
 remember_failed_nodes() {
@@ -64,7 +72,7 @@ poll() {
 }
 
 # check_pods KIND FIELDS [HELD]: checks the pods whose owners have this kind. pods.awk reads the
-# fields. HELD is a DaemonSet that has not got its new template yet.
+# fields. HELD is the output of held_daemon_sets.
 check_pods() {
   local ready='{.status.conditions[?(@.type=="Ready")].status}'
   local hash='{.metadata.labels.controller-revision-hash}' owner='{.metadata.ownerReferences[0].name}'
@@ -101,9 +109,13 @@ check_replicas() {
 # The condition Ready can still be that of the previous leader, so only the images show that the new
 # one has written the DaemonSets.
 check_templates() {
-  local pod=.spec.template.spec name names=(SRIOV_DEVICE_PLUGIN) variables='' wanted deployed
-  # During this wait, the config daemons keep their images. The next step waits for its end.
-  are_daemons_held || names+=(SRIOV_NETWORK_CONFIG_DAEMON {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI)
+  local pod=.spec.template.spec name names=() variables='' held wanted deployed
+  # A DaemonSet keeps its images while its template waits. The next step waits for the end of that.
+  held=$(held_daemon_sets)
+  [[ $held == *" sriov-device-plugin "* ]] || names+=(SRIOV_DEVICE_PLUGIN)
+  [[ $held == *" sriov-network-config-daemon "* ]] ||
+    names+=(SRIOV_NETWORK_CONFIG_DAEMON {SRIOV,SRIOV_INFINIBAND,OVS,RDMA}_CNI)
+  ((${#names[@]} > 0)) || return 0
   for name in "${names[@]}"; do
     variables+="{$pod.containers[0].env[?(@.name==\"${name}_IMAGE\")].value} "
   done
@@ -115,11 +127,10 @@ check_templates() {
 }
 
 check_node_programs() {
-  local pods reason held='' sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
+  local pods reason sets='{.metadata.name}|{.metadata.labels.app\.kubernetes\.io/managed-by}'
   sets+='|{.metadata.generation}|{.status.observedGeneration}|{.status.desiredNumberScheduled}'
   sets+='|{.spec.updateStrategy.rollingUpdate.maxUnavailable}|{.spec.updateStrategy.rollingUpdate.maxSurge}'
-  ! are_daemons_held || held=sriov-network-config-daemon
-  pods=$(check_pods daemonsets "$sets" "$held") || return
+  pods=$(check_pods daemonsets "$sets" "$(held_daemon_sets)") || return
   # The condition comes first, because the operator also reads the causes that only an Event has.
   if ! kubectl -n "$namespace" wait sriovoperatorconfig default --for=condition=Ready --timeout=0 &>/dev/null; then
     reason=$(ready_message) || return
@@ -148,5 +159,7 @@ wait_until_ready() {
   poll 60 check_templates || say "note: $obstacle"
   # The node programs have no readiness probe, so a pod is ready until its program crashes. The
   # last pod must run for minReadySeconds too. Each DaemonSet pauses up to three times for as long.
-  poll 900 check_node_programs 30 || fail "the operator is not ready: $obstacle. $help"
+  # The template of the device plugin can wait 70 seconds for young pods, and then that of the DRA
+  # driver.
+  poll $((900 + 2 * 70)) check_node_programs 30 || fail "the operator is not ready: $obstacle. $help"
 }

@@ -6,8 +6,15 @@ pub(crate) const CONFIG_READY: &str = "OperatorConfigReady";
 pub(crate) const CONFIG_SYNC_FAILED: &str = "OperatorConfigSyncFailed";
 pub(crate) const WAITING_FOR_CA_BUNDLE: &str = "WaitingForCABundle";
 pub(crate) const WAITING_FOR_DEVICE_PLUGIN: &str = "WaitingForDevicePlugin";
+pub(crate) const WAITING_FOR_YOUNG_PODS: &str = "WaitingForYoungPods";
 /// The reasons of `Ready` for waits that end by themselves.
-pub(crate) const PLANNED_WAITS: [&str; 2] = [WAITING_FOR_CA_BUNDLE, WAITING_FOR_DEVICE_PLUGIN];
+pub(crate) const PLANNED_WAITS: [&str; 3] = [
+    WAITING_FOR_CA_BUNDLE,
+    WAITING_FOR_DEVICE_PLUGIN,
+    WAITING_FOR_YOUNG_PODS,
+];
+/// The reasons of `Ready` while a node program waits for its new pod template.
+pub(crate) const TEMPLATE_WAITS: [&str; 2] = [WAITING_FOR_DEVICE_PLUGIN, WAITING_FOR_YOUNG_PODS];
 pub(crate) const UNSUPPORTED_CONFIGURATION: &str = "UnsupportedConfiguration";
 pub(crate) const AS_EXPECTED: &str = "AsExpected";
 pub(crate) const WARNINGS: &str = "Warnings";

@@ -56,6 +56,12 @@ impl ControllerContext {
         &self.delays.failures
     }
 
+    /// Returns the channel that says if the new pod template of the DRA driver waits for young
+    /// pods. The controller of the driver writes it, and that of the config reports it.
+    pub(super) fn driver_wait(&self) -> &watch::Sender<bool> {
+        &self.delays.driver_wait
+    }
+
     /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until
     /// the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {

@@ -43,6 +43,7 @@ pub mod pools;
 mod queue;
 mod resource_metrics;
 pub mod rollout_status;
+mod template_wait;
 
 use std::{sync::Arc, time::Duration};
 

@@ -4,7 +4,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::Mutex;
-use tokio::{sync::Notify, time::Instant};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 
 use super::{failures::ReconcileFailures, node_table::SharedNodeTable};
 use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, RolloutTracker};
@@ -14,9 +17,10 @@ use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, R
 pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     changed: Arc<Notify>,
-    /// The released `ControllerContext` cannot get a field for this or for `failures`.
+    /// The released `ControllerContext` cannot get a field for this or for the next ones.
     pub(super) table: SharedNodeTable,
     pub(super) failures: ReconcileFailures,
+    pub(super) driver_wait: watch::Sender<bool>,
 }
 
 #[derive(Default)]

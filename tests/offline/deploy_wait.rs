@@ -179,15 +179,22 @@ fn a_program_fails_if_it_ends_with_code_0_or_restarts_between_the_checks() -> Re
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn a_crashing_config_daemon_is_no_fault_while_its_correction_waits() -> Result<()> {
-    let waits = "config-daemon: waiting for a new device plugin that works";
-    let rows = daemons(1, &[("a", 2, "|False||;CrashLoopBackOff;5|")]);
-    let variables = [
-        ("FAILS", "--for=condition=Ready"),
-        ("READY", waits),
-        ("ROWS", &rows),
-    ];
-    let error = deploy(&variables)?.failed()?;
-    ensure!(error.contains(waits), "{error}");
+fn a_crashing_node_program_is_no_fault_while_its_correction_waits() -> Result<()> {
+    let for_plugin = "config-daemon: waiting for a new device plugin that works";
+    let for_pods = "device-plugin: waiting for the young pods of DaemonSet sriov-device-plugin to";
+    for (name, waits, said) in [
+        (DAEMON, for_plugin, for_plugin),
+        ("sriov-device-plugin", for_pods, for_pods),
+        (DAEMON, for_pods, "reports CrashLoopBackOff"),
+    ] {
+        let rows = daemons(1, &[("a", 2, "|False||;CrashLoopBackOff;5|")]).replace(DAEMON, name);
+        let variables = [
+            ("FAILS", "--for=condition=Ready"),
+            ("READY", waits),
+            ("ROWS", &rows),
+        ];
+        let error = deploy(&variables)?.failed()?;
+        ensure!(error.contains(said), "{error}");
+    }
     Ok(())
 }

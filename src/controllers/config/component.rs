@@ -31,7 +31,7 @@ use crate::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
             RenderedComponent, inventory, plugin_volume::extend_plugin_volume,
         },
-        rollout::daemon_update::DaemonWait,
+        rollout::{daemon_update::DaemonWait, young_pods},
     },
 };
 
@@ -71,8 +71,7 @@ impl ComponentDeployer {
                 Some((false, has_changed))
             }
             Ok(DesiredComponent::On(rendered))
-                if component == Component::ConfigDaemon
-                    && self.wait_for_plugin(config, &rendered, &mut report) =>
+                if self.keep_pods(config, component, &rendered, &mut report) =>
             {
                 None
             }
@@ -115,11 +114,36 @@ impl ComponentDeployer {
         Some(report)
     }
 
-    /// Returns true and reports the wait if the config daemons must keep their pods for now.
+    /// Returns true and reports the waits if a node program must keep its pods for now.
+    fn keep_pods(
+        &self,
+        config: &SriovOperatorConfig,
+        component: Component,
+        rendered: &RenderedComponent,
+        report: &mut KeyReport,
+    ) -> bool {
+        let Some((name, rendering)) = component.daemon_set().zip(daemon_set(rendered)) else {
+            return false;
+        };
+        // Both waits run at the same time, so that their limits do not add up.
+        let has_young_pods = self
+            .order
+            .waits_for_young_pods(&self.applier, name, rendering);
+        if component == Component::ConfigDaemon && self.wait_for_plugin(config, rendering, report) {
+            return true;
+        }
+        if has_young_pods {
+            report.wait_for_young_pods(component, name);
+            report.requeue_within(young_pods::CHECK_INTERVAL);
+        }
+        has_young_pods
+    }
+
+    /// Returns true and reports the wait if the config daemons must wait for the device plugin.
     fn wait_for_plugin(
         &self,
         config: &SriovOperatorConfig,
-        daemon: &RenderedComponent,
+        daemon: &Value,
         report: &mut KeyReport,
     ) -> bool {
         let render_plugin =
@@ -127,9 +151,7 @@ impl ComponentDeployer {
                 Ok(DesiredComponent::On(plugin)) => daemon_set(&plugin).cloned(),
                 _ => None,
             };
-        let wait = daemon_set(daemon)
-            .and_then(|daemon| self.order.daemon_wait(&self.applier, daemon, render_plugin));
-        let Some(wait) = wait else {
+        let Some(wait) = self.order.daemon_wait(&self.applier, daemon, render_plugin) else {
             return false;
         };
         if matches!(wait, DaemonWait::Failing(_)) {

@@ -67,7 +67,10 @@ use crate::{
         apply::{Applier, ObjectRef},
         lease::Leadership,
     },
-    rules::render::{Component, inventory},
+    rules::{
+        node::dra::DRIVER_DAEMON_SET,
+        render::{Component, inventory},
+    },
     settings::{ComponentSettings, Settings},
 };
 
@@ -119,6 +122,9 @@ impl ConfigController {
         }
         for key in missing {
             report.wait_for(key, "an answer of the API server");
+        }
+        if *self.context.driver_wait().borrow() {
+            report.wait_for_young_pods("dra-driver", DRIVER_DAEMON_SET);
         }
         self.status.reconcile(config, report).await
     }
@@ -215,6 +221,9 @@ impl Controller for ConfigController {
             self.lists.follow(add_all),
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
+            follow(self.context.driver_wait().subscribe(), || self
+                .queue
+                .add(ConfigKey::Status)),
             listed,
             self.status
                 .warnings

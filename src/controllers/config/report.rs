@@ -2,7 +2,11 @@
 
 use std::{fmt::Display, time::Duration};
 
-use crate::{api::condition_message, controllers::ReconcileOutcome};
+use crate::{
+    api::{condition_message, condition_reason::WAITING_FOR_YOUNG_PODS},
+    controllers::ReconcileOutcome,
+    rules::rollout::young_pods,
+};
 
 /// The longest time that a key waits if it asks for another reconcile.
 const LONGEST_REQUEUE: Duration = Duration::from_secs(300);
@@ -67,6 +71,12 @@ impl KeyReport {
         let text = format!("{subject}: waiting for {missing}");
         push(&mut self.settling, text.clone());
         push(&mut self.errors, text);
+    }
+
+    /// Adds the planned wait of a DaemonSet whose new pod template waits for young pods.
+    pub(crate) fn wait_for_young_pods(&mut self, subject: impl Display, daemon_set: &str) {
+        let missing = young_pods::describe_wait(daemon_set);
+        self.wait_as_planned(WAITING_FOR_YOUNG_PODS, subject, missing);
     }
 
     /// Like [`Self::add_conflict`], for an object that works in spite of the changes.

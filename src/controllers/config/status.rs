@@ -144,13 +144,13 @@ impl ConfigStatusWriter {
     }
 }
 
-/// Returns whether the condition `Ready` is True for this generation of the config. The wait for
-/// a new device plugin counts too, or each pod that starts during an upgrade would be a failure.
+/// Returns whether the condition `Ready` is True for this generation of the config. The wait of
+/// a new pod template counts too, or each pod that starts during an upgrade would be a failure.
 fn is_ready(config: &SriovOperatorConfig) -> bool {
     stored_conditions(config).iter().any(|condition| {
         condition.type_ == READY
             && (condition.status == "True"
-                || condition.reason == condition_reason::WAITING_FOR_DEVICE_PLUGIN)
+                || condition_reason::TEMPLATE_WAITS.contains(&&*condition.reason))
             && condition.observed_generation == config.metadata.generation
     })
 }

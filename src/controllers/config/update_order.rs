@@ -1,17 +1,21 @@
-//! Collects the facts for [`crate::rules::rollout::daemon_update`] from the caches.
+//! Says when the node programs may get new pod templates. Collects the facts for
+//! [`crate::rules::rollout::daemon_update`] from the caches.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
-use kube::{ResourceExt as _, api::DynamicObject};
+use kube::ResourceExt as _;
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::{
     base::{fingerprint::fingerprint, time},
     caches::{Cache, Caches},
-    controllers::pod_health::{ComponentPod, component_pods},
+    controllers::{
+        pod_health::{ComponentPod, component_pods},
+        template_wait::{TemplateWait, changes_field, replaces_pods},
+    },
     k8s::{
-        apply::{AdoptedFields, Applier, LiveObject, Preview, is_created},
+        apply::{Applier, LiveObject, is_created},
         daemon_set::{count_outdated, has_unread_spec},
     },
     rules::{
@@ -27,7 +31,8 @@ use crate::{
 /// `ControllerRevision` objects, would need a permission.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
-/// Lets the device plugin try its new template before the config daemons get theirs.
+/// Lets new templates wait for young pods, and lets the device plugin try its new template before
+/// the config daemons get theirs.
 pub(crate) struct UpdateOrder {
     namespace: String,
     daemon_sets: Cache<LiveObject>,
@@ -36,6 +41,8 @@ pub(crate) struct UpdateOrder {
     /// The fingerprint of an update of the device plugin, and the time since which the config
     /// daemons have waited for it without an error. A new leader waits the whole time again.
     untested: Mutex<Option<(u64, Instant)>>,
+    daemon_template: TemplateWait,
+    plugin_template: TemplateWait,
 }
 
 impl UpdateOrder {
@@ -46,7 +53,26 @@ impl UpdateOrder {
             pods: component_pods(caches),
             states: caches.node_states(),
             untested: Mutex::default(),
+            daemon_template: TemplateWait::default(),
+            plugin_template: TemplateWait::default(),
         }
+    }
+
+    /// Returns true if the rendered DaemonSet with this name must wait for its young pods.
+    pub(crate) fn waits_for_young_pods(
+        &self,
+        applier: &Applier,
+        name: &str,
+        rendering: &Value,
+    ) -> bool {
+        let wait = match name {
+            CONFIG_DAEMON => &self.daemon_template,
+            DEVICE_PLUGIN => &self.plugin_template,
+            _ => return false,
+        };
+        let live = self.daemon_sets.get(&self.namespace, name);
+        let live = live.as_ref().and_then(|live| live.as_daemon_set());
+        wait.delays(live, rendering, applier.has_applied(rendering))
     }
 
     /// Returns why the operator must not apply the rendered DaemonSet of the config daemon yet.
@@ -127,18 +153,6 @@ impl UpdateOrder {
     }
 }
 
-fn replaces_pods(live: &DaemonSet, rendering: &Value) -> bool {
-    changes_field(live, rendering, "/spec/template")
-}
-
 fn changes_nodes(live: &DaemonSet, rendering: &Value) -> bool {
     changes_field(live, rendering, "/spec/template/spec/nodeSelector")
-}
-
-/// Returns true if an apply of the rendering would change the field with this JSON pointer.
-fn changes_field(live: &DaemonSet, rendering: &Value, pointer: &str) -> bool {
-    let live: Option<DynamicObject> = serde_json::from_value(json!(live)).ok();
-    let Preview { before, after } =
-        Preview::of_apply(live.as_ref(), rendering, AdoptedFields::OfUpstream);
-    before.unwrap_or_default().pointer(pointer) != after.unwrap_or_default().pointer(pointer)
 }

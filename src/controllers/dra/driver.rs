@@ -1,6 +1,8 @@
 //! Deploys the driver. Its DaemonSet tells the controller of policies that nodes can move.
 
-use std::time::Duration;
+use std::{mem::replace, time::Duration};
+
+use serde_json::Value;
 
 use super::DraController;
 use crate::{
@@ -11,6 +13,7 @@ use crate::{
             ClassSettings, DRIVER_DAEMON_SET, device_attributes, device_class, driver_daemon_set,
         },
         render::DEVICE_PLUGIN,
+        rollout::young_pods,
     },
 };
 
@@ -29,6 +32,12 @@ impl DraController {
         let config = config.filter(|config| {
             config.spec.features().is_enabled(Feature::DraPools) || !self.dra_nodes().is_empty()
         });
+        let is_delayed = config.is_some_and(|config| self.waits_for_young_pods(config));
+        self.driver_wait
+            .send_if_modified(|was_delayed| replace(was_delayed, is_delayed) != is_delayed);
+        if is_delayed {
+            return Ok(ReconcileOutcome::RequeueAfter(young_pods::CHECK_INTERVAL));
+        }
         let Some(config) = config else {
             self.drivers.delete(DRIVER_DAEMON_SET).await?;
             return Ok(ReconcileOutcome::Done);
@@ -42,14 +51,27 @@ impl DraController {
             );
             return Ok(ReconcileOutcome::RequeueAfter(FEATURE_CHECK));
         }
-        let image = &self.settings.components.dra_driver_image;
-        let plugin = self.daemon_sets.get(&self.namespace, DEVICE_PLUGIN);
-        if let Some(driver) =
-            plugin.and_then(|plugin| driver_daemon_set(plugin.as_daemon_set()?, image))
-        {
+        if let Some(driver) = self.wanted_driver() {
             self.drivers.apply(driver, config).await?;
         }
         Ok(ReconcileOutcome::Done)
+    }
+
+    fn wanted_driver(&self) -> Option<Value> {
+        let plugin = self.daemon_sets.get(&self.namespace, DEVICE_PLUGIN)?;
+        let image = &self.settings.components.dra_driver_image;
+        driver_daemon_set(plugin.as_daemon_set()?, image)
+    }
+
+    fn waits_for_young_pods(&self, config: &SriovOperatorConfig) -> bool {
+        let Some(driver) = self.wanted_driver() else {
+            return false;
+        };
+        let driver = self.drivers.complete(driver, config);
+        let live = self.daemon_sets.get(&self.namespace, DRIVER_DAEMON_SET);
+        let live = live.as_ref().and_then(|live| live.as_daemon_set());
+        self.driver_template
+            .delays(live, &driver, self.drivers.has_applied(&driver))
     }
 
     /// Returns true if pods can request devices by the name of a resource. Fails without the CRDs

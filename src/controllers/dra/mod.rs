@@ -23,6 +23,7 @@ use std::{
 
 use kube::{Client, Resource};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use self::{
     key::{BATCH_DELAY, DraKey},
@@ -33,6 +34,7 @@ use super::{
     inputs::ControllerInputs,
     patcher::Patcher,
     queue::{Queue, ReconcileOutcome},
+    template_wait::TemplateWait,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
@@ -71,6 +73,9 @@ pub(crate) struct DraController {
     slices: Cache<PublishedSlice>,
     slice_index: Arc<Mutex<SliceIndex>>,
     drivers: DriverObjects,
+    driver_template: TemplateWait,
+    /// True while the new pod template of the driver waits.
+    driver_wait: watch::Sender<bool>,
     classes: DriverObjects,
     attributes: DriverObjects,
     policies: DriverObjects,
@@ -165,6 +170,8 @@ impl Controller for DraController {
             classes: watch(claims::DEVICE_CLASS, |_| DraKey::Resources),
             attributes: watch(objects::DEVICE_ATTRIBUTES, |_| DraKey::Resources),
             policies: watch(objects::RESOURCE_POLICY, |name| DraKey::Policy(name.into())),
+            driver_template: TemplateWait::default(),
+            driver_wait: context.driver_wait().clone(),
             compared: Mutex::default(),
             settings: Arc::clone(&context.settings),
             namespace: caches.namespace().to_owned(),

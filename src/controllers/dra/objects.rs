@@ -86,6 +86,12 @@ impl DriverObjects {
         Some(self.cache.get(&self.namespace, name)?.version)
     }
 
+    /// Returns true if the cache shows all fields of an object from [`Self::complete`].
+    pub(super) fn has_applied(&self, object: &Value) -> bool {
+        let live = self.cache.get(&self.namespace, name_of(object));
+        live.is_some_and(|live| contains(&live.body, object))
+    }
+
     /// Applies an object, unless the cache shows all its fields.
     pub(super) async fn apply(
         &self,
@@ -93,8 +99,7 @@ impl DriverObjects {
         config: &SriovOperatorConfig,
     ) -> Result<(), Error> {
         let object = self.complete(object, config);
-        let live = self.cache.get(&self.namespace, name_of(&object));
-        if !live.is_some_and(|live| contains(&live.body, &object)) {
+        if !self.has_applied(&object) {
             info!(
                 kind = self.kind.kind,
                 name = name_of(&object),
@@ -159,7 +164,8 @@ impl DriverObjects {
         Ok(())
     }
 
-    fn complete(&self, mut object: Value, config: &SriovOperatorConfig) -> Value {
+    /// Returns an object as the operator applies it.
+    pub(super) fn complete(&self, mut object: Value, config: &SriovOperatorConfig) -> Value {
         object["apiVersion"] = self.kind.api_version().into();
         object["kind"] = self.kind.kind.into();
         object["metadata"]["labels"][MANAGED_BY_LABEL] = MANAGED_BY.into();

@@ -6,7 +6,8 @@
 //! waits. `plugin_map` and `state_object` are the writes that carry a change to a node. `change`
 //! names the next change of a node. `moves` takes a node to the DRA driver and back.
 //! `drain_request` decides if a requested drain begins, waits or is canceled. `daemon_update`
-//! decides when the config daemons may be replaced.
+//! decides when the config daemons may be replaced, and `young_pods` when a DaemonSet may get a new
+//! pod template.
 
 pub(crate) mod change;
 pub(crate) mod daemon_update;
@@ -26,3 +27,4 @@ pub mod stored;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod tracker;
+pub(crate) mod young_pods;

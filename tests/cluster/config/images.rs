@@ -2,7 +2,7 @@
 //! the scheduler, the kubelets and the start of each config daemon.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use http::Method;
@@ -30,6 +30,8 @@ const CRASHING: &str = "example.com/plugin:crashing";
 /// A pod with this image waits for its config daemon, which never lets it start.
 const GATED: &str = "example.com/plugin:gated";
 const WAITS: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
+/// A pod with this annotation behaves like one with the image [`CRASHING`].
+const CRASHES: &str = "crashes";
 const NEW_PLUGIN: &str = "example.com/plugin:2";
 const NEW_CNI: &str = "example.com/cni:2";
 const NODE_OF_POD: &str = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution\
@@ -106,6 +108,31 @@ impl Site {
             .collect())
     }
 
+    /// Waits until Kubernetes counts each device plugin as ready, and none as available.
+    async fn has_young_plugins(&self) -> Result<()> {
+        eventually(PATIENCE, "three young device plugins", async || {
+            let status = &self.scene.admin().must_get(DAEMON_SET, PLUGIN).await?["status"];
+            ensure!(
+                status["numberReady"] == 3 && status["numberAvailable"].is_null(),
+                "{status}"
+            );
+            Ok(())
+        })
+        .await
+    }
+
+    /// Waits until the DaemonSet of the device plugin has an image, and prints the delay.
+    async fn gets_plugin(&self, image: &str, upgraded: Instant) -> Result<()> {
+        eventually(PATIENCE * 4, image, async || {
+            let live = self.scene.admin().must_get(DAEMON_SET, PLUGIN).await?;
+            ensure!(live["spec"].to_string().contains(image));
+            Ok(())
+        })
+        .await?;
+        println!("{image} has waited for {:.1?}", upgraded.elapsed());
+        Ok(())
+    }
+
     async fn runs_everywhere(&self, app: &str, part: &str) -> Result<()> {
         eventually(PATIENCE * 2, app, async || {
             let pods = self.running(app, part).await?;
@@ -147,7 +174,7 @@ async fn run_pods(admin: &User) -> Result<()> {
                     &json!({ "metadata": { "annotations": annotations } }),
                 )
                 .await?;
-        } else if image == CRASHING {
+        } else if is_crashing(pod) {
             admin.merge_status(POD, name, &first_status(pod)).await?;
         } else if pod["status"]["containerStatuses"].is_null()
             && pod["metadata"]["annotations"][WAITS].is_null()
@@ -170,6 +197,11 @@ async fn delete_plugin(admin: &User, pods: &[Value], node: &str) -> Result<()> {
     Ok(())
 }
 
+fn is_crashing(pod: &Value) -> bool {
+    text(pod, "/spec/containers/0/image") == CRASHING
+        || pod["metadata"]["annotations"][CRASHES].is_string()
+}
+
 fn first_status(pod: &Value) -> Value {
     let container = &pod["spec"]["containers"][0];
     let waiting = |reason: &str| {
@@ -185,11 +217,7 @@ fn first_status(pod: &Value) -> Value {
         _ => ("Running", "True", json!({ "running": {} })),
     };
     // The earlier time saves the wait for `minReadySeconds`.
-    let ready_for = if container["image"] == CRASHING {
-        12
-    } else {
-        30
-    };
+    let ready_for = if is_crashing(pod) { 12 } else { 30 };
     let since = Timestamp::now() - Duration::from_secs(ready_for);
     json!({
         "phase": phase,
@@ -231,6 +259,61 @@ async fn a_missing_image_of_the_device_plugin_stops_at_one_node_until_it_is_corr
     ensure!(site.running(DAEMON, NEW_CNI).await?.len() == 3);
     site.runs_everywhere(PLUGIN, NEW_PLUGIN).await?;
     site.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_missing_image_stays_on_one_node_directly_after_a_rollout() -> Result<()> {
+    let mut site = Site::start().await?;
+    // The end of a rollout has restarted each device plugin.
+    let ready =
+        json!({ "type": "Ready", "status": "True", "lastTransitionTime": Timestamp::now() });
+    let status = json!({ "conditions": [ready] });
+    for name in site.running(PLUGIN, "").await? {
+        site.scene.admin().merge_status(POD, &name, &status).await?;
+    }
+    site.has_young_plugins().await?;
+    site.upgrade(MISSING)?;
+    site.gets_plugin(MISSING, Instant::now()).await?;
+    let count_working = async || anyhow::Ok(site.running(PLUGIN, "").await?.len());
+    eventually(PATIENCE, "the first new pod", async || {
+        ensure!(count_working().await? < 3);
+        Ok(())
+    })
+    .await?;
+    throughout(Duration::from_secs(5), "the other pods stay", async || {
+        let working = count_working().await?;
+        ensure!(working == 2, "{working} of 3 device plugins work");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn device_plugins_in_a_crash_loop_get_their_repair_after_a_wait_that_has_a_name() -> Result<()>
+{
+    let mut site = Site::start().await?;
+    let crashes = json!({ "metadata": { "annotations": { CRASHES: "true" } } });
+    for name in site.running(PLUGIN, "").await? {
+        site.scene.admin().merge(POD, &name, &crashes).await?;
+    }
+    site.has_young_plugins().await?;
+    site.upgrade(NEW_PLUGIN)?;
+    let upgraded = Instant::now();
+    let kubeconfig = site.scene.cluster.admin_kubeconfig();
+    eventually(PATIENCE, "the name of the wait", async || {
+        let outcome = cli::run(&kubeconfig, &["rollout", "status", "--watch=false"]).await?;
+        let said = outcome.out.split_whitespace().collect::<Vec<_>>().join(" ");
+        let wait = "waiting for the young pods of DaemonSet sriov-device-plugin ";
+        ensure!(
+            outcome.code == Some(3) && said.contains(wait),
+            "{outcome:?}"
+        );
+        Ok(())
+    })
+    .await?;
+    site.gets_plugin(NEW_PLUGIN, upgraded).await?;
+    site.runs_everywhere(PLUGIN, NEW_PLUGIN).await?;
+    site.runs_everywhere(DAEMON, NEW_CNI).await
 }
 
 #[tokio::test]

@@ -409,3 +409,40 @@ async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> 
     scene.is_deleted(POD, &driver).await?;
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_new_image_of_the_driver_waits_for_its_young_pods() -> Result<()> {
+    const DRIVER: &str = "sriov-dra-driver";
+    const NEW_IMAGE: &str = "example.com/driver:2";
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let mut scene = with_dra().await?;
+    let admin = &scene.admin().clone();
+    set_gate(admin, true).await?;
+    let has_image = async |image: &str| {
+        let live = admin.must_get(DAEMON_SET, DRIVER).await?;
+        let found = text(&live, "/spec/template/spec/containers/0/image");
+        ensure!(found == image, "the driver has {found}");
+        Ok(())
+    };
+    eventually(PATIENCE, "the driver", async || has_image(IMAGE).await).await?;
+    let young =
+        json!({ "desiredNumberScheduled": 2, "currentNumberScheduled": 2, "numberReady": 2 });
+    admin.merge_status(DAEMON_SET, DRIVER, &young).await?;
+    scene.operator.stop().await?;
+    scene.operator.set("SRIOV_DRA_DRIVER_IMAGE", NEW_IMAGE);
+    scene.operator.start()?;
+    scene
+        .is_not_ready("WaitingForYoungPods", &[DRIVER, "70 seconds"])
+        .await?;
+    has_image(IMAGE).await?;
+
+    let available = json!({ "numberAvailable": 1 });
+    admin.merge_status(DAEMON_SET, DRIVER, &available).await?;
+    eventually(PATIENCE, "the new image", async || {
+        has_image(NEW_IMAGE).await
+    })
+    .await?;
+    scene.is_ready().await
+}

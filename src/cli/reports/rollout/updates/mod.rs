@@ -13,7 +13,7 @@ pub(crate) use self::{
     workloads::{DAEMON_SETS, WorkloadPod, Workloads},
 };
 use super::{RolloutPhase, RolloutReport};
-use crate::{api::condition_reason::WAITING_FOR_DEVICE_PLUGIN, rules::render::CONFIG_DAEMON};
+use crate::{api::condition_reason::TEMPLATE_WAITS, rules::render::CONFIG_DAEMON};
 
 impl Workloads<'_> {
     /// Returns true if an update has not ended. The Nodes and their states can only turn this
@@ -42,13 +42,13 @@ impl RolloutReport {
         }
     }
 
-    /// Lets a failed rollout wait while the config daemons wait for their update, which can be the
+    /// Lets a failed rollout wait while a node program waits for its update, which can be the
     /// repair.
     pub(crate) fn wait_for_held_daemons(&mut self) {
         if self
             .objects
             .iter()
-            .any(|it| it.reason == WAITING_FOR_DEVICE_PLUGIN)
+            .any(|it| TEMPLATE_WAITS.contains(&&*it.reason))
         {
             self.state = RolloutPhase::Waiting;
         }

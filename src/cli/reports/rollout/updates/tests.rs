@@ -148,8 +148,12 @@ fn the_result_of_the_old_config_daemon_does_not_count_for_the_new_one() {
 }
 
 #[test]
-fn a_failure_is_not_final_while_the_config_daemons_wait_for_the_device_plugin() {
-    for (reason, expected) in [(WAITING_FOR_DEVICE_PLUGIN, Waiting), ("Other", Failed)] {
+fn a_failure_is_not_final_while_a_node_program_waits_for_its_new_template() {
+    for (reason, expected) in [
+        ("WaitingForDevicePlugin", Waiting),
+        ("WaitingForYoungPods", Waiting),
+        ("Other", Failed),
+    ] {
         let mut report = RolloutReport::default();
         report.add("config/default".to_owned(), Waiting, reason, "");
         report.add("policy/fast".to_owned(), Failed, "SomeNodesFailed", "");
