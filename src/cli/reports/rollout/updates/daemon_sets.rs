@@ -9,7 +9,10 @@ use crate::{
     base::time::span,
     cli::{reports::rollout::RolloutPhase, snapshot::cluster::listed_state::ListedNodeState},
     k8s::daemon_set::{UPDATE_STEP, count_outdated, has_recent_step, has_unread_spec},
-    rules::render::CONFIG_DAEMON,
+    rules::{
+        render::CONFIG_DAEMON,
+        rollout::young_pods::{count_young, max_unavailable},
+    },
 };
 
 /// The time for which a config daemon that has started can still show the result of its
@@ -79,7 +82,11 @@ impl DaemonSetUpdate<'_> {
     /// Returns true if Kubernetes will replace or create a further pod.
     fn will_continue(&self) -> bool {
         let is_blocked = |pod: &&WorkloadPod| pod.waits_for_daemon && !self.has_vfs(pod);
-        let can_stop = self.down > 0 || self.pods.iter().any(is_blocked);
+        let stuck = self.down + self.pods.iter().copied().filter(is_blocked).count();
+        // Kubernetes continues beside fewer stuck pods than `maxUnavailable`.
+        let has_room = stuck == 0
+            || self.count_pending() > stuck
+                && max_unavailable(self.live).is_some_and(|limit| stuck < limit);
         // While such an update continues, another pod stops or starts.
         let is_step = |pod: &&WorkloadPod| {
             pod.is_deleted || !is_blocked(pod) && self.is_new(pod, self.min_ready() + NEXT_POD)
@@ -87,8 +94,10 @@ impl DaemonSetUpdate<'_> {
         let status = self.live.status.as_ref();
         let lacks_pods =
             status.is_some_and(|it| it.current_number_scheduled < it.desired_number_scheduled);
+        // Kubernetes can need twice `minReadySeconds` to notice that a pod is available.
+        let has_step = count_young(self.live) > 0 || self.pods.iter().any(is_step);
         has_unread_spec(self.live)
-            || self.count_pending() > 0 && (!can_stop || self.pods.iter().any(is_step))
+            || self.count_pending() > 0 && (has_room || has_step)
             || lacks_pods && self.is_recent()
     }
 

@@ -45,6 +45,20 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
     let live = find_running_operator(workloads.deployments)?;
     let status = live.status.as_ref()?;
     let (pods, _) = workloads.pods_of(OPERATOR_NAME);
+    let object = format!("deployment/{}", live.name_any());
+    if is_held_by_pause(live) {
+        let namespace = live.namespace().unwrap_or_default();
+        return Some(UpdateRow {
+            message: format!(
+                "the Deployment is paused, so Kubernetes does not update the replicas of the \
+                 operator. To continue, run kubectl -n {namespace} rollout resume {object}"
+            ),
+            object,
+            state: RolloutPhase::Waiting,
+            reason: "DeploymentPaused",
+            can_repair: false,
+        });
+    }
     let is_recent = has_recent_step(live, workloads.now);
     let lease = workloads.lease;
     let is_leaderless = lease.is_some_and(|it| !it.is_held);
@@ -73,12 +87,20 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
         return None;
     };
     Some(UpdateRow {
-        object: format!("deployment/{}", live.name_any()),
+        object,
         state: RolloutPhase::Waiting,
         reason,
         message: with_error(message, &pods),
         can_repair: is_recent,
     })
+}
+
+/// Returns true if a paused Deployment has old replicas, or has not created a new one. A pause
+/// without a change holds nothing.
+fn is_held_by_pause(live: &Deployment) -> bool {
+    let updated = live.status.as_ref().and_then(|it| it.updated_replicas);
+    live.spec.as_ref().is_some_and(|it| it.paused == Some(true))
+        && (count_outdated(live) > 0 || updated.unwrap_or_default() == 0)
 }
 
 /// Returns true if no replica leads, or if the leader has only just begun.

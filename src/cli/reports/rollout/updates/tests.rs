@@ -261,6 +261,59 @@ fn a_node_that_is_down_does_not_end_the_wait_between_two_pods() {
 }
 
 #[test]
+fn a_node_that_is_down_does_not_end_the_wait_while_kubernetes_can_continue() {
+    // One of seven nodes is down, and the last new pod has been ready for 50 seconds.
+    for (limit, updated, available, expected) in [
+        (json!("33%"), 4, 4, Waiting),
+        (json!("33%"), 4, 6, Waiting),
+        (json!("33%"), 6, 6, Complete),
+        (json!(1), 4, 5, Waiting),
+        (json!(1), 4, 6, Complete),
+    ] {
+        let mut cluster = Cluster::with_plugins(updated);
+        let patch = json!({
+            "spec": {"updateStrategy": {"rollingUpdate": {"maxUnavailable": limit}}},
+            "status": {
+                "desiredNumberScheduled": 7, "currentNumberScheduled": 7,
+                "numberReady": 6, "numberAvailable": available,
+            },
+        });
+        cluster.daemon_set = merged(cluster.daemon_set, &patch);
+        cluster.other_pods[0].node = Some("gone".to_owned());
+        (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(55)), Some(ago(50)));
+        assert_eq!(
+            cluster.report(Complete).state,
+            expected,
+            "{patch} {updated}"
+        );
+    }
+}
+
+#[test]
+fn a_paused_deployment_is_named_if_it_holds_a_change() {
+    let paused = |status: Value| {
+        Cluster::with_operator(&json!({
+            "metadata": {"namespace": "sriov"}, "spec": {"paused": true}, "status": status,
+        }))
+    };
+    assert_eq!(paused(json!({})).awaited(), "");
+    for status in [
+        json!({"updatedReplicas": null}),
+        json!({"replicas": 3, "updatedReplicas": 1}),
+        json!({"replicas": null, "updatedReplicas": null, "readyReplicas": null}),
+    ] {
+        let cluster = paused(status);
+        let line = cluster.awaited();
+        assert!(line.contains("is paused"), "{line}");
+        assert!(
+            line.ends_with("kubectl -n sriov rollout resume deployment/op"),
+            "{line}"
+        );
+        assert_eq!(cluster.report(Failed).state, Failed);
+    }
+}
+
+#[test]
 fn a_rollout_waits_for_the_replicas_unless_the_operator_can_run_elsewhere() {
     for (patch, said) in [
         (
