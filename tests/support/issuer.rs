@@ -32,6 +32,17 @@ pub(crate) const ENDPOINTS: [(&str, &str); 2] = [
         "network-resources-injector-cert",
     ),
 ];
+/// The Service of the metrics exporter with its Secret.
+pub(crate) const EXPORTER: (&str, &str) = (
+    "sriov-network-metrics-exporter-service",
+    "metrics-exporter-cert",
+);
+/// The annotations of a Service in which the service CA counts its failures.
+pub(crate) const FAILURE_COUNTERS: [&str; 2] = [
+    "service.beta.openshift.io/serving-cert-generation-error-num",
+    "service.alpha.openshift.io/serving-cert-generation-error-num",
+];
+const ORIGINATING_SERVICE: &str = "service.beta.openshift.io/originating-service-name";
 /// The webhook configurations.
 pub(crate) const CONFIGURATIONS: [(Kind, &str); 3] = [
     (MUTATING, "sriov-operator-webhook-config"),
@@ -172,7 +183,8 @@ pub(crate) enum Role {
     CertManagerWithoutInjector,
     /// cert-manager before version 1.19, whose CA injector replaces a `caBundle`.
     OldCertManager,
-    /// The service CA, which follows the annotations of Services and webhook configurations.
+    /// The service CA, which follows the annotations of Services and webhook configurations. As in
+    /// OpenShift 4.20, it ignores a Service after ten failures.
     ServiceCa,
 }
 
@@ -200,13 +212,52 @@ impl StandIn {
 }
 
 async fn work(admin: &User, role: Role, issuer: &Issuer) -> Result<()> {
-    for (service, secret_name) in ENDPOINTS {
+    let exporter = (role == Role::ServiceCa).then_some(EXPORTER);
+    for (service, secret_name) in ENDPOINTS.into_iter().chain(exporter) {
         issue_into(admin, role, issuer, service, secret_name).await?;
     }
     for (kind, name) in CONFIGURATIONS {
         inject(admin, role, issuer, kind, name).await?;
     }
     Ok(())
+}
+
+/// Returns true if a Service asks the service CA for a certificate in this Secret.
+pub(crate) fn asks_service_ca(service: &Value, secret_name: &str) -> bool {
+    ["alpha", "beta"].iter().any(|stage| {
+        let key = format!("service.{stage}.openshift.io/serving-cert-secret-name");
+        service["metadata"]["annotations"][key] == secret_name
+    })
+}
+
+/// Returns true if the service CA creates the Secret now. Counts a failure if it has not created
+/// the `live` one.
+async fn answer_request(
+    admin: &User,
+    name: &str,
+    secret_name: &str,
+    live: Option<&Value>,
+) -> Result<bool> {
+    let service = admin.get(SERVICE, name).await?.unwrap_or_default();
+    let annotations = &service["metadata"]["annotations"];
+    let counter = FAILURE_COUNTERS
+        .iter()
+        .find_map(|key| annotations[key].as_str());
+    let failures: u8 = counter.unwrap_or("0").parse()?;
+    if !asks_service_ca(&service, secret_name) || failures >= 10 {
+        return Ok(false);
+    }
+    if live.is_some_and(|live| live["metadata"]["annotations"][ORIGINATING_SERVICE] != name) {
+        set_failures(admin, name, Some(failures + 1)).await?;
+    }
+    Ok(live.is_none())
+}
+
+/// Writes or removes the counters of the service CA.
+pub(crate) async fn set_failures(admin: &User, service: &str, count: Option<u8>) -> Result<()> {
+    let counters = FAILURE_COUNTERS.map(|key| (key, count.map(|count| count.to_string())));
+    let patch = json!({ "metadata": { "annotations": Value::from_iter(counters) } });
+    admin.merge(SERVICE, service, &patch).await.map(drop)
 }
 
 async fn issue_into(
@@ -222,12 +273,7 @@ async fn issue_into(
             && !text(live, "/data/tls.key").is_empty()
     });
     let wanted = match role {
-        // The component writes only into Secrets that it has created.
-        Role::ServiceCa => {
-            let annotation = "service.alpha.openshift.io/serving-cert-secret-name";
-            let service = admin.get(SERVICE, service).await?.unwrap_or_default();
-            live.is_none() && service["metadata"]["annotations"][annotation] == secret_name
-        }
+        Role::ServiceCa => answer_request(admin, service, secret_name, live.as_ref()).await?,
         _ => !is_mine,
     };
     if !wanted {
@@ -244,10 +290,7 @@ async fn issue_into(
         &issuer.bundle(),
     );
     let (mark, of) = match role {
-        Role::ServiceCa => (
-            "service.beta.openshift.io/originating-service-name",
-            service,
-        ),
+        Role::ServiceCa => (ORIGINATING_SERVICE, service),
         _ => ("cert-manager.io/certificate-name", secret_name),
     };
     content["metadata"]["annotations"] = json!({ mark: of });

@@ -55,6 +55,17 @@ impl SecretReconciler {
         Ok(true)
     }
 
+    /// Returns true if the Secret of `endpoint` exists.
+    pub(crate) fn has_secret(&self, endpoint: &TlsEndpoint) -> bool {
+        self.secret(&endpoint.secret).is_some()
+    }
+
+    /// Returns true if the Secret of `endpoint` exists, and OpenShift's service CA cannot write it.
+    pub(crate) fn is_taken_from_service_ca(&self, endpoint: &TlsEndpoint) -> bool {
+        let secret = self.secret(&endpoint.secret);
+        secret.is_some_and(|secret| !object::is_of_service_ca(&secret))
+    }
+
     /// Checks that OpenShift's service CA can create the Secret of `endpoint`.
     ///
     /// # Errors

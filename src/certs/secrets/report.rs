@@ -128,7 +128,7 @@ pub enum SecretError {
     #[error(
         "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that \
          it has created. To let the service CA create a new one, delete it. Until then, the \
-         operator serves the certificate in it"
+         certificate in it stays in use"
     )]
     NotOfServiceCa {
         /// Namespace of the Secret.

@@ -9,10 +9,14 @@ use std::{sync::Arc, time::Duration};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
-use super::report::KeyReport;
+use super::{
+    report::KeyReport,
+    service_ca::{ServiceCaCheck, TakenSecrets},
+};
 use crate::{
     api::{SriovOperatorConfigSpec, condition_message::invalid_secret},
     base::time,
+    caches::Cache,
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
@@ -24,6 +28,7 @@ use crate::{
         serving::{ServingStatus, ServingStore},
     },
     controllers::ControllerContext,
+    k8s::apply::LiveObject,
     observe::metrics::Metrics,
     rules::render::{Component, EXPORTER_SERVICE},
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},
@@ -42,6 +47,7 @@ pub(crate) struct CertificateReconciler {
     /// The metrics exporter. It serves no webhook, but in self-signed mode the operator issues its
     /// certificate.
     exporter: TlsEndpoint,
+    services: Cache<LiveObject>,
     serving: Arc<ServingStore>,
     metrics: Arc<Metrics>,
 }
@@ -68,8 +74,8 @@ impl CaBundle {
 pub(crate) struct IssuedCertificates {
     pub(crate) operator: CaBundle,
     pub(crate) injector: CaBundle,
-    /// The components whose new issuer cannot issue yet. Their webhooks stay as they are.
-    pub(crate) blocked: Vec<Component>,
+    /// The Secrets that are in the way of OpenShift's service CA.
+    pub(crate) taken: TakenSecrets,
     /// The changes, for Events.
     pub(crate) changes: Vec<CertificateChange>,
 }
@@ -93,6 +99,7 @@ impl CertificateReconciler {
             mode: settings.certificate_mode(),
             endpoints: names::endpoints(namespace, &names.operator, &names.injector),
             exporter: TlsEndpoint::new(ServiceName::new(EXPORTER_SERVICE, namespace), exporter),
+            services: caches.services(),
             serving: Arc::clone(&context.serving),
             metrics: Arc::clone(&context.metrics),
         }
@@ -127,13 +134,34 @@ impl CertificateReconciler {
         self.metrics.forget_ca();
     }
 
-    /// Returns the Services whose Secrets the operator may write.
-    fn endpoints(&self, with_exporter: bool) -> Vec<TlsEndpoint> {
+    /// Returns the Services whose Secrets the operator may write or delete.
+    fn endpoints(&self, config: &SriovOperatorConfigSpec) -> Vec<TlsEndpoint> {
         let mut endpoints = self.endpoints.to_vec();
-        if with_exporter && self.mode == CertificateMode::SelfSigned {
+        let with_exporter = match self.mode {
+            CertificateMode::SelfSigned => Component::MetricsExporter.is_enabled(config),
+            // The operator's Secret must be gone before the exporter is enabled again.
+            CertificateMode::ServiceCa => true,
+            CertificateMode::CertManager | CertificateMode::Provided(_) => false,
+        };
+        if with_exporter {
             endpoints.push(self.exporter.clone());
         }
         endpoints
+    }
+
+    /// Returns each component that needs a certificate, with its Service and its Secret.
+    fn components(&self) -> [(Component, &TlsEndpoint); 3] {
+        let [operator, injector] = &self.endpoints;
+        [
+            (Component::OperatorWebhook, operator),
+            (Component::Injector, injector),
+            (Component::MetricsExporter, &self.exporter),
+        ]
+    }
+
+    /// Returns the components that must be reconciled after a new [`IssuedCertificates`].
+    pub(crate) fn users(&self) -> [Component; 3] {
+        self.components().map(|(component, _)| component)
     }
 
     /// Calls `on_change` after each change of a Secret, until dropped.
@@ -146,7 +174,7 @@ impl CertificateReconciler {
         &self,
         owner: &OwnerReference,
         published: &PublishedWebhooks,
-        with_exporter: bool,
+        config: &SriovOperatorConfigSpec,
         now: Timestamp,
         report: &mut KeyReport,
     ) -> IssuedCertificates {
@@ -157,13 +185,13 @@ impl CertificateReconciler {
         let input = SecretInput {
             now,
             owner,
-            endpoints: &self.endpoints(with_exporter),
+            endpoints: &self.endpoints(config),
             live: &live,
         };
         let mut issued = IssuedCertificates {
             operator: CaBundle::Others(Bundle::default()),
             injector: CaBundle::Others(Bundle::default()),
-            blocked: Vec::new(),
+            taken: TakenSecrets::default(),
             changes: Vec::new(),
         };
         match &self.mode {
@@ -179,12 +207,12 @@ impl CertificateReconciler {
                                 | SecretError::OfCertManager { name, .. } if *name == self.exporter.secret)
                         };
                         for error in outcome.errors.iter().filter(|error| !is_provided(error)) {
-                            add_error(report, error);
+                            report.add_secret_error(error);
                         }
                         issued.changes = outcome.changes;
                         bundle = outcome.bundle;
                     }
-                    Err(error) => add_error(report, &error),
+                    Err(error) => report.add_secret_error(&error),
                 }
                 issued.operator = CaBundle::Own(bundle.clone());
                 issued.injector = CaBundle::Own(bundle);
@@ -212,7 +240,13 @@ impl CertificateReconciler {
             CertificateMode::ServiceCa => {
                 self.release_to_issuer(input, NewIssuer::CreatesSecrets, report)
                     .await;
-                issued.blocked = self.blocked_by_secrets(input, published, report).await;
+                let check = ServiceCaCheck {
+                    secrets: &self.secrets,
+                    services: &self.services,
+                    published,
+                    input,
+                };
+                issued.taken = check.find_taken(self.components(), config, report).await;
             }
         }
         issued
@@ -255,44 +289,8 @@ impl CertificateReconciler {
         match self.secrets.release_to_issuer(input, issuer).await {
             Ok(true) => {}
             Ok(false) => report.requeue_within(RETRY_INTERVAL),
-            Err(error) => add_error(report, &error),
+            Err(error) => report.add_secret_error(&error),
         }
-    }
-
-    /// Returns the components for which OpenShift's service CA cannot issue, because another Secret
-    /// has the same name.
-    async fn blocked_by_secrets(
-        &self,
-        input: SecretInput<'_>,
-        published: &PublishedWebhooks,
-        report: &mut KeyReport,
-    ) -> Vec<Component> {
-        let [operator, injector] = &self.endpoints;
-        let mut blocked = Vec::new();
-        for (component, endpoint, configurations) in [
-            (
-                Component::OperatorWebhook,
-                operator,
-                WebhookConfiguration::OF_OPERATOR,
-            ),
-            (
-                Component::Injector,
-                injector,
-                WebhookConfiguration::OF_INJECTOR,
-            ),
-        ] {
-            // Blocking helps only while a configuration lacks the annotation, because the service
-            // CA replaces the bundle of the others.
-            let mut live = configurations.iter().filter_map(|one| published.get(*one));
-            if !live.any(|one| !one.asks_service_ca) {
-                continue;
-            }
-            if let Err(error) = self.secrets.check_service_ca(endpoint, input).await {
-                add_error(report, &error);
-                blocked.push(component);
-            }
-        }
-        blocked
     }
 
     /// Tells the administrator if the provided bundle does not verify the certificate in use.
@@ -321,14 +319,5 @@ impl CertificateReconciler {
             self.metrics
                 .set_validity("ca", validity.not_after, validity.urgent_at());
         }
-    }
-}
-
-/// Adds an error to the report. Only a transient error causes a retry.
-fn add_error(report: &mut KeyReport, error: &SecretError) {
-    if error.is_transient() {
-        report.add_error("certificates", error);
-    } else {
-        report.add_lasting_error("certificates", error);
     }
 }

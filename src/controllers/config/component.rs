@@ -33,6 +33,7 @@ use crate::{
         },
         rollout::{daemon_update::DaemonWait, young_pods},
     },
+    settings::CertificateMode,
 };
 
 /// The interval at which waiting config daemons are compared with the cached device plugins.
@@ -49,7 +50,7 @@ pub(crate) struct ComponentDeployer {
 }
 
 impl ComponentDeployer {
-    /// Brings a component to the desired state. Returns `None` if a webhook has to wait for its
+    /// Brings a component to the desired state. Returns `None` if it has to wait for its
     /// certificates, which trigger another reconcile.
     pub(crate) async fn deploy(
         &self,
@@ -63,9 +64,14 @@ impl ComponentDeployer {
             self.webhooks.forget(component);
             WebhookPlan::default()
         };
+        let is_secret_taken = self.is_secret_taken(config, component, issued)?;
         let started = Instant::now();
         let mut report = KeyReport::default();
-        let deployed = match self.render(config, component, &webhook) {
+        let mut desired = self.render(config, component, &webhook);
+        if is_secret_taken && let Ok(DesiredComponent::On(rendered)) = &mut desired {
+            rendered.omit_service_ca_request();
+        }
+        let deployed = match desired {
             Ok(DesiredComponent::Off) => {
                 let has_changed = self.delete_unrendered(component, &[], &mut report).await;
                 Some((false, has_changed))
@@ -112,6 +118,20 @@ impl ComponentDeployer {
             .with([component.name(), result]);
         time.observe(started.elapsed().as_secs_f64());
         Some(report)
+    }
+
+    /// Returns true if a Secret is in the way of OpenShift's service CA. Returns `None` if the
+    /// Service of the component could ask for a certificate, and the Secrets are not checked yet.
+    fn is_secret_taken(
+        &self,
+        config: &SriovOperatorConfig,
+        component: Component,
+        issued: Option<&IssuedCertificates>,
+    ) -> Option<bool> {
+        let can_ask = self.context.settings.certificate_mode() == CertificateMode::ServiceCa
+            && (component.is_webhook() || component == Component::MetricsExporter)
+            && component.is_enabled(&config.spec);
+        Some(can_ask && issued?.taken.components.contains(&component))
     }
 
     /// Returns true and reports the waits if a node program must keep its pods for now.

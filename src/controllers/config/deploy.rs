@@ -10,15 +10,12 @@ use super::{
     owner_of_secrets, report::KeyReport,
 };
 use crate::{
-    api::{SriovOperatorConfig, event_reason::Reason, features::Feature},
+    api::{SriovOperatorConfig, event_reason::Reason},
     base::{finalizers::FinalizerChange, time},
     controllers::Error,
     installation::NodeRelease,
     k8s::apply::is_controlled_by,
-    rules::{
-        drain::DRAIN_COMPLETE,
-        render::{CONFIG_DAEMON, Component},
-    },
+    rules::{drain::DRAIN_COMPLETE, render::CONFIG_DAEMON},
 };
 
 /// The time for which the operator waits for the first lists before the condition `Ready` names
@@ -129,17 +126,16 @@ impl ConfigController {
                 .is_empty()
     }
 
-    /// Reconciles the certificates. If the result has changed, triggers a reconcile of the webhook
-    /// components.
+    /// Reconciles the certificates. If the result has changed, triggers a reconcile of the
+    /// components that use them.
     async fn issue(&self, config: &SriovOperatorConfig) -> KeyReport {
         let mut report = KeyReport::default();
-        let features = config.spec.features();
         let mut issued = self
             .certificates
             .reconcile(
                 &owner_of_secrets(config),
                 &self.context.published,
-                features.is_enabled(Feature::MetricsExporter),
+                &config.spec,
                 time::now(),
                 &mut report,
             )
@@ -159,7 +155,7 @@ impl ConfigController {
             before != issued
         };
         if has_changed {
-            for component in Component::ALL.into_iter().filter(|one| one.is_webhook()) {
+            for component in self.certificates.users() {
                 self.queue.add(ConfigKey::Component(component));
             }
         }

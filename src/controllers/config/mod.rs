@@ -28,6 +28,7 @@ mod pods;
 mod progress;
 mod remove;
 mod report;
+mod service_ca;
 mod status;
 mod update_order;
 mod warnings;

@@ -4,6 +4,7 @@ use std::{fmt::Display, time::Duration};
 
 use crate::{
     api::{condition_message, condition_reason::WAITING_FOR_YOUNG_PODS},
+    certs::secrets::SecretError,
     controllers::ReconcileOutcome,
     rules::rollout::young_pods,
 };
@@ -52,6 +53,15 @@ impl KeyReport {
     pub(crate) fn add_lasting_error(&mut self, subject: impl Display, error: impl Display) {
         self.has_failure = true;
         push(&mut self.errors, condition_message::entry(subject, error));
+    }
+
+    /// Adds an error of a Secret. Only a transient error causes a retry.
+    pub(crate) fn add_secret_error(&mut self, error: &SecretError) {
+        if error.is_transient() {
+            self.add_error("certificates", error);
+        } else {
+            self.add_lasting_error("certificates", error);
+        }
     }
 
     /// Adds something that is missing and that a watch will show.

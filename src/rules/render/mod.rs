@@ -82,6 +82,17 @@ impl RenderedComponent {
         }
     }
 
+    /// Removes the annotations with which a Service asks OpenShift's service CA for a certificate.
+    pub(crate) fn omit_service_ca_request(&mut self) {
+        let patch = json!({"metadata": {"annotations": {
+            "service.alpha.openshift.io/serving-cert-secret-name": null,
+            "service.beta.openshift.io/serving-cert-secret-name": null,
+        }}});
+        for object in self.objects.iter_mut().filter(|it| it["kind"] == "Service") {
+            json_patch::merge(object, &patch);
+        }
+    }
+
     /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the
     /// operator's namespace allows it. Elsewhere, the annotation would replace the pods without an
     /// effect.

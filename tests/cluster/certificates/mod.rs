@@ -7,3 +7,4 @@ pub(crate) mod modes;
 mod renames;
 mod repairs;
 mod rotation;
+mod service_ca;

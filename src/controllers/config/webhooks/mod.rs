@@ -96,7 +96,7 @@ impl WebhookPlanner {
         if !self.context.serving.is_filled() {
             return None;
         }
-        if issued.blocked.contains(&component) {
+        if issued.taken.blocked.contains(&component) {
             return Some(WebhookPlan {
                 step: BackendStep::Blocked,
                 ..WebhookPlan::default()
