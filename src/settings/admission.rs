@@ -140,7 +140,7 @@ pub struct DevMode(String);
 
 impl DevMode {
     /// The only value that the config daemon accepts as true.
-    const ENABLED: &str = "TRUE";
+    pub(crate) const ENABLED: &str = "TRUE";
 
     /// Keeps the letter case of "false", so that a new version of the operator does not restart the
     /// pods of the config daemon.

@@ -7,7 +7,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::account::Account;
-use crate::support::kinds::{ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CONFIG, NODE_STATE, text};
+use crate::support::kinds::{
+    ADMISSION_POLICY, ADMISSION_POLICY_BINDING, CONFIG, CONFIG_MAP, NODE_STATE, text,
+};
 use crate::support::rights::has_right;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
@@ -74,6 +76,28 @@ async fn the_status_follows_an_installation_until_it_is_ready() -> Result<()> {
         .succeeded()?;
     let yaml: Value = serde_saphyr::from_str(&yaml)?;
     ensure!(yaml["namespace"] == NAMESPACE, "{yaml}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_nic_with_vfs_is_named_after_it_has_left_the_supported_list() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let admin = scene.admin();
+    scene.configure(&json!({})).await?;
+    let nic = admin.must_get(NODE_STATE, "worker-0").await?["status"]["interfaces"][0].take();
+    let wanted = json!({"spec": {"interfaces": [{"pciAddress": nic["pciAddress"], "numVfs": 4}]}});
+    admin.merge(NODE_STATE, "worker-0", &wanted).await?;
+    let before = report(&scene).await?;
+    ensure!(before["warnings"] == json!([]), "{}", before["warnings"]);
+
+    let mut list = admin.must_get(CONFIG_MAP, "supported-nic-ids").await?;
+    list["data"] = json!({"Other": "8086 1521 1520"});
+    admin.replace(&list).await?;
+    let after = report(&scene).await?;
+    let warning = text(&after, "/warnings/0/what");
+    let named = format!("{} of worker-0", text(&nic, "/name"));
+    ensure!(warning.ends_with(&named), "{}", after["warnings"]);
+    ensure!(problems(&after) == problems(&before));
     Ok(())
 }
 

@@ -45,7 +45,7 @@ use crate::{
         preview::held_nodes::{self, HeldGroup, HoldsByNode},
     },
     k8s::{apply::Kind, collection::Collection, lease::ObservedLease, pod::find_pod},
-    rules::{network::NetworkKind, render::CONFIG_DAEMON},
+    rules::{model::supported_nics::SupportedNics, network::NetworkKind, render::CONFIG_DAEMON},
     settings::SecretNames,
 };
 
@@ -74,6 +74,7 @@ pub(crate) struct StatusObjects {
     /// The Jobs that can uninstall the operator. Empty if the user may not list them.
     pub(crate) cleanup_jobs: Vec<CleanupJob>,
     pub(crate) node_states: Readable<Vec<ListedNodeState>>,
+    pub(crate) supported_nics: Readable<Option<SupportedNics>>,
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
     /// The Secrets with the serving certificates and the CA, by name.
@@ -128,6 +129,7 @@ impl StatusObjects {
             named("the NetworkPolicies", &self.network_policies),
             named("the admission policies", &self.admission_policies),
             named("the NetworkAttachmentDefinitions", &self.nads),
+            named("the supported NICs", &self.supported_nics),
             named("the held nodes", &self.held_nodes),
         ];
         parts.extend(
@@ -165,7 +167,11 @@ pub(crate) async fn gather(
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
-    let parts = [held_nodes::PARTS.as_slice(), &[Part::Nodes]].concat();
+    let parts = [
+        held_nodes::PARTS.as_slice(),
+        &[Part::Nodes, Part::SupportedNics],
+    ]
+    .concat();
     let (
         kept,
         node_states,
@@ -228,6 +234,7 @@ pub(crate) async fn gather(
         misplaced: misplaced::read(cluster, misplaced::ALL_KINDS).await,
         cleanup_jobs,
         node_states,
+        supported_nics: kept.one(Part::SupportedNics).await,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
         admission_policies,
@@ -397,6 +404,7 @@ mod tests {
             "/sriov/sriovnetworkpoolconfigs",
             "/sriovnetworknodestates",
             "/v1/nodes",
+            "supported-nic-ids",
             // These lists find the objects in other namespaces.
             "/v1/sriovoperatorconfigs",
             "/v1/sriovnetworknodepolicies",

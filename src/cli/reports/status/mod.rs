@@ -28,6 +28,7 @@ mod screen;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod unlisted_nics;
 mod verdict;
 mod webhooks;
 mod wide;

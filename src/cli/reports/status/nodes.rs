@@ -20,7 +20,10 @@ use crate::{
     k8s::pod::node_of,
     rules::{
         drain::IDLE,
-        model::allocation::{AllocationMode, MoveStep, NodeAllocation},
+        model::{
+            allocation::{AllocationMode, MoveStep, NodeAllocation},
+            nic_selector::Nic,
+        },
         render::DEVICE_PLUGIN,
     },
 };
@@ -216,7 +219,7 @@ fn offered(read: &NodeWithVerdict, prefix: Option<&str>) -> Option<BTreeMap<Stri
         .collect()
 }
 
-fn nic((wanted, reported_vfs): (&Interface, Option<i64>)) -> NicStatus {
+fn nic((wanted, reported): (&Interface, Option<&Nic>)) -> NicStatus {
     let group = |group: &crate::api::node_state::VfGroup| GroupStatus {
         resource_name: group.resource_name.clone().unwrap_or_default(),
         vf_range: group.vf_range.clone().unwrap_or_default(),
@@ -226,7 +229,7 @@ fn nic((wanted, reported_vfs): (&Interface, Option<i64>)) -> NicStatus {
         name: wanted.name.clone().unwrap_or_default(),
         pci_address: wanted.pci_address.clone(),
         num_vfs: wanted.num_vfs.unwrap_or_default(),
-        reported_vfs,
+        reported_vfs: reported.map(|nic| nic.num_vfs),
         vf_groups: wanted.vf_groups.iter().flatten().map(group).collect(),
     }
 }

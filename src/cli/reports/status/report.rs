@@ -18,7 +18,7 @@ use super::{
     networks::{self, NetworkStatus},
     nodes::NodesStatus,
     pools::PoolStatus,
-    protections, replicas,
+    protections, replicas, unlisted_nics,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
@@ -126,6 +126,7 @@ impl StatusReport {
         let reasons = parts
             .iter()
             .filter_map(|(_, part)| part.reason().map(str::to_owned));
+        let admission_policies = gathered.admission_policies.read();
         let cluster = protections::cluster_of(gathered);
         let gaps = cluster.read().map(|it| protections::warnings(gathered, it));
         Self {
@@ -167,15 +168,13 @@ impl StatusReport {
             }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
-            warnings: gathered
-                .admission_policies
-                .read()
-                .and_then(AdmissionPolicies::warning)
+            warnings: unlisted_nics::warnings(gathered)
                 .into_iter()
                 .chain(gathered.cleanup_jobs.iter().map(|job| {
                     let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);
                     (what, job.delete_command())
                 }))
+                .chain(admission_policies.and_then(AdmissionPolicies::warning))
                 .chain(drain_warning::find(gathered))
                 .chain(gaps.unwrap_or_default())
                 .map(|(what, remedy)| StatusProblem { what, remedy })

@@ -1,19 +1,20 @@
 //! The effects of a new list of supported NICs. A config daemon reads the list when it starts, and
 //! reports only the listed NICs.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::cluster_state::ClusterState;
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, node_policy::DEFAULT_POLICY_NAME},
-    base::text::{ShortList, non_empty},
+    base::text::non_empty,
     cli::output::print_warning,
-    rules::model::{
-        Cluster, ClusterView, ParsedPolicy,
-        nic_selector::NicQuery,
-        supported_nics::{CONFIG_MAP, NicIds},
+    rules::{
+        model::{
+            Cluster, ClusterView, ParsedPolicy,
+            nic_selector::NicQuery,
+            supported_nics::{CONFIG_MAP, NicIds},
+        },
+        node::config_daemon::unlisted_models,
     },
 };
 
@@ -88,31 +89,18 @@ fn is_added_entry(stored: &Value, key: &str) -> bool {
 }
 
 fn describe_lost_nics(cluster: &Cluster) -> Vec<String> {
-    let mut models: BTreeMap<(&str, &str), ShortList> = BTreeMap::new();
-    for node in cluster.daemon_nodes() {
-        for nic in cluster.nics(node.name()).unwrap_or_default() {
-            // In a virtual machine, the config daemon ignores the list.
-            if nic.net_filter.is_some() || cluster.nic_ids().has_pf(&nic.vendor, &nic.device_id) {
-                continue;
-            }
-            let is_selected = cluster
-                .policies_of(node)
-                .iter()
-                .any(|policy| policy.nics().is_match(nic));
-            if nic.num_vfs > 0 || is_selected {
-                models
-                    .entry((&nic.vendor, &nic.device_id))
-                    .or_default()
-                    .add(|| format!("{} of {}", nic.label(), node.name()));
-            }
-        }
-    }
-    models
+    let used = cluster.daemon_nodes().flat_map(|node| {
+        let policies = cluster.policies_of(node);
+        let nics = cluster.nics(node.name()).unwrap_or_default().iter();
+        nics.filter(move |nic| nic.num_vfs > 0 || policies.iter().any(|it| it.nics().is_match(nic)))
+            .map(|nic| (node.name(), nic))
+    });
+    unlisted_models(cluster.nic_ids(), used)
         .into_iter()
-        .map(|((vendor, device), nics)| {
+        .map(|(model, nics)| {
             format!(
-                "the new ConfigMap {CONFIG_MAP} lacks the NIC {vendor}:{device}, so pods get no \
-                 VFs from {}. Add the NIC to the chart value supportedExtraNICs",
+                "the new ConfigMap {CONFIG_MAP} lacks the NIC {model}, so pods get no VFs from {}. \
+                 Add the NIC to the chart value supportedExtraNICs",
                 nics.join(", ")
             )
         })

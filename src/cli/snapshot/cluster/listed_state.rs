@@ -6,7 +6,10 @@ use serde::Deserialize;
 
 use crate::{
     api::{SriovNetworkNodeState, node_state::Interface},
-    rules::rollout::{status::DaemonReport, stored::NodeStateSummary},
+    rules::{
+        model::nic_selector::Nic,
+        rollout::{status::DaemonReport, stored::NodeStateSummary},
+    },
 };
 
 /// The parts of a node state that `status` and `rollout status` use.
@@ -17,21 +20,21 @@ pub(crate) struct ListedNodeState {
     pub(super) summary: Option<NodeStateSummary>,
     /// Has only the name, the generation, the spec, and the status without its NICs.
     pub(crate) object: SriovNetworkNodeState,
-    /// The number of VFs that the config daemon reports for each NIC of the spec.
-    reported_vfs: Vec<Option<i64>>,
+    /// The report of the config daemon for each NIC of the spec, without its VFs.
+    reported_nics: Vec<Option<Nic>>,
 }
 
 impl From<SriovNetworkNodeState> for ListedNodeState {
     fn from(mut object: SriovNetworkNodeState) -> Self {
         let summary = NodeStateSummary::of(&object).ok();
         let reported = object.status.as_mut().and_then(|it| it.interfaces.take());
-        let reported_vfs = |wanted: &Interface| {
+        let find_report = |wanted: &Interface| {
             let mut nics = reported.iter().flatten();
-            let nic = nics.find(|nic| nic.pci_address == wanted.pci_address)?;
-            Some(nic.num_vfs.unwrap_or_default())
+            nics.find(|nic| nic.pci_address == wanted.pci_address)
+                .map(Nic::of_report)
         };
         let wanted = object.spec.interfaces.iter().flatten();
-        let reported_vfs = wanted.map(reported_vfs).collect();
+        let reported_nics = wanted.map(find_report).collect();
         object.metadata = ObjectMeta {
             name: object.metadata.name,
             generation: object.metadata.generation,
@@ -40,7 +43,7 @@ impl From<SriovNetworkNodeState> for ListedNodeState {
         Self {
             summary,
             object,
-            reported_vfs,
+            reported_nics,
         }
     }
 }
@@ -67,11 +70,11 @@ impl ListedNodeState {
         self.summary.as_ref().is_some_and(|it| it.view().external)
     }
 
-    /// Returns each NIC of the spec with its reported number of VFs, which is `None` if the config
-    /// daemon does not report the NIC.
-    pub(crate) fn nics(&self) -> impl Iterator<Item = (&Interface, Option<i64>)> {
+    /// Returns each NIC of the spec with its report, which is `None` if the config daemon does not
+    /// report the NIC.
+    pub(crate) fn nics(&self) -> impl Iterator<Item = (&Interface, Option<&Nic>)> {
         let wanted = self.object.spec.interfaces.iter().flatten();
-        wanted.zip(self.reported_vfs.iter().copied())
+        wanted.zip(self.reported_nics.iter().map(Option::as_ref))
     }
 }
 
@@ -93,7 +96,10 @@ mod tests {
             "spec": {"interfaces": wanted}, "status": {"interfaces": reported},
         });
         let listed: ListedNodeState = serde_json::from_value(state).unwrap();
-        let nics: Vec<_> = listed.nics().map(|it| (&*it.0.pci_address, it.1)).collect();
+        let nics: Vec<_> = listed
+            .nics()
+            .map(|it| (&*it.0.pci_address, it.1.map(|nic| nic.num_vfs)))
+            .collect();
         assert_eq!(nics, [("b", Some(128)), ("missing", None)]);
         let kept = format!("{listed:?}");
         assert!(!kept.contains("vf-127") && kept.len() < 5_000, "{kept}");

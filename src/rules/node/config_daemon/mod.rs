@@ -45,6 +45,7 @@ mod node;
 mod reboots;
 mod reported;
 mod timing;
+mod unlisted;
 mod view;
 
 pub(crate) use applied::all_differences;
@@ -55,6 +56,7 @@ pub(crate) use firmware::firmware_writes;
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub(crate) use timing::settle_time;
+pub(crate) use unlisted::unlisted_models;
 pub use view::RolloutView;
 
 use crate::{

@@ -36,6 +36,7 @@ mod remedies;
 mod restarts;
 mod screen;
 mod summary;
+mod unlisted_nics;
 mod verdict;
 
 fn denied<T>() -> Readable<T> {
@@ -100,6 +101,7 @@ fn world() -> StatusObjects {
         pools: Readable::Read(Vec::new()),
         misplaced: Vec::new(),
         cleanup_jobs: Vec::new(),
+        supported_nics: Readable::Read(Some(object(json!({"data": {"a": "8086 158b 154c"}})))),
         held_nodes: Readable::Read(Vec::new()),
         admission_policies: Readable::Read(AdmissionPolicies::default()),
         now: now(),
