@@ -13,9 +13,10 @@
 
 mod classes;
 mod finalizers;
-mod jobs;
 mod leader;
+mod left_jobs;
 mod nodes;
+mod own_job;
 mod problem;
 mod remaining;
 mod requests;
@@ -95,9 +96,9 @@ impl CleanupCommand {
 
     async fn clean(&self) -> Result<()> {
         let cluster = self.cluster.connect().await?;
-        let own_job = jobs::own_job_name();
+        let own_job = own_job::name();
         if let Some(name) = &own_job
-            && !jobs::may_act(&cluster, name).await?
+            && !own_job::may_act(&cluster, name).await?
         {
             return Ok(());
         }
