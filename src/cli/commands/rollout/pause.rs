@@ -19,7 +19,7 @@ use crate::{
         output::{self, ReportFormat, print_warning},
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
-            installation::ensure_owns_nodes,
+            installation::{ensure_owns_nodes, warn_if_stopped},
             misplaced,
             pause_owners::{FIELD_MANAGER, PauseOwners},
             reader::FactReader,
@@ -58,11 +58,18 @@ struct PauseReport {
 
 impl PauseArgs {
     pub(super) async fn set_paused(&self, paused: bool) -> Result<ExitCode> {
-        let cluster = self.cluster.connect_to_installation().await?;
-        misplaced::warn(&cluster).await;
-        ensure_owns_nodes(&cluster).await?;
+        let cluster = self.cluster.connect_without_warnings().await?;
+        let result = Box::pin(self.write_and_report(&cluster, paused)).await;
+        // A pause is an emergency brake, and each of these requests can stall. They also follow a
+        // failure, because a misplaced object can be its cause.
+        tokio::join!(warn_if_stopped(&cluster), misplaced::warn(&cluster));
+        result.map(|()| ExitCode::SUCCESS)
+    }
+
+    async fn write_and_report(&self, cluster: &ConnectedCluster, paused: bool) -> Result<()> {
+        ensure_owns_nodes(cluster).await?;
         let (object, pool, changed) = if let Some(name) = &self.pool {
-            let pool: SriovNetworkPoolConfig = read(&cluster, name).await?;
+            let pool: SriovNetworkPoolConfig = read(cluster, name).await?;
             if paused && let Some(machines) = pool.spec.offload_pool() {
                 bail!(
                     "the pool {name} has OVS hardware offload, and no pause of the rollout holds \
@@ -71,11 +78,11 @@ impl PauseArgs {
                     quote(machines)
                 );
             }
-            let changed = annotate(&cluster, &pool, paused).await?;
+            let changed = annotate(cluster, &pool, paused).await?;
             (format!("pool/{name}"), Pool::new(name, &pool.spec), changed)
         } else {
-            let config: SriovOperatorConfig = read(&cluster, DEFAULT_CONFIG_NAME).await?;
-            let changed = annotate(&cluster, &config, paused).await?;
+            let config: SriovOperatorConfig = read(cluster, DEFAULT_CONFIG_NAME).await?;
+            let changed = annotate(cluster, &config, paused).await?;
             (format!("config/{DEFAULT_CONFIG_NAME}"), None, changed)
         };
         let mut report = PauseReport {
@@ -86,16 +93,16 @@ impl PauseArgs {
             coverage: None,
         };
         if paused {
-            let coverage = Box::pin(PauseCoverage::read(&cluster, pool.as_ref())).await;
+            let coverage = Box::pin(PauseCoverage::read(cluster, pool.as_ref())).await;
             coverage.warnings.iter().for_each(print_warning);
             report.coverage = Some(coverage);
         } else {
-            report.still_paused = find_paused(&cluster).await;
+            report.still_paused = find_paused(cluster).await;
         }
         output::report(&mut output::stdout(), self.output, &report, || {
             Ok(report.text())
         })?;
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 }
 

@@ -5,18 +5,11 @@ use std::{env, ffi::OsString, path::PathBuf};
 use anyhow::Result;
 
 pub(crate) use super::reader::ConnectedCluster;
-use super::{
-    installation::{self, STOPPED},
-    part::Part,
-    reader::FactReader,
-};
-use crate::{
-    cli::output::print_warning,
-    k8s::{
-        call::call_within,
-        connect::{CONNECT_TIMEOUT, connect_with, is_pod},
-        overrides::Overrides,
-    },
+use super::{installation, part::Part, reader::FactReader};
+use crate::k8s::{
+    call::call_within,
+    connect::{CONNECT_TIMEOUT, connect_with, is_pod},
+    overrides::Overrides,
 };
 
 /// The flags of kubectl that choose the cluster, and the namespace of the operator.
@@ -70,13 +63,17 @@ impl ClusterArgs {
     /// Connects like [`Self::connect`], for a command whose result would be wrong without an
     /// installation.
     pub(crate) async fn connect_to_installation(&self) -> Result<ConnectedCluster> {
+        let cluster = self.connect_without_warnings().await?;
+        installation::warn_if_stopped(&cluster).await;
+        Ok(cluster)
+    }
+
+    /// Connects like [`Self::connect_to_installation`], but sends no request for a warning.
+    pub(crate) async fn connect_without_warnings(&self) -> Result<ConnectedCluster> {
         let cluster = self.connect_to(self.namespace.as_deref()).await?;
         let reader = FactReader::keeping(&cluster, &[Part::Config]).await;
         self.check_namespace(&reader).await?;
         installation::ensure_installed(&reader).await?;
-        if installation::is_stopped(&reader).await {
-            print_warning(format_args!("{STOPPED}; see: kubectl sriov status"));
-        }
         Ok(cluster)
     }
 

@@ -19,6 +19,7 @@ use crate::{
         SriovNetworkNodeState, SriovOperatorConfig,
     },
     base::text::ShortList,
+    cli::output::print_warning,
     k8s::{
         collection::Collection,
         lease::{LEASE_NAME, ObservedLease},
@@ -162,6 +163,13 @@ pub(crate) async fn is_stopped(reader: &FactReader<'_>) -> bool {
     let lease = read_lease(reader).await;
     let lease = lease.read().and_then(Option::as_ref);
     lease.is_some_and(|lease| !lease.is_held)
+}
+
+/// Prints a warning if the operator has stopped.
+pub(crate) async fn warn_if_stopped(cluster: &ConnectedCluster) {
+    if is_stopped(&FactReader::new(cluster)).await {
+        print_warning(format_args!("{STOPPED}; see: kubectl sriov status"));
+    }
 }
 
 /// Reads the Lease of the operator. This takes some seconds if its holder does not renew it.

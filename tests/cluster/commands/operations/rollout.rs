@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::support::{
+    account::{Account, all_verbs},
     cli::{self, Outcome},
     config_daemons::ConfigDaemons,
     kinds::{POLICY, POOL},
+    rights::has_right,
     scene::{PATIENCE, Scene},
     wait::eventually,
     world::custom,
@@ -75,4 +77,48 @@ async fn a_rollout_is_followed_through_a_pause() -> Result<()> {
         result = administer => result,
         result = run_daemons => result,
     }
+}
+
+#[tokio::test]
+async fn pause_and_resume_write_before_they_read_for_a_warning() -> Result<()> {
+    let scene = Scene::installed().await?;
+    scene.configure(&json!({})).await?;
+    let pool = custom(POOL, "a", &json!({}));
+    scene.admin().create(&pool).await?;
+    let mut misplaced = pool;
+    misplaced["metadata"]["namespace"] = "default".into();
+    scene.admin().create(&misplaced).await?;
+    let gateway = scene.cluster.gateway(21).await?;
+    // The gateway passes on a token, but no client certificate.
+    let account = Account::create(&scene.cluster, "on-call").await?;
+    account
+        .grant("all", &json!([all_verbs("*", &["*"])]), None)
+        .await?;
+    has_right(scene.admin(), "on-call", "patch", POOL).await?;
+    let kubeconfig = account.write_kubeconfig().await?;
+    let mut config: Value = serde_json::from_str(&std::fs::read_to_string(&kubeconfig)?)?;
+    config["clusters"][0]["cluster"] = json!({"server": gateway.url()});
+    std::fs::write(&kubeconfig, config.to_string())?;
+
+    // The other requests find the installation and the object.
+    let is_needed = |uri: &str| {
+        let parts = ["/version", "/sriovoperatorconfigs/default", "poolconfigs/a"];
+        parts.iter().any(|part| uri.contains(part))
+            || uri.contains("/sriovnetworknodestates?") && uri.contains("limit=1")
+            || uri.contains("/deployments")
+            || uri.contains("fieldSelector=metadata.name%3Ddefault")
+    };
+    for line in ["pause", "resume", "pause --pool a", "resume --pool a"] {
+        let arguments: Vec<&str> = ["rollout"].into_iter().chain(line.split(' ')).collect();
+        let outcome = cli::run(&kubeconfig, &arguments).await?;
+        ensure!(
+            outcome.success && outcome.err.contains("default/a"),
+            "{outcome:?}"
+        );
+        let asked = gateway.asked();
+        let write = asked.iter().position(|it| it.method == "PATCH");
+        let before = &asked[..write.context("nothing was written")?];
+        ensure!(before.iter().all(|it| is_needed(&it.uri)), "{before:#?}");
+    }
+    Ok(())
 }
