@@ -14,11 +14,8 @@ use crate::{
         output::print_warning,
         snapshot::{
             api_server::{
-                checker::{Checker, FileFindings},
-                cluster_state::ClusterState,
-                deletions::DeletionArgs,
-                kubectl_apply::ApplyArgs,
-                nic_list::NicListEffects,
+                checker::Checker, cluster_state::ClusterState, deletions::DeletionArgs,
+                file_findings::FileFindings, kubectl_apply::ApplyArgs, nic_list::NicListEffects,
                 operator_webhook::toggle_warning,
             },
             cluster::{

@@ -32,8 +32,8 @@ use crate::{
         output::{self, ColorArgs},
         snapshot::{
             api_server::{
-                checker::FileFindings,
                 deletions::DeletionArgs,
+                file_findings::FileFindings,
                 kubectl_apply::{ApplyArgs, use_context},
             },
             cluster::{

@@ -17,7 +17,9 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::snapshot::{
-        api_server::{checker::FileFindings, cluster_state::ClusterState, deletions::PrunedObject},
+        api_server::{
+            cluster_state::ClusterState, deletions::PrunedObject, file_findings::FileFindings,
+        },
         preview::{
             cluster_preview::{ClusterPreview, NodeOutcome},
             held_nodes::HeldGroup,

@@ -1,12 +1,13 @@
 //! Applies documents to a cluster state one after the other, and checks each resulting object.
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use serde_json::Value;
 
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
     empty_selectors,
+    file_findings::{FileFindings, describe_denial},
     final_warnings::AppliedFiles,
     kept_fields::{self, KeptField},
     kubectl_apply::ApplyArgs,
@@ -25,40 +26,18 @@ use crate::{
     api,
     base::field_error::FieldError,
     cli::{
-        output::{print_error, print_warning},
+        output::print_warning,
         snapshot::files::{input::Document, workload},
     },
     rules::{
         model::Cluster,
         network::NetworkSettings,
-        validate::{ResourceKind, ValidationSettings},
+        validate::{ResourceKind, ValidationSettings, ValidationSubject},
     },
+    settings::Settings,
 };
 
-/// The findings about files that the cluster stores.
-#[derive(Debug, Default)]
-pub(crate) struct FileFindings {
-    pub(crate) warnings: Vec<String>,
-    /// One text for each invalid object that no webhook denies.
-    pub(crate) errors: Vec<String>,
-}
-
-impl FileFindings {
-    pub(crate) fn print_warnings(&self) {
-        self.warnings.iter().for_each(print_warning);
-    }
-
-    /// Fails if an object is invalid. A command prints its result first.
-    pub(crate) fn require_valid(&self) -> Result<()> {
-        let Some((last, others)) = self.errors.split_last() else {
-            return Ok(());
-        };
-        for error in others {
-            print_error(&anyhow!("{error}"));
-        }
-        bail!("{last}")
-    }
-}
+const STORED_MISTAKE: &str = "the stored object has this mistake too";
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
@@ -120,34 +99,17 @@ impl Checker {
         let (reviewed, others): (Vec<&Document>, Vec<&Document>) = documents
             .iter()
             .partition(|document| is_reviewed(&document.object));
+        // No report contains these objects, so print the warnings of the parser here. A repeated
+        // key can mean that a missing `---` has merged two objects.
+        others.iter().copied().for_each(print_warnings);
         let former_nics = self.state.cluster.nic_ids().clone();
-        let mut has_nic_list = false;
-        for document in &others {
-            // No report contains this object, so print the warnings of the parser here. A repeated
-            // key can mean that a missing `---` has merged two objects.
-            print_warnings(document);
-            let is_nic_list = nic_list::is_list(&document.object, &self.state.namespace);
-            has_nic_list |= is_nic_list;
-            match self.state.changed(&document.object) {
-                Some(stored) => {
-                    let (mut merged, _) = self.apply.apply(Some(stored), &document.object);
-                    if is_nic_list {
-                        nic_list::remove_former_entries(&mut merged, stored, &document.object);
-                    }
-                    self.state.insert(&merged);
-                }
-                None => self.state.insert(&document.object),
-            }
-        }
-        // An unknown cluster may support any NIC.
-        let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
-        self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
-        self.webhook = self.find_webhook(&reviewed);
-        let former = self.state.cluster.clone();
-        let mut checked: Vec<CheckedObject> = reviewed
+        let has_nic_list = others
             .iter()
-            .map(|document| self.apply(document))
-            .collect();
+            .any(|it| nic_list::is_list(&it.object, &self.state.namespace));
+        self.insert_all(&others);
+        let former = self.state.cluster.clone();
+        let mut checked = self.review_all(&reviewed);
+        self.warn_about_unchanged(&reviewed, &mut checked);
         self.add_warnings(&former, &mut checked);
         let mut repeated = RepeatedObjects::new(&self.rules.namespace);
         for (document, object) in reviewed.iter().zip(&mut checked) {
@@ -185,6 +147,71 @@ impl Checker {
             }
         }
         checked
+    }
+
+    /// Adds documents that admission does not review to the state.
+    fn insert_all(&mut self, documents: &[&Document]) {
+        for Document { object, .. } in documents {
+            match self.state.changed(object) {
+                Some(stored) => {
+                    let (mut merged, _) = self.apply.apply(Some(stored), object);
+                    if nic_list::is_list(object, &self.state.namespace) {
+                        nic_list::remove_former_entries(&mut merged, stored, object);
+                    }
+                    self.state.insert(&merged);
+                }
+                None => self.state.insert(object),
+            }
+        }
+    }
+
+    /// Applies documents that admission reviews, and returns one result for each.
+    fn review_all(&mut self, documents: &[&Document]) -> Vec<CheckedObject> {
+        // An unknown cluster may support any NIC.
+        let has_nic_ids = !self.state.cluster.nic_ids().is_empty();
+        self.rules.dev_mode |= !self.state.is_complete && !has_nic_ids;
+        self.webhook = self.find_webhook(documents);
+        documents.iter().map(|it| self.apply(it)).collect()
+    }
+
+    /// Returns the verdicts of `check --offline`, one for each document that admission reviews.
+    pub(crate) fn review_offline(settings: Settings, documents: &[Document]) -> Vec<CheckedObject> {
+        let (reviewed, others): (Vec<&Document>, Vec<&Document>) =
+            documents.iter().partition(|it| is_reviewed(&it.object));
+        let mut checker = Self::new(ClusterState::unknown(settings, documents));
+        checker.insert_all(&others);
+        checker.review_all(&reviewed)
+    }
+
+    /// Warns about the invalid objects that admission allows only because their spec is stored
+    /// already. `check --offline` denies their files.
+    fn warn_about_unchanged(&self, documents: &[&Document], checked: &mut [CheckedObject]) {
+        let (unchanged, copies): (Vec<_>, Vec<_>) = documents
+            .iter()
+            .zip(checked)
+            .filter_map(|(document, checked)| {
+                let request = checked.request.as_ref().filter(|_| checked.allowed)?;
+                let stored = request.stored.as_ref();
+                let copy = ValidationSubject::new(request.kind, &request.object, stored)
+                    .is_unchanged()
+                    .then(|| Document::new(&document.source, request.object.clone()))?;
+                Some(((document, checked), copy))
+            })
+            .unzip();
+        let verdicts = Self::review_offline(self.state.settings.clone(), &copies);
+        for ((document, checked), verdict) in unchanged.into_iter().zip(verdicts) {
+            for mut error in verdict.errors {
+                // A network without a definition has its own warning.
+                if !checked
+                    .warnings
+                    .iter()
+                    .any(|it| it.ends_with(&error.message))
+                {
+                    error.line = document.line(&error.field);
+                    checked.warnings.push(format!("{STORED_MISTAKE}: {error}"));
+                }
+            }
+        }
     }
 
     fn find_webhook(&self, documents: &[&Document]) -> OperatorWebhook {
@@ -396,24 +423,6 @@ impl Checker {
         }
         checked
     }
-}
-
-/// Returns the errors of an object, and what an apply does despite them.
-fn describe_denial(denied: &CheckedObject, has_others: bool) -> String {
-    let CheckedObject {
-        source, kind, name, ..
-    } = denied;
-    let errors: Vec<String> = denied.errors.iter().map(ToString::to_string).collect();
-    let errors = errors.join("; ");
-    if let Some(gap) = denied.gap {
-        return format!("{source}: {gap}: {kind} {name}: {errors}");
-    }
-    let others = if has_others {
-        ". kubectl still applies the other objects"
-    } else {
-        ""
-    };
-    format!("{source}: the cluster would deny {kind} {name}: {errors}{others}")
 }
 
 /// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of

@@ -102,3 +102,57 @@ fn a_server_side_apply_needs_a_dump_with_managed_fields() {
     let (errors, _) = apply(&file[0], &["--server-side"], &file);
     assert!(errors.contains("--show-managed-fields"), "{errors}");
 }
+
+#[test]
+fn a_mistake_that_is_stored_already_gets_a_warning() {
+    let mut pool = custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", "a", json!({}));
+    pool["metadata"]["annotations"] = json!({"sriovnetwork.openshift.io/drain-timeout": "30"});
+    let spec = json!({"configDaemonEnvVars": {"NODE_NAME": "a"}});
+    let config = custom_resource_in(NAMESPACE, "SriovOperatorConfig", "default", spec);
+    let spec = policy_spec("ens1f0", &json!({"deviceType": "vfio-pci", "isRdma": true}));
+    let rdma = custom_resource_in(NAMESPACE, "SriovNetworkNodePolicy", "rdma", spec);
+    let spec = json!({"resourceName": "fast", "ipam": "{"});
+    let network = custom_resource_in(NAMESPACE, "SriovNetwork", "net", spec);
+    for object in [pool, config, rdma, network] {
+        let offline = super::limits::check_offline(std::slice::from_ref(&object));
+        let error = offline[0].errors[0].to_string();
+        let count = |warnings: &[String]| warnings.concat().matches(&error).count();
+        // Admission checks all annotations if this one changes.
+        let last =
+            json!({"kubectl.kubernetes.io/last-applied-configuration": format!("{object}\n")});
+        let mut checker = checker();
+        checker.state.insert(&merged(
+            object.clone(),
+            &json!({"metadata": {"annotations": last}}),
+        ));
+        let documents = [document(&object)];
+        let checked = checker.check_all(&documents).remove(0);
+        assert!(
+            checked.allowed && count(&checked.warnings) == 1,
+            "{checked:?}"
+        );
+        let findings = checker.accept_all(&documents).unwrap();
+        assert!(
+            findings.errors.is_empty() && count(&findings.warnings) == 1,
+            "{findings:?}"
+        );
+    }
+}
+
+#[test]
+fn a_partial_file_of_a_valid_object_gets_no_warning() {
+    let mut checker = checker();
+    let spec = policy_spec("ens1f0", &json!({"numVfs": 8}));
+    checker.state.insert(&custom_resource_in(
+        NAMESPACE,
+        "SriovNetworkNodePolicy",
+        "fast",
+        spec,
+    ));
+    let partial = custom_resource("SriovNetworkNodePolicy", "fast", json!({"numVfs": 8}));
+    let checked = checker.check_all(&[document(&partial)]).remove(0);
+    assert!(
+        checked.allowed && checked.warnings.is_empty(),
+        "{checked:?}"
+    );
+}
