@@ -3,6 +3,7 @@
 mod cleanup;
 mod clocks;
 mod connection;
+mod denied_files;
 mod diff;
 mod documented;
 mod inventory;

@@ -8,10 +8,15 @@ use serde_json::Value;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
     base::{field_error::decode_spec, text::quote},
-    cli::snapshot::files::{
-        file::{self, FileLimit},
-        input,
+    cli::snapshot::{
+        api_server::{checker::Checker, file_findings::describe_denial},
+        cluster::source::guess_namespace,
+        files::{
+            file::{self, FileLimit},
+            input,
+        },
     },
+    settings::Settings,
 };
 
 /// The config of a file.
@@ -20,16 +25,45 @@ pub(crate) struct ConfigFile {
     pub(crate) spec: SriovOperatorConfigSpec,
     /// The probable mistakes in its text.
     pub(crate) warnings: Vec<String>,
+    /// The name of the file.
+    source: String,
+    text: String,
 }
 
 impl ConfigFile {
     pub(crate) fn read(path: &Path) -> Result<Self> {
         let text = file::read(path, FileLimit::Config)?;
-        Self::parse(&text).with_context(|| format!("--config {}", path.display()))
+        Self::parse(path, text).with_context(|| format!("--config {}", path.display()))
     }
 
-    fn parse(text: &str) -> Result<Self> {
-        let documents = input::parse_with_warnings(text).context("must be YAML or JSON")?;
+    /// Returns the reasons why `check --offline` fails for this file. The decoder of the spec
+    /// ignores an unknown field, and accepts each text. Omits the fields that a warning names.
+    pub(crate) fn denials(&self, settings: &Settings, warnings: &[String]) -> Vec<String> {
+        let mut documents = Vec::new();
+        let read =
+            input::add_documents(&self.text, &self.source, FileLimit::Config, &mut documents);
+        // The command has its own warning about the namespace of the config.
+        let mut settings = settings.clone();
+        guess_namespace(&documents).clone_into(&mut settings.process.namespace);
+        let mut verdicts = Checker::review_offline(settings, &documents);
+        let is_named = |field: &str| {
+            warnings
+                .iter()
+                .any(|it| it.starts_with(&format!("{field} ")))
+        };
+        for object in &mut verdicts {
+            object.errors.retain(|error| !is_named(&error.field));
+        }
+        let denied = verdicts.iter().filter(|object| !object.errors.is_empty());
+        let unusable = read.err().map(|error| format!("{error:#}"));
+        unusable
+            .into_iter()
+            .chain(denied.map(|object| describe_denial(object, false)))
+            .collect()
+    }
+
+    fn parse(path: &Path, text: String) -> Result<Self> {
+        let documents = input::parse_with_warnings(&text).context("must be YAML or JSON")?;
         let is_config = |(document, _): &(Value, _)| {
             document["apiVersion"] == API_VERSION && document["kind"] == "SriovOperatorConfig"
         };
@@ -42,8 +76,8 @@ impl ConfigFile {
         if configs.next().is_some() {
             bail!("must contain only one SriovOperatorConfig");
         }
-        let text = |field: &str| config["metadata"][field].as_str().map(str::to_owned);
-        if let Some(name) = text("name").filter(|name| name != DEFAULT_CONFIG_NAME) {
+        let metadata = |field: &str| config["metadata"][field].as_str().map(str::to_owned);
+        if let Some(name) = metadata("name").filter(|name| name != DEFAULT_CONFIG_NAME) {
             bail!(
                 "metadata.name of the SriovOperatorConfig is {}, but must be {DEFAULT_CONFIG_NAME:?}",
                 quote(&name)
@@ -54,9 +88,11 @@ impl ConfigFile {
             spec => decode_spec(spec)?,
         };
         Ok(Self {
-            namespace: text("namespace"),
+            namespace: metadata("namespace"),
             spec,
             warnings,
+            source: path.display().to_string(),
+            text,
         })
     }
 }

@@ -36,7 +36,8 @@ use crate::{
 ///
 /// All flags and variables of `sriov-operator run` apply, so that the same settings give the same
 /// objects. Without any image, the images are those of `sriov-operator images`. If a component has
-/// an error, the command prints the other components and fails.
+/// an error, the command prints the other components and fails. Each mistake for which
+/// `check --offline` denies the file gets a warning.
 #[derive(Debug, clap::Args)]
 #[command(mut_args(hide_setting), mut_arg("namespace", from_config))]
 #[command(mut_arg("cluster_type", from_platform))]
@@ -157,7 +158,7 @@ impl RenderCommand {
             injector_condition: &condition,
         };
         let mut notes = RenderNotes {
-            warnings: config.warnings,
+            warnings: config.warnings.clone(),
             errors: Vec::new(),
         };
         if let Some(namespace) = &config.namespace
@@ -193,6 +194,8 @@ impl RenderCommand {
                 }
             }
         }
+        let denials = config.denials(&settings, &notes.warnings);
+        notes.warnings.extend(denials);
         Ok((objects, notes))
     }
 }
@@ -368,6 +371,48 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
                 .contains("line 4 has a no-break space"),
             "{notes:?}"
         );
+    }
+
+    #[test]
+    fn a_mistake_that_check_denies_is_named_and_changes_no_object() {
+        let plain = CONFIG.replace("enableInjector: true, ", "");
+        let (expected, _) = render(&plain, &["--platform=openshift"]).unwrap();
+        let with_field = |field: &str| plain.replace("spec: {", &format!("spec: {{{field}, "));
+        let pool = "apiVersion: sriovnetwork.openshift.io/v1\nkind: SriovNetworkPoolConfig\n\
+            metadata: {name: a}\nspec: {maxUnavailable: many}";
+        let hold = "{annotations: {sriovnetwork.openshift.io/rollout-paused: 'yes'}, name";
+        for (config, said) in [
+            (
+                with_field("enableinjector: true"),
+                "line 4: spec.enableinjector: ",
+            ),
+            (
+                with_field("configurationMode: Systemd"),
+                "line 4: spec.configurationMode: ",
+            ),
+            (
+                format!("{plain}enableInjector: true"),
+                "line 5: enableInjector: ",
+            ),
+            (plain.replace("{name", hold), "rollout-paused]: "),
+            (
+                with_field("configDaemonEnvVars: {NODE_NAME: a}"),
+                "[NODE_NAME] has no effect",
+            ),
+            (plain.replace("name: default, ", ""), "metadata.name: "),
+            (format!("{plain}---\n{pool}"), "spec.maxUnavailable: "),
+            (
+                format!("{plain}---\nspec: {{enableInjector: true}}"),
+                "line 6",
+            ),
+        ] {
+            let (objects, notes) = render(&config, &["--platform=openshift"]).unwrap();
+            assert!(objects == expected && notes.errors.is_empty(), "{config}");
+            assert!(
+                matches!(&notes.warnings[..], [only] if only.contains(said)),
+                "{config}: {notes:?}"
+            );
+        }
     }
 
     #[test]

@@ -145,7 +145,7 @@ pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
 
 /// Returns the namespace of the objects that work only in the namespace of the operator, so that a
 /// wrong default denies none of them.
-fn guess_namespace(documents: &[Document]) -> &str {
+pub(crate) fn guess_namespace(documents: &[Document]) -> &str {
     let signs: [fn(&Value) -> bool; 6] = [
         is_node_state,
         is_in_use,

@@ -67,7 +67,7 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
 
 /// Adds the objects of a file. Returns the first error, but also adds the objects after a document
 /// that is no object.
-pub(super) fn add_documents(
+pub(crate) fn add_documents(
     text: &str,
     source: &str,
     limit: FileLimit,
