@@ -4,37 +4,15 @@
 use serde_json::Value;
 
 use super::{
+    known_annotations::{KNOWN, KnownAnnotation, value_gaps},
     protection_gap::{GapKind, ProtectionGap},
     subject::ResourceKind::{self, NodePolicy, OperatorConfig, PoolConfig},
 };
-use crate::{
-    base::field_error::{annotation_path, entry_path},
-    rules::model::{
-        allocation::DEVICE_ALLOCATION,
-        drain_timeout::{DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION},
-        node_policy::WAIT_FOR_NODES,
-        rollout_settings::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
-    },
-};
+use crate::base::field_error::{annotation_path, entry_path};
 
 const PREFIX: &str = "sriovnetwork.openshift.io/";
 /// The most warnings about one object, which can have thousands of annotations.
 const MAX_WARNINGS: usize = 10;
-
-/// The annotations that users set on custom resources. Each has the kinds on which the operator
-/// reads it, and the annotation that it needs.
-const KNOWN: [(&str, &[ResourceKind], Option<&str>); 9] = [
-    (PAUSED, HOLDING_KINDS, None),
-    (CANARY_NODES, HOLDING_KINDS, None),
-    (CANARY_READY_FOR, HOLDING_KINDS, Some(CANARY_NODES)),
-    (WINDOW, HOLDING_KINDS, None),
-    (WINDOW_APPLIES_TO, HOLDING_KINDS, Some(WINDOW)),
-    (DRAIN_TIMEOUT, &[PoolConfig], None),
-    (DRAIN_TIMEOUT_ACTION, &[PoolConfig], Some(DRAIN_TIMEOUT)),
-    (DEVICE_ALLOCATION, &[PoolConfig], None),
-    (WAIT_FOR_NODES, &[NodePolicy], None),
-];
-const HOLDING_KINDS: &[ResourceKind] = &[PoolConfig, OperatorConfig];
 
 /// Returns a warning for each annotation of an object that has no effect.
 pub(crate) fn ineffective_annotations(
@@ -44,6 +22,17 @@ pub(crate) fn ineffective_annotations(
 ) -> Vec<String> {
     let gaps = annotation_gaps(kind, annotations, spec);
     gaps.iter().map(ToString::to_string).collect()
+}
+
+/// Returns the mistakes in the keys and in the values of the annotations of a stored object.
+pub(crate) fn stored_annotation_gaps(
+    kind: ResourceKind,
+    annotations: &Value,
+    spec: &Value,
+) -> Vec<ProtectionGap> {
+    let mut gaps = annotation_gaps(kind, annotations, spec);
+    gaps.extend(value_gaps(kind, annotations));
+    gaps
 }
 
 pub(super) fn annotation_gaps(
@@ -79,9 +68,9 @@ pub(crate) fn ineffective_labels(
         .into_iter()
         .flatten()
         .filter_map(|(key, value)| {
-            let (known, kinds, _) = KNOWN
-                .into_iter()
-                .find(|(known, ..)| name_of(known) == name_of(key))?;
+            let KnownAnnotation {
+                key: known, kinds, ..
+            } = find_known(key)?;
             if has_foreign_prefix(key) || annotations[known] == *value {
                 return None;
             }
@@ -100,6 +89,11 @@ pub(crate) fn ineffective_labels(
         .collect()
 }
 
+/// Returns the known annotation with the name of a key, whatever its prefix is.
+fn find_known(key: &str) -> Option<KnownAnnotation> {
+    KNOWN.into_iter().find(|it| name_of(it.key) == name_of(key))
+}
+
 fn has_foreign_prefix(key: &str) -> bool {
     key.contains('/') && !key.contains("sriov")
 }
@@ -116,10 +110,13 @@ fn find_mistake(
     annotations: &Value,
     spec: &Value,
 ) -> Option<String> {
-    let known = KNOWN
-        .into_iter()
-        .find(|(known, ..)| name_of(known) == name_of(key));
-    let Some((known, kinds, needed)) = known else {
+    let Some(KnownAnnotation {
+        key: known,
+        kinds,
+        needed,
+        ..
+    }) = find_known(key)
+    else {
         // A network passes its annotations on to other programs.
         let is_network = !matches!(kind, NodePolicy | PoolConfig | OperatorConfig);
         if is_network || !key.starts_with(PREFIX) {
@@ -171,7 +168,7 @@ fn find_similar(name: &str) -> Option<&'static str> {
     KNOWN
         .into_iter()
         .rev()
-        .map(|(known, ..)| known)
+        .map(|known| known.key)
         .filter(|known| count_shared(known) * 4 >= name.len() * 3)
         .max_by_key(|known| count_shared(known).min(name.len()))
 }
@@ -181,7 +178,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::base::text::MAX_LINE;
+    use crate::{
+        api::annotations::{
+            CANARY_NODES, CANARY_READY_FOR, DEVICE_ALLOCATION, DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION,
+            PAUSED, WAIT_FOR_NODES, WINDOW, WINDOW_APPLIES_TO,
+        },
+        base::text::MAX_LINE,
+    };
 
     /// Returns the warnings about these keys, in which `~` stands for the prefix.
     fn warnings(kind: ResourceKind, keys: &[&str]) -> Vec<String> {

@@ -11,6 +11,7 @@
 mod annotation_keys;
 mod decode;
 mod defaults;
+mod known_annotations;
 mod mtu;
 mod network;
 pub(crate) mod network_devices;
@@ -30,7 +31,7 @@ mod undrained;
 pub mod validation;
 
 pub(crate) use self::{
-    annotation_keys::{ineffective_annotations, ineffective_labels},
+    annotation_keys::{ineffective_annotations, ineffective_labels, stored_annotation_gaps},
     preview_facts::PreviewFacts,
     rollout_annotations::invalid_holds,
     validation::WarningKind,
@@ -75,9 +76,10 @@ pub(crate) fn validate_in_preview(
     }
     let is_unchanged = subject.is_unchanged();
     if !is_unchanged || subject.has_new_annotations() {
-        node_policy::validate_annotations(subject, &mut validation);
-        pool_config::validate_annotations(subject, &mut validation);
-        rollout_annotations::validate(subject, &mut validation);
+        validation.add_errors(known_annotations::value_errors(
+            subject.kind,
+            subject.annotations,
+        ));
         for warning in ineffective_annotations(subject.kind, subject.annotations, subject.spec) {
             validation.add_warning(warning);
         }

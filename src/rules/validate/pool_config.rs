@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::{
     operating_systems::warn_about_arguments,
     protections::Protections,
-    subject::{ResourceKind, ValidationSettings, ValidationSubject},
+    subject::{ValidationSettings, ValidationSubject},
     validation::{Validation, WarningKind},
 };
 use crate::{
@@ -21,8 +21,6 @@ use crate::{
     rules::{
         model::{
             Cluster, ClusterView, Node,
-            allocation::{AllocationMode, DEVICE_ALLOCATION},
-            drain_timeout::DrainTimeoutSettings,
             drainer::Drainer,
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
@@ -83,15 +81,6 @@ pub(crate) fn validate(
                 validation.add_warning_of(WarningKind::Protection, gap.to_string());
             }
         }
-    }
-}
-
-/// Checks the annotations that limit the time of drains, and the one that chooses DRA.
-pub(crate) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
-    if subject.kind == ResourceKind::PoolConfig {
-        let annotation = |key: &str| subject.annotations.get(key)?.as_str();
-        validation.add_errors(DrainTimeoutSettings::parse(annotation).errors);
-        validation.add_errors(AllocationMode::parse(annotation(DEVICE_ALLOCATION)).err());
     }
 }
 

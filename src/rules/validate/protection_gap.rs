@@ -20,7 +20,7 @@ pub(crate) enum GapKind {
     NoNodes,
     /// A label has the key of an annotation.
     Label,
-    /// An annotation is misspelled, or is on the wrong kind.
+    /// An annotation is misspelled, is on the wrong kind, or has an invalid value.
     Annotation,
     /// The canaries of the config do not cover a pool. Both objects have this gap.
     ConfigCanaries,
@@ -30,6 +30,8 @@ pub(crate) enum GapKind {
     DisabledLimit,
     /// A limit of the drains is missing, or has no effect for another reason.
     Limit,
+    /// The operator does not drain, so `drain-timeout` has no effect.
+    DisabledTimeout,
 }
 
 impl GapKind {
@@ -40,7 +42,10 @@ impl GapKind {
 
     /// Returns true if the gap matters only for a change that needs a drain.
     pub(crate) fn is_about_drains(self) -> bool {
-        matches!(self, Self::DisabledLimit | Self::Limit)
+        matches!(
+            self,
+            Self::DisabledLimit | Self::Limit | Self::DisabledTimeout
+        )
     }
 }
 

@@ -271,7 +271,11 @@ fn limit_gaps(pool: &Pool, annotations: &Value, drainer: Drainer) -> Vec<Protect
             "{}: has no effect, because {cause}",
             annotation_path(DRAIN_TIMEOUT)
         );
-        gaps.push(ProtectionGap::new(GapKind::Limit, what, "remove it"));
+        gaps.push(ProtectionGap::new(
+            GapKind::DisabledTimeout,
+            what,
+            "remove it",
+        ));
     }
     gaps
 }

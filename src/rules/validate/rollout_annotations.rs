@@ -14,17 +14,8 @@ use crate::{
     },
 };
 
-/// Validates the annotations of a pool or the config. The API server does not call the webhook if
-/// only annotations change, so the controllers also check them.
-pub(crate) fn validate(subject: &ValidationSubject<'_>, validation: &mut Validation) {
-    validation.add_errors(invalid_holds(
-        subject.kind,
-        subject.name,
-        subject.annotations,
-    ));
-}
-
-/// Returns the annotations of an object whose invalid values pause the rollout.
+/// Returns the annotations of an object whose invalid values pause the rollout. The API server does
+/// not call the webhook if only annotations change, so the controllers check them too.
 pub(crate) fn invalid_holds(
     kind: ResourceKind,
     name: &str,

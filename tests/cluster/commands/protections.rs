@@ -81,6 +81,27 @@ async fn protections_without_effect_get_warnings_everywhere() -> Result<()> {
 }
 
 #[tokio::test]
+async fn status_names_an_invalid_annotation_once() -> Result<()> {
+    let scene = Scene::registered().await?;
+    scene.admin().create(&pool("a", "a")).await?;
+    let annotations = json!({
+        "sriovnetwork.openshift.io/drain-timeout": "30mn",
+        "sriovnetwork.openshift.io/rollout-window": "at night",
+    });
+    let patch = json!({"metadata": {"annotations": annotations}});
+    scene.admin().merge(POOL, "a", &patch).await?;
+    eventually(PATIENCE, "one finding for each value", async || {
+        let report = run(&scene, "status -o json").await?.succeeded()?;
+        let report: Value = serde_json::from_str(&report)?;
+        let [problems, warnings] = ["problems", "warnings"].map(|it| report[it].to_string());
+        ensure!(warnings.contains("30mn") && !problems.contains("30mn"));
+        ensure!(problems.contains("at night") && !warnings.contains("at night"));
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
 async fn a_pause_does_not_promise_to_hold_a_machine_config() -> Result<()> {
     let scene = Scene::installed().await?;
     scene.configure(&json!({})).await?;

@@ -10,6 +10,7 @@
 //! private key.
 
 mod admission_policies;
+mod annotations;
 mod certificates;
 mod components;
 mod drain_warning;
@@ -45,6 +46,8 @@ impl StatusReport {
     fn new(gathered: &StatusObjects) -> Self {
         let mut report = Self::without_problems(gathered);
         report.problems = problems::find(&report);
+        let ignored = annotations::warnings(gathered, &report.problems);
+        report.warnings.extend(ignored);
         (report.verdict, report.summary) = verdict::find(&report, gathered);
         report
     }

@@ -7,12 +7,15 @@ use kube::{
     api::{DynamicObject, PartialObjectMeta},
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{
     base::text::shorten,
     cli::snapshot::cluster::readable::Readable,
-    rules::network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
+    rules::{
+        network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
+        validate::{ResourceKind, protection_gap::ProtectionGap, stored_annotation_gaps},
+    },
 };
 
 /// The longest text that is kept of an object, in bytes. Users can store a megabyte in each object.
@@ -28,6 +31,14 @@ pub(crate) struct ListedNetwork {
     network_namespace: String,
     ready: String,
     message: String,
+    pub(super) annotation_gaps: Vec<ProtectionGap>,
+}
+
+impl ListedNetwork {
+    /// Returns `namespace/name`.
+    pub(super) fn key(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
 }
 
 impl From<DynamicObject> for ListedNetwork {
@@ -45,7 +56,17 @@ impl From<DynamicObject> for ListedNetwork {
                     && condition["observedGeneration"].as_i64() >= object.metadata.generation
             })
             .unwrap_or(&Value::Null);
+        let kind = object
+            .types
+            .as_ref()
+            .and_then(|it| ResourceKind::parse(&it.kind));
+        let annotations = json!(object.annotations());
         Self {
+            annotation_gaps: stored_annotation_gaps(
+                kind.unwrap_or(ResourceKind::Network),
+                &annotations,
+                spec,
+            ),
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             resource_name: text(&spec["resourceName"]),

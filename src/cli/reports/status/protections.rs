@@ -75,10 +75,11 @@ pub(super) fn warnings(gathered: &StatusObjects, cluster: &Cluster) -> Vec<(Stri
     for (kind, object) in objects {
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
         for gap in Protections::new(cluster.into()).of_stored(kind, &object, namespace) {
-            // The row of a pool shows its limit, and the condition `Degraded` names annotations.
-            let is_repeated = gap.kind.is_about_drains()
-                || gap.kind == GapKind::Annotation
-                || (gap.kind.is_shared() && kind == OperatorConfig);
+            // The row of a pool shows its limit, and the annotations have their own warnings.
+            let is_repeated = matches!(
+                gap.kind,
+                GapKind::DisabledLimit | GapKind::Limit | GapKind::Annotation
+            ) || (gap.kind.is_shared() && kind == OperatorConfig);
             if !is_repeated {
                 gaps.add(kind.as_str(), name, gap);
             }

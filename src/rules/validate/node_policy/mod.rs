@@ -25,15 +25,12 @@ pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
 use super::{
     preview_facts::PreviewFacts,
     rollout::Rollout,
-    subject::{ResourceKind, ValidationSettings, ValidationSubject},
+    subject::{ValidationSettings, ValidationSubject},
     validation::Validation,
 };
 use crate::{
     api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
-    rules::model::{
-        ClusterView, ParsedPolicy,
-        node_policy::{WAIT_FOR_NODES, parse_wait_for_nodes},
-    },
+    rules::model::{ClusterView, ParsedPolicy, node_policy::WAIT_FOR_NODES},
 };
 
 /// The required fields with their descriptions.
@@ -86,14 +83,6 @@ pub(crate) fn validate(
     }
     if has_effect && !policy.name().is_empty() {
         validation.admit(policy);
-    }
-}
-
-/// Validates the annotations of a policy.
-pub(super) fn validate_annotations(subject: &ValidationSubject<'_>, validation: &mut Validation) {
-    if subject.kind == ResourceKind::NodePolicy {
-        let value = subject.annotations[WAIT_FOR_NODES].as_str();
-        validation.add_errors(parse_wait_for_nodes(value).err());
     }
 }
 

@@ -26,6 +26,7 @@ use crate::{
     testing::object,
 };
 
+mod annotations;
 mod causes;
 mod drain_warning;
 mod nodes;

@@ -8,11 +8,11 @@ use crate::{
     testing::{custom_resource_in, merged, node},
 };
 
-fn annotations(key: &str, value: &str) -> Value {
+pub(super) fn annotations(key: &str, value: &str) -> Value {
     json!({"metadata": {"annotations": {key: value}}})
 }
 
-fn pool(rack: &str, change: &Value) -> Value {
+pub(super) fn pool(rack: &str, change: &Value) -> Value {
     let spec = json!({"maxUnavailable": 1, "nodeSelector": {"matchLabels": {"rack": rack}}});
     merged(
         custom_resource_in("sriov", "SriovNetworkPoolConfig", rack, spec),
@@ -21,7 +21,7 @@ fn pool(rack: &str, change: &Value) -> Value {
 }
 
 /// Returns an installation with one node in rack `a`, and one in rack `b`.
-fn with_pools(config_change: &Value, pools: &[Value]) -> StatusObjects {
+pub(super) fn with_pools(config_change: &Value, pools: &[Value]) -> StatusObjects {
     let nodes = [("bm-0", "a"), ("bm-1", "b")]
         .map(|(name, rack)| (name.to_owned(), object(node(name, &json!({"rack": rack})))));
     let config = merged(config(&[condition("Ready", "True", "")]), config_change);
