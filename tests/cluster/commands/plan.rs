@@ -255,3 +255,23 @@ fn plan(scene: &Scene, arguments: &[&str]) -> Result<Value> {
     let error = String::from_utf8_lossy(&output.stderr).into_owned();
     serde_json::from_slice(&output.stdout).context(error)
 }
+
+#[tokio::test]
+async fn the_previews_say_that_no_node_changes_without_a_config() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    for has_config in [false, true] {
+        if has_config {
+            scene.configure(&json!({})).await?;
+        }
+        for command in [
+            &["plan"][..],
+            &["plan", "examples/vlan.yaml"],
+            &["check", "examples/vlan.yaml"],
+        ] {
+            let said = cli::run(&kubeconfig, command).await?.succeeded()?;
+            ensure!(said.contains("no node changes now") != has_config, "{said}");
+        }
+    }
+    Ok(())
+}

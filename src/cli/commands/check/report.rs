@@ -50,6 +50,9 @@ impl CheckReport {
         let mut warnings = checker.state.deployment_warnings.clone();
         warnings.extend(toggle_warning(&checker.after_toggle));
         let node_states = node_states(&checker.state, &objects, &mut warnings);
+        if !node_states.is_empty() {
+            warnings.extend(checker.state.describe_missing_config());
+        }
         warnings.extend(lost_networks::warnings(&checker.state, documents));
         warnings.extend(network_warnings::describe_new(
             &checker.state,

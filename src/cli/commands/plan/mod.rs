@@ -212,6 +212,8 @@ impl PlanCommand {
         let findings = checker.accept_all(documents)?;
         checker.nic_list.print();
         let mut report = alternatives::plan(&checker, before);
+        let missing_config = checker.state.describe_missing_config();
+        report.warnings.splice(..0, missing_config);
         let gaps = protections::find(&checker.state, documents, &report.nodes);
         report.warnings.extend(gaps);
         report

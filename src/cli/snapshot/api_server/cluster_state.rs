@@ -365,6 +365,25 @@ impl ClusterState {
         self.stored.get(&id)
     }
 
+    /// Returns a warning if the cluster is known to have no config that the operator acts on.
+    pub(crate) fn describe_missing_config(&self) -> Option<String> {
+        let config = format!(
+            "SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}",
+            self.namespace
+        );
+        let cause = match self.stored_config() {
+            None if self.knows_config => format!("there is no {config}"),
+            Some(stored) if !stored["metadata"]["deletionTimestamp"].is_null() => {
+                format!("the {config} is being deleted")
+            }
+            _ => return None,
+        };
+        Some(format!(
+            "no node changes now, because {cause}. Any change below waits until you create \
+             the config"
+        ))
+    }
+
     /// Returns the config of the operator, or an empty one if there is none.
     pub(crate) fn config(&self) -> SriovOperatorConfig {
         let mut config: SriovOperatorConfig = self

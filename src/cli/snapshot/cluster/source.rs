@@ -29,7 +29,7 @@ use crate::{
 const NO_DEPLOYMENT: &str = "--cluster-state lacks the Deployment of the operator, so the plan \
     assumes its default settings, such as no OpenShift and no external drainer";
 const NO_CONFIG: &str = "--cluster-state lacks the SriovOperatorConfig, so the plan assumes one \
-    that only enables the webhooks";
+    that only enables the webhooks. If the cluster has none, no node changes";
 const CONFIG_OF_FILES: &str = "--cluster-state lacks the SriovOperatorConfig, so the plan assumes \
     that the config in the files turns no webhook on or off";
 

@@ -4,6 +4,7 @@ mod budgets;
 mod firmware;
 mod harm;
 mod kept_fields;
+mod missing_config;
 mod networks;
 mod pools;
 mod pruning;
