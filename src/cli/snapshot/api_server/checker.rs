@@ -14,6 +14,7 @@ use super::{
     metadata, network_warnings,
     nic_list::{self, NicListEffects},
     operator_webhook::OperatorWebhook,
+    pod_annotations,
     pod_check::{check_pod, warnings_without_injector},
     protection_warnings,
     repeated_objects::RepeatedObjects,
@@ -27,7 +28,10 @@ use crate::{
     base::field_error::FieldError,
     cli::{
         output::print_warning,
-        snapshot::files::{input::Document, workload},
+        snapshot::files::{
+            input::Document,
+            workload::{self, PodTemplate},
+        },
     },
     rules::{
         model::Cluster,
@@ -124,6 +128,10 @@ impl Checker {
                 )
             {
                 object.warnings = warnings;
+            }
+            if object.kind == "Pod" {
+                let pod = PodTemplate::root(&document.object);
+                object.warnings.extend(pod_annotations::warnings(&[pod]));
             }
             object.warnings.extend_from_slice(&document.warnings);
             object.warnings.extend(repeated.add(document));

@@ -15,6 +15,7 @@ mod metadata;
 pub(crate) mod network_warnings;
 pub(crate) mod nic_list;
 pub(crate) mod operator_webhook;
+mod pod_annotations;
 pub(crate) mod pod_check;
 pub(crate) mod protection_warnings;
 mod repeated_objects;

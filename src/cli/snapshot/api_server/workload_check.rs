@@ -1,24 +1,19 @@
 //! Checks the pod templates of a workload with the rules for pods. The API server admits a workload
 //! whose pods it denies, so each finding is a warning.
 
-use std::collections::HashSet;
-
 use serde_json::Value;
 
 use super::{
-    checked_object::CheckedObject, cluster_state::ClusterState, pod_check::check_pod, schema::child,
+    checked_object::CheckedObject, cluster_state::ClusterState, pod_annotations,
+    pod_check::check_pod,
 };
 use crate::{
-    base::field_error::entry_path,
     cli::snapshot::files::{
         input::Document,
         workload::{PodTemplate, namespace_of},
     },
-    rules::inject::{DEFAULT_NETWORK, NETWORKS, RESOURCES_CONTAINER},
+    rules::inject::{DEFAULT_NETWORK, NETWORKS},
 };
-
-/// The annotations that have an effect only on a pod.
-const POD_ANNOTATIONS: [&str; 3] = [NETWORKS, DEFAULT_NETWORK, RESOURCES_CONTAINER];
 
 /// Returns `None` for a document that is no workload, or that has nothing to do with networks.
 pub(super) fn check_workload(state: &ClusterState, document: &Document) -> Option<CheckedObject> {
@@ -59,7 +54,9 @@ pub(super) fn check_workload(state: &ClusterState, document: &Document) -> Optio
                 .push(format!("its pods would be denied: {error}"));
         }
     }
-    checked.warnings.extend(misplaced_annotations(&templates));
+    checked
+        .warnings
+        .extend(pod_annotations::warnings(&templates));
     (has_network || checked.patch.is_some() || !checked.warnings.is_empty()).then_some(checked)
 }
 
@@ -74,34 +71,4 @@ fn name_template(path: &str, of_pod: &mut CheckedObject) {
             *field = format!("/{pointer}{field}");
         }
     }
-}
-
-/// Returns a warning for each annotation of pods that is in another place. Charts often put an
-/// annotation on all objects, so a copy of the value in a template is no mistake.
-fn misplaced_annotations(templates: &[PodTemplate<'_>]) -> Vec<String> {
-    let effective: HashSet<(&str, &Value)> = templates
-        .iter()
-        .flat_map(|it| POD_ANNOTATIONS.map(|key| (key, &it.value["metadata"]["annotations"][key])))
-        .collect();
-    let mut seen = HashSet::new();
-    let mut warnings = Vec::new();
-    for template in templates {
-        let parents = template.parents().filter(|(path, _)| seen.insert(*path));
-        let places = parents
-            .map(|(path, parent)| (path, parent, "annotations"))
-            .chain([(template.path.as_str(), template.value, "labels")]);
-        for (path, owner, map) in places {
-            for key in POD_ANNOTATIONS {
-                let value = &owner["metadata"][map][key];
-                if !value.is_null() && !effective.contains(&(key, value)) {
-                    let field = entry_path(&child(&child(path, "metadata"), map), key);
-                    warnings.push(format!(
-                        "{field}: has no effect on the pods; move it to {}.metadata.annotations",
-                        template.path
-                    ));
-                }
-            }
-        }
-    }
-    warnings
 }

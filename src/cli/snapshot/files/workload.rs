@@ -40,14 +40,19 @@ pub(crate) struct PodTemplate<'a> {
 }
 
 impl<'a> PodTemplate<'a> {
-    /// Returns the templates of an object. A built-in workload has one even without containers,
-    /// because a patch has none. In other objects, each part with `spec.containers` counts.
-    pub(crate) fn all(object: &'a Value) -> Vec<Self> {
-        let root = Self {
+    /// Returns a whole object as a template, which fits a pod.
+    pub(crate) fn root(object: &'a Value) -> Self {
+        Self {
             path: String::new(),
             value: object,
             parents: Vec::new(),
-        };
+        }
+    }
+
+    /// Returns the templates of an object. A built-in workload has one even without containers,
+    /// because a patch has none. In other objects, each part with `spec.containers` counts.
+    pub(crate) fn all(object: &'a Value) -> Vec<Self> {
+        let root = Self::root(object);
         let is_custom = object["apiVersion"]
             .as_str()
             .is_some_and(|it| it.contains('.'));

@@ -2,9 +2,22 @@
 
 use super::{limits::check_offline, *};
 use crate::{
+    api::annotations::RESTART_AFTER_DRAIN,
     rules::inject::{DEFAULT_NETWORK, NETWORKS},
     testing::{merged, pod_with_networks},
 };
+
+const KINDS: [(&str, &str); 9] = [
+    ("apps/v1", "DaemonSet"),
+    ("apps/v1", "Deployment"),
+    ("apps/v1", "ReplicaSet"),
+    ("apps/v1", "StatefulSet"),
+    ("batch/v1", "CronJob"),
+    ("batch/v1", "Job"),
+    ("v1", "PodTemplate"),
+    ("v1", "ReplicationController"),
+    ("argoproj.io/v1alpha1", "Rollout"),
+];
 
 fn workload(version: &str, kind: &str, template: &Value) -> Value {
     let spec = json!({"template": template});
@@ -30,17 +43,7 @@ fn network() -> Value {
 
 #[test]
 fn the_template_of_each_kind_is_checked_like_a_pod() {
-    for (version, kind) in [
-        ("apps/v1", "DaemonSet"),
-        ("apps/v1", "Deployment"),
-        ("apps/v1", "ReplicaSet"),
-        ("apps/v1", "StatefulSet"),
-        ("batch/v1", "CronJob"),
-        ("batch/v1", "Job"),
-        ("v1", "PodTemplate"),
-        ("v1", "ReplicationController"),
-        ("argoproj.io/v1alpha1", "Rollout"),
-    ] {
+    for (version, kind) in KINDS {
         let [right, wrong] =
             ["net", "nte"].map(|it| workload(version, kind, &pod_with_networks(it)));
         // The network can follow its workload.
@@ -95,6 +98,12 @@ fn an_annotation_outside_of_the_template_gets_a_warning() {
             json!({"spec": {"template": metadata("labels", NETWORKS)}}),
             "metadata.labels[",
         ),
+        ("Job", metadata("labels", NETWORKS), "metadata.labels["),
+        (
+            "Job",
+            metadata("annotations", "k8s.v1.cni.cncf.io/network"),
+            "/networks in spec.template.",
+        ),
         (
             "CronJob",
             json!({"spec": {"jobTemplate": networks}}),
@@ -108,6 +117,46 @@ fn an_annotation_outside_of_the_template_gets_a_warning() {
     }
     let in_both = report(&[merged(deployment("fast"), &networks)]);
     assert_eq!(in_both.objects[0].warnings, [""; 0]);
+}
+
+#[test]
+fn a_pod_and_each_workload_get_a_warning_about_an_annotation_without_effect() {
+    let typo = "k8s.v1.cni.cncf.io/network";
+    let spec = json!({"containers": [{"name": "c"}]});
+    let plain = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": spec});
+    for (change, said) in [
+        (
+            json!({"metadata": {"annotations": {typo: "fast"}}}),
+            "did you mean",
+        ),
+        (
+            json!({"metadata": {"labels": {NETWORKS: "fast"}}}),
+            "move it to",
+        ),
+        (json!({"metadata": {"labels": {typo: "fast"}}}), "; set k8s"),
+        (json!({"metadata": {NETWORKS: "fast"}}), "move it to"),
+        (
+            json!({"spec": {"annotations": {NETWORKS: "fast"}}}),
+            "move it to",
+        ),
+        (
+            json!({"metadata": {"annotations": {RESTART_AFTER_DRAIN: "yes"}}}),
+            "\"yes\" has no effect",
+        ),
+    ] {
+        let pod = merged(plain.clone(), &change);
+        let workloads = KINDS.map(|(version, kind)| workload(version, kind, &pod));
+        for object in workloads.iter().chain([&pod]) {
+            let checked = check_offline(std::slice::from_ref(object));
+            assert!(
+                matches!(&checked[0].warnings[..], [only] if only.contains(said)),
+                "{object}: {checked:?}"
+            );
+        }
+    }
+    let copies = json!({"metadata": {"annotations": {typo: "fast"}, "labels": {NETWORKS: "fast"}}});
+    let report = report(&[merged(pod_with_networks("fast"), &copies)]);
+    assert_eq!(report.objects[0].warnings, [""; 0]);
 }
 
 #[test]
