@@ -7,6 +7,8 @@ pub const MAX_SUBDOMAIN: usize = 253;
 /// The most bytes of all annotations. The API server has the same limit.
 pub const MAX_ANNOTATIONS: usize = 256 * 1024;
 
+const OMIT_PREFIX: NameError = "omit the prefix and the '/', because the operator adds them";
+
 /// The reason why a name is invalid, as the end of a sentence.
 pub type NameError = &'static str;
 
@@ -93,6 +95,8 @@ pub fn check_label_value(value: &str) -> Result<(), NameError> {
 pub fn check_resource_name(name: &str) -> Result<(), NameError> {
     if name.is_empty() {
         Err("must not be empty")
+    } else if has_resource_prefix(name) {
+        Err(OMIT_PREFIX)
     } else if name.len() > MAX_LABEL {
         Err("may have at most 63 characters")
     } else if !is_word(name, b"-_") {
@@ -107,9 +111,18 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
 /// Checks the resource that a network names. Unlike the resource of a policy, it can be empty and
 /// contain dots.
 pub fn check_network_resource_name(name: &str) -> Result<(), NameError> {
+    if has_resource_prefix(name) {
+        return Err(OMIT_PREFIX);
+    }
     check_label_value(name).map_err(|_| {
         "a resource name must have at most 63 letters, digits, '-', '_' and '.', and begin and end with a letter or digit"
     })
+}
+
+/// Returns true for a name such as `openshift.io/fast`, which Nodes and pods have.
+pub(crate) fn has_resource_prefix(name: &str) -> bool {
+    name.split_once('/')
+        .is_some_and(|(prefix, name)| !prefix.is_empty() && !name.is_empty())
 }
 
 fn is_dns_part(text: &str) -> bool {

@@ -8,7 +8,7 @@ use crate::{
     },
     base::{
         field_error::{FieldError, label_errors},
-        names::{MAX_LABEL, check_resource_name},
+        names::{MAX_LABEL, check_resource_name, has_resource_prefix},
         text::{ShortList, non_empty, quote},
     },
     rules::{
@@ -85,7 +85,7 @@ fn check_resource(name: &str, prefix: &str, validation: &mut Validation) {
     let field = "spec.resourceName";
     if name.is_empty() {
         validation.add_error(FieldError::required(field, RESOURCE_NAME));
-    } else if name.len() > MAX_LABEL {
+    } else if name.len() > MAX_LABEL && !has_resource_prefix(name) {
         validation.add_error(FieldError::too_long(field, MAX_LABEL));
     } else if let Err(reason) = check_resource_name(name) {
         validation.add_error(FieldError::invalid(field, name, reason));

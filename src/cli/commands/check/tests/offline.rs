@@ -133,3 +133,26 @@ fn policies_show_the_namespace_and_no_warning_is_about_an_invented_node() {
         "openshift-sriov-network-operator"
     );
 }
+
+#[test]
+fn a_resource_name_with_a_prefix_gets_the_advice_to_omit_it() {
+    let long = format!("openshift.io/{}", "a".repeat(60));
+    for (name, is_advised) in [("openshift.io/fast", true), (&long, true), ("fast/", false)] {
+        let spec = json!({"resourceName": name});
+        for (kind, spec) in [
+            ("SriovNetworkNodePolicy", policy_spec("ens1f0", &spec)),
+            ("SriovNetwork", spec.clone()),
+            ("SriovIBNetwork", spec.clone()),
+            ("OVSNetwork", spec.clone()),
+        ] {
+            let checked = super::limits::check_offline(&[custom_resource(kind, "a", spec)]);
+            let error = &checked[0].errors[0];
+            assert_eq!(error.field, "spec.resourceName");
+            assert_eq!(
+                error.message.contains("omit the prefix"),
+                is_advised,
+                "{error}"
+            );
+        }
+    }
+}
