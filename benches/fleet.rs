@@ -93,7 +93,10 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
             .await?;
         let took = written.settled(&scene, began, before + nodes).await?;
         report.add_without_limit(format!("{what}: time until the last spec"), took, "s");
-        let (name, specs) = (format!("{what}: specs written"), written.states - before);
+        let (name, specs) = (
+            format!("{what}: node states written"),
+            written.states - before,
+        );
         report.figure(name, count(specs), "writes", Limit::AtMost(count(nodes)));
         anyhow::Ok(most_of(&written.statuses))
     };
@@ -105,7 +108,15 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     let name = format!("{what}: most status writes of a node");
     report.figure(name, statuses, "writes", Limit::AtMost(1.0));
     change(report, "a policy of one rack", "p00", &mtu, in_one_rack).await?;
-    change(report, "a change without effect", EVERYWHERE, &priority, 0).await?;
+    // Each node state records the new version of the policy in an annotation.
+    change(
+        report,
+        "a change without effect",
+        EVERYWHERE,
+        &priority,
+        nodes,
+    )
+    .await?;
     let (resident, most) = memory(process)?;
     report.add_without_limit("memory afterwards", resident, "MiB");
     report.figure("heap afterwards", heap(process)?, "MiB", MOST_HEAP);

@@ -105,7 +105,6 @@ impl PolicyController {
             lack_of_room: edit
                 .as_ref()
                 .and_then(|edit| self.plugin.find_lack_of_room(edit)),
-            can_be_held: snapshot.can_be_held(),
             mode: mode.as_ref().map(|choice| choice.mode),
             wait,
         };
@@ -172,7 +171,7 @@ impl PolicyController {
         }
         let has_policy_hold = target.snapshot.has_policy_hold;
         if let Some(change) = next.pending()
-            && (compared.can_be_held || has_policy_hold)
+            && (target.snapshot.can_be_held() || has_policy_hold)
         {
             let state = target.state.map(|state| &state.body);
             let content = self.cluster.read(|cluster| compared.content(next, cluster));

@@ -7,6 +7,7 @@ use super::script::{
     ADMIN, POLICY, POOL, add_pool, assert_no_harm, assert_stays, has_message, is_drained,
     is_rolled_out, minutes, ready_cluster, request_eight_vfs, wait_for, wanted_vfs,
 };
+use crate::api::annotations::SPEC_ORIGIN;
 use crate::simulation::{
     actors::{administrator::act, nic::MAX_MTU, server::Server},
     objects::{NAMESPACE, ObjectFields, POLICIES, POOLS},
@@ -94,6 +95,22 @@ fn the_report_of_another_node_ends_the_hold() {
         other.cut_power();
         other.change(|truth| "ens11".clone_into(&mut truth.nics[1].name));
         wait_for(&world, "the edit", || wanted_vfs(&world, held) == 0).await;
+    });
+}
+
+#[test]
+fn an_edit_that_keeps_the_spec_stores_the_new_version_of_its_policy() {
+    in_virtual_time(async {
+        let world = ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        let origin = || world.state(server)["metadata"]["annotations"][SPEC_ORIGIN].clone();
+        let generation = || world.state(server)["metadata"]["generation"].clone();
+        let before = (origin(), generation());
+        let patch = json!({ "spec": { "priority": 7 } });
+        world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
+        wait_for(&world, "the new version", || origin() != before.0).await;
+        assert_eq!(generation(), before.1);
+        assert_no_harm(&world);
     });
 }
 

@@ -16,6 +16,7 @@ use crate::support::wait::{eventually, throughout};
 use crate::support::world::{condition, custom};
 use crate::support::{NAMESPACE, assets, cli};
 
+const ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
 const PLUGIN_CONFIG: &str = "device-plugin-config";
 const PLUGIN_LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 const KEEP_UNTIL: &str = "sriovnetwork.openshift.io/keep-state-until";
@@ -185,6 +186,24 @@ async fn versions(admin: &User) -> Result<Vec<String>> {
     }
     versions.push(version(admin, CONFIG_MAP, PLUGIN_CONFIG).await?);
     Ok(versions)
+}
+
+/// Waits until a node state has another origin and the same spec. Returns that node state.
+async fn gets_only_a_new_origin(admin: &User, before: &Value) -> Result<Value> {
+    let origin = |state: &Value| state["metadata"]["annotations"][ORIGIN].clone();
+    let after = eventually(PATIENCE, "the new origin", async || {
+        let state = admin
+            .must_get(NODE_STATE, text(before, "/metadata/name"))
+            .await?;
+        ensure!(origin(&state) != origin(before));
+        Ok(state)
+    })
+    .await?;
+    ensure!(
+        after["metadata"]["generation"] == before["metadata"]["generation"],
+        "the spec was written"
+    );
+    Ok(after)
 }
 
 #[tokio::test]
@@ -407,15 +426,15 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
     })
     .await?;
 
-    // Changes that affect only the device plugin do not change the node state. The operator
-    // restarts the device plugin.
+    // Changes that affect only the device plugin do not change the spec. The operator restarts
+    // the device plugin.
     let pod = json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": { "name": "plugin-0", "namespace": NAMESPACE, "labels": { "app": "sriov-device-plugin" } },
         "spec": { "nodeName": "node-0", "containers": [{ "name": "c", "image": "example.com/c:1" }] },
     });
     admin.create(&pod).await?;
-    let before = version(admin, NODE_STATE, "node-0").await?;
+    let before = admin.must_get(NODE_STATE, "node-0").await?;
     let exclude = json!({ "spec": { "excludeTopology": true } });
     admin.merge(POLICY, "a", &exclude).await?;
     eventually(PATIENCE, "the plugin to be restarted", async || {
@@ -431,8 +450,7 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
         Ok(())
     })
     .await?;
-    let after = version(admin, NODE_STATE, "node-0").await?;
-    ensure!(before == after, "the state was written");
+    let state = gets_only_a_new_origin(admin, &before).await?;
 
     // A compromised node can collect many large pods, so the lists for the restart and for the
     // condition `Ready` have small pages.
@@ -442,8 +460,8 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
     let is_small = |call: &Call| call.uri.split('&').any(|part| part == "limit=20");
     ensure!(lists.len() >= 2 && lists.iter().all(is_small), "{lists:?}");
 
-    // A change of the priority without an effect causes no write.
-    let before = versions(admin).await?;
+    // A change of the priority without an effect writes only the version of the policy.
+    let mut before = versions(admin).await?;
     let priority = json!({ "spec": { "priority": 30 } });
     let changed = admin.merge(POLICY, "a", &priority).await?;
     // The repairs below depend on the priority.
@@ -454,6 +472,10 @@ async fn policies_and_pools_change_node_states() -> Result<()> {
         Ok(())
     })
     .await?;
+    let written = gets_only_a_new_origin(admin, &state).await?;
+    for version in &mut before {
+        *version = version.replace(&version_of(&state), &version_of(&written));
+    }
     throughout(Duration::from_millis(700), "every version", async || {
         let now = versions(admin).await?;
         ensure!(before == now, "{now:?}");
@@ -514,7 +536,6 @@ async fn pools_set_the_rdma_mode(admin: &User) -> Result<()> {
 /// Runs the operator until it has stored the origin of the spec of `node-0`, which must be its only
 /// change. Returns the new versions.
 async fn start_and_store_origin(scene: &mut Scene) -> Result<Vec<String>> {
-    const ORIGIN: &str = "sriovnetwork.openshift.io/spec-origin";
     let admin = &scene.admin().clone();
     let mut expected = versions(admin).await?;
     let mut state = admin.must_get(NODE_STATE, "node-0").await?;

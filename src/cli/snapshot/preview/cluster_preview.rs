@@ -295,7 +295,6 @@ impl<'a> Predictor<'a> {
             is_drifted: false,
             has_other_plugin_config: has_plugin_config && plugin_edit.is_some(),
             lack_of_room,
-            can_be_held: true,
             mode: mode.as_ref().map(|choice| choice.mode),
             wait: wait.as_ref(),
         };

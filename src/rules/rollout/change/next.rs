@@ -42,7 +42,6 @@ pub(crate) enum NextChange {
 }
 
 /// The stored and the desired state of a node.
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ComparedNode<'a> {
     pub(crate) node: &'a NodeSummary,
     /// The node state, or the deleted one. `None` if its content is unknown.
@@ -60,8 +59,6 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) has_other_plugin_config: bool,
     /// The reason why no ConfigMap has room for the desired configuration of the device plugin.
     pub(crate) lack_of_room: Option<&'static str>,
-    /// True if a pool or the config has annotations that can hold the node.
-    pub(crate) can_be_held: bool,
     /// The desired mode. `None` without a node state.
     pub(crate) mode: Option<AllocationMode>,
     /// The wait for something that is missing. Previews pass only one that no time ends.
@@ -207,13 +204,9 @@ impl ComparedNode<'_> {
                 origin.former_resources = former;
             }
         } else if is_complete && self.wait.is_none() {
-            // An edit can change the version of a policy without changing this spec. Only trials
-            // need that version, so skip the write for a node that cannot be held.
-            let versions = self.versions();
-            let has_same_policies = origin.versions.policies().eq(versions.policies());
-            if self.can_be_held || !origin.has_known_versions() || !has_same_policies {
-                origin.confirm(self.spec, versions);
-            }
+            // An edit can change the version of a policy without changing this spec. With the
+            // earlier version, a replaced card would look like a mistyped selector.
+            origin.confirm(self.spec, self.versions());
             if let Some(stored) = self.stored {
                 self.update_shrunk(&mut origin, &stored.written.resources, &stored.written.nics);
             }

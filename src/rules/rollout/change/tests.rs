@@ -91,7 +91,6 @@ impl TestNode {
             is_drifted: false,
             has_other_plugin_config: false,
             lack_of_room: None,
-            can_be_held: true,
             mode: None,
             wait: None,
         })

@@ -1,11 +1,8 @@
 //! The hold of a node, and its reasons.
 
-use std::sync::Arc;
+use std::{fmt::Display, sync::Arc};
 
-use crate::{
-    api::{condition_message::policy_hold, condition_reason::PLUGIN_CONFIG_FULL},
-    base::field_error::FieldError,
-};
+use crate::api::{condition_message::policy_hold, condition_reason::PLUGIN_CONFIG_FULL};
 
 /// The reason why the change of a node waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,7 +45,7 @@ pub struct Hold {
 
 impl Hold {
     /// Creates the hold for a policy that cannot be applied.
-    pub(crate) fn of_policy(name: &str, error: &FieldError) -> Self {
+    pub(crate) fn of_policy(name: &str, error: impl Display) -> Self {
         Self::paused(policy_hold(name, error))
     }
 

@@ -4,6 +4,8 @@
 //! Only what nodes can do counts, because admission also denies policies that work. `numVfs: 0`
 //! and a `nodeSelector` without the node hold nothing, because people turn a policy off with them.
 
+use std::fmt::Display;
+
 use serde_json::json;
 
 use super::{hold::Hold, stored::NodeStateSummary};
@@ -21,6 +23,34 @@ use crate::{
     },
 };
 
+/// An edit for which a node would lose its working VFs of a policy.
+struct Slip {
+    error: FieldError,
+    /// The way to prepare for a future NIC, if the report of such a NIC ends the hold.
+    preparation: Option<&'static str>,
+}
+
+impl Slip {
+    /// Returns the sentences about an end of the hold that needs no edit, or an empty text.
+    fn other_end(&self) -> String {
+        self.preparation.map_or_else(String::new, |preparation| {
+            format!(
+                ". The hold also ends for all nodes once one selected node reports such a NIC, \
+                 and the others then lose these VFs. To prepare for that NIC, {preparation}"
+            )
+        })
+    }
+}
+
+impl From<FieldError> for Slip {
+    fn from(error: FieldError) -> Self {
+        Self {
+            error,
+            preparation: None,
+        }
+    }
+}
+
 /// Returns the hold of a node that has VFs of a policy which cannot be applied.
 pub(crate) fn find_node_hold(
     cluster: &Cluster,
@@ -36,7 +66,7 @@ pub(crate) fn find_holding_policy(
     node: &str,
     state: &NodeStateSummary,
 ) -> Option<(String, Hold)> {
-    let held = |name: &str, error: &FieldError| (name.to_owned(), Hold::of_policy(name, error));
+    let held = |name: &str, error: &dyn Display| (name.to_owned(), Hold::of_policy(name, error));
     let used = &state.written.policies;
     if let Some((name, error)) = cluster
         .invalid_policies()
@@ -45,8 +75,9 @@ pub(crate) fn find_holding_policy(
         return Some(held(name, error));
     }
     for policy in cluster.policies_of(cluster.nodes().get(node)?) {
-        if let Some(error) = find_slip(policy, state, cluster) {
-            return Some(held(policy.name(), &error));
+        if let Some(slip) = find_slip(policy, state, cluster) {
+            let text = format!("{}{}", slip.error, slip.other_end());
+            return Some(held(policy.name(), &text));
         }
     }
     // This comes last, because a slip in one policy can take switchdev away from another one.
@@ -63,9 +94,9 @@ pub(crate) fn find_policy_fault<'a>(
     mut states: impl Iterator<Item = &'a NodeStateSummary>,
     cluster: &Cluster,
 ) -> Option<PolicyFault> {
-    if let Some(error) = states.find_map(|state| find_slip(policy, state, cluster)) {
+    if let Some(slip) = states.find_map(|state| find_slip(policy, state, cluster)) {
         return Some(PolicyFault {
-            text: format!("{error}; {EFFECT_OF_INVALID}"),
+            text: format!("{}; {EFFECT_OF_INVALID}{}", slip.error, slip.other_end()),
             is_refusal: true,
         });
     }
@@ -76,17 +107,14 @@ pub(crate) fn find_policy_fault<'a>(
     Some(fault)
 }
 
-/// Returns the error for which a selected node would lose its working VFs of a policy, and get
+/// Returns the edit for which a selected node would lose its working VFs of a policy, and get
 /// nothing in their place.
-fn find_slip(
-    policy: &ParsedPolicy,
-    state: &NodeStateSummary,
-    cluster: &Cluster,
-) -> Option<FieldError> {
+fn find_slip(policy: &ParsedPolicy, state: &NodeStateSummary, cluster: &Cluster) -> Option<Slip> {
     if policy.vf_count() == 0 || policy.name() == DEFAULT_POLICY_NAME {
         return None;
     }
     find_resource_slip(policy, state, &cluster.installation().resource_prefix)
+        .map(Slip::from)
         .or_else(|| find_selector_slip(policy, state, cluster))
 }
 
@@ -106,7 +134,7 @@ fn find_selector_slip(
     policy: &ParsedPolicy,
     state: &NodeStateSummary,
     cluster: &Cluster,
-) -> Option<FieldError> {
+) -> Option<Slip> {
     // If the node has this version of the policy, only the hardware can have changed.
     if state.nics.iter().any(|nic| policy.nics().is_match(nic))
         || state.origin.versions.has_version(policy)
@@ -123,26 +151,32 @@ fn find_selector_slip(
             let configured = state.written.nics.get(vfs.nic.into())?;
             state.nics.iter().find(|nic| configured.is_same(nic))
         })?;
-    (!cluster.has_nic_for(policy.name())).then(|| selector_error(policy, nic))
+    (!cluster.has_nic_for(policy.name())).then(|| selector_slip(policy, nic))
 }
 
 /// Names the field of the selector that excludes the NIC with the stored VFs.
-fn selector_error(policy: &ParsedPolicy, nic: &Nic) -> FieldError {
-    let field = match policy.nics().mismatch(nic) {
-        Some(NicMismatch::Vendor) => "vendor",
-        Some(NicMismatch::Device) => "deviceID",
-        Some(NicMismatch::RootDevices) => "rootDevices",
-        Some(NicMismatch::PfNames) => "pfNames",
-        Some(NicMismatch::NetFilter) => "netFilter",
+fn selector_slip(policy: &ParsedPolicy, nic: &Nic) -> Slip {
+    let add_policy = "add a second policy";
+    let (field, preparation) = match policy.nics().mismatch(nic) {
+        Some(NicMismatch::Vendor) => ("vendor", add_policy),
+        Some(NicMismatch::Device) => ("deviceID", add_policy),
+        Some(NicMismatch::RootDevices) => ("rootDevices", "list both addresses"),
+        Some(NicMismatch::PfNames) => ("pfNames", "list both names"),
+        Some(NicMismatch::NetFilter) => ("netFilter", add_policy),
         None => {
-            return FieldError::required("spec.nicSelector", "an empty selector selects no NIC");
+            return FieldError::required("spec.nicSelector", "an empty selector selects no NIC")
+                .into();
         }
     };
-    FieldError::invalid(
+    let error = FieldError::invalid(
         format!("spec.nicSelector.{field}"),
         &json!(policy.spec().nic_selector)[field],
         "the policy selects no NIC of the selected nodes",
-    )
+    );
+    Slip {
+        error,
+        preparation: Some(preparation),
+    }
 }
 
 #[cfg(test)]

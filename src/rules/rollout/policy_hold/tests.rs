@@ -84,6 +84,10 @@ impl Scene {
 
     /// Stores the desired spec with its origin, as for a report that is not stable yet.
     fn write_spec(&mut self) {
+        self.reconcile(false);
+    }
+
+    fn reconcile(&mut self, is_complete: bool) {
         let spec = json!({"configDaemonNodeSelector": {"sriov": "on"}});
         let config = object(json!({"metadata": {"uid": "c"}, "spec": spec}));
         let placement = find_placement(NODE, &self.cluster, Some(&config), &[], None, None);
@@ -102,11 +106,10 @@ impl Scene {
             is_drifted: false,
             has_other_plugin_config: false,
             lack_of_room: None,
-            can_be_held: false,
             mode: None,
             wait: None,
         };
-        self.state.origin = compared.new_origin(None, &[], false).into();
+        self.state.origin = compared.new_origin(None, &[], is_complete).into();
         self.state.written = WrittenState::new(&self.spec, spec_hash, None);
     }
 
@@ -370,6 +373,60 @@ fn another_card_holds_nothing_if_the_node_has_this_version_of_the_policy() {
     assert_eq!(scene.hold(), None);
     scene.state.origin = Arc::default();
     scene.assert_held("fast", "nicSelector.deviceID");
+}
+
+#[test]
+fn an_earlier_harmless_edit_does_not_hold_a_node_whose_card_is_replaced() {
+    let by_model = selector(json!({"deviceID": "158b"}));
+    let by_network = json!({"numVfs": 1, "nicSelector": {"pfNames": null, "netFilter": NETWORK}});
+    for (working, before, after) in [
+        (by_model, json!({}), json!({"deviceID": "1593"})),
+        (
+            by_network,
+            json!({"netFilter": NETWORK}),
+            json!({"netFilter": "openstack/NetworkID:n2"}),
+        ),
+    ] {
+        let mut scene = Scene::with_nics(&working, &[nic(1, &before)]);
+        let (spec, first) = (scene.spec.clone(), Arc::clone(&scene.state.origin));
+        scene.reconcile(true);
+        assert_eq!(
+            scene.state.origin, first,
+            "a current version needs no write"
+        );
+        scene.edit("fast", &merged(working, &json!({"priority": 10})));
+        scene.reconcile(true);
+        assert_eq!(scene.spec, spec);
+        scene.report(NODE, &[nic(1, &after)]);
+        assert_eq!(scene.hold(), None, "{after}");
+    }
+}
+
+#[test]
+fn the_messages_say_if_the_report_of_one_node_can_end_the_hold() {
+    for (slip, advice) in [
+        (named("ens1np0"), Some("both names")),
+        (
+            selector(json!({"rootDevices": ["0000:09:00.0"]})),
+            Some("both addresses"),
+        ),
+        (
+            selector(json!({"deviceID": "1593"})),
+            Some("a second policy"),
+        ),
+        (selector(json!({"pfNames": null})), None),
+        (json!({"resourceName": "a/b"}), None),
+    ] {
+        let mut scene = Scene::new(&json!({}));
+        scene.edit("fast", &slip);
+        let policy = scene.cluster.policy("fast").unwrap();
+        let fault = find_policy_fault(policy, &[], [&scene.state].into_iter(), &scene.cluster);
+        for text in [&*scene.hold().unwrap(), &fault.unwrap().text] {
+            let end = "ends for all nodes once one selected node reports such a NIC";
+            assert_eq!(text.contains(end), advice.is_some(), "{text}");
+            assert!(text.contains(advice.unwrap_or_default()), "{text}");
+        }
+    }
 }
 
 #[test]
