@@ -96,12 +96,24 @@ impl CertificateWithKey {
         if private_key.expose().trim_ascii().is_empty() {
             return Err(UnusableCertificate::Missing(key));
         }
-        let invalid = || UnusableCertificate::InvalidKey(key);
+        let invalid = || describe_invalid_key(key, private_key);
         let der = PrivateKeyDer::from_pem_slice(private_key.expose()).map_err(|_| invalid())?;
         let signer = aws_lc_rs::sign::any_supported_type(&der).map_err(|_| invalid())?;
         let certified =
             CertifiedKey::new(chain.iter().map(|one| one.der().clone()).collect(), signer);
         certified.keys_match().map_err(|error| {
+            let has_key = |one: &Certificate| {
+                let alone = CertifiedKey::new(vec![one.der().clone()], Arc::clone(&certified.key));
+                alone.keys_match().is_ok()
+            };
+            if let Some(index) = chain.iter().position(has_key) {
+                let reason = format!(
+                    "{key} belongs to its certificate number {}. Put the serving certificate \
+                     first and its issuers after it, and use the key of the first one",
+                    index + 1
+                );
+                return UnusableCertificate::Invalid { name: crt, reason };
+            }
             if matches!(error, rustls::Error::InconsistentKeys(_)) {
                 return UnusableCertificate::Mismatch { key, crt };
             }
@@ -161,6 +173,18 @@ impl CertificateWithKey {
     pub fn certified_key(&self) -> &Arc<CertifiedKey> {
         &self.certified
     }
+}
+
+/// Returns the error for a private key that cannot be parsed. `name` is its key in the Secret.
+fn describe_invalid_key(name: &'static str, key: &PrivateKey) -> UnusableCertificate {
+    // PKCS #8 has its own label, and the traditional format of OpenSSL has a header.
+    let has = |mark: &[u8]| key.expose().windows(mark.len()).any(|it| it == mark);
+    if has(b"BEGIN ENCRYPTED PRIVATE KEY") || has(b"Proc-Type: 4,ENCRYPTED") {
+        let reason =
+            "it is encrypted. Remove its passphrase, for example with openssl pkey".to_owned();
+        return UnusableCertificate::Invalid { name, reason };
+    }
+    UnusableCertificate::InvalidKey(name)
 }
 
 /// Reads `ca.crt` of a Secret.

@@ -195,6 +195,16 @@ fn an_incomplete_secret_is_rejected_without_any_text_of_its_key() {
     let secret = read(&certificate, TLS_KEY);
     let other = read(&serving_certificate(&ca), TLS_KEY);
     let one_line = secret.replace('\n', "");
+    let encrypted = secret.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
+    // This is the form of `openssl rsa -traditional -aes128`.
+    let headers = "KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00FF\n\n";
+    let traditional = secret
+        .replace("PRIVATE", "RSA PRIVATE")
+        .replacen("KEY-----\n", headers, 1);
+    let issuer = read(&ca, TLS_CRT);
+    let [chain, reversed, after_old_root] =
+        [[&*pem, &issuer], [&issuer, &pem], [VERSION_1, &pem]].map(|it| it.concat());
+    let is_second = "tls.crt cannot be read: tls.key belongs to its certificate number 2";
     for (crt, key, wanted) in [
         ("", secret.as_str(), "tls.crt is missing"),
         (" \n", &secret, "tls.crt is missing"),
@@ -206,6 +216,15 @@ fn an_incomplete_secret_is_rejected_without_any_text_of_its_key() {
         (&pem, &one_line, "tls.key is not"),
         (&pem, &pem, "tls.key is not"),
         (&pem, &other, "tls.key does not match"),
+        (&chain, &other, "tls.key does not match"),
+        (&pem, &encrypted, "tls.key cannot be read: it is encrypted"),
+        (
+            &pem,
+            &traditional,
+            "tls.key cannot be read: it is encrypted",
+        ),
+        (&reversed, &secret, is_second),
+        (&after_old_root, &secret, is_second),
         (
             VERSION_1,
             &secret,
