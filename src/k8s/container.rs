@@ -155,8 +155,9 @@ impl<'a> Container<'a> {
             return end.exit_code == 0;
         }
         // A quick reboot can leave that condition unchanged, but the init containers run again.
+        // A native sidecar also restarts alone, so its start proves nothing.
         let init_starts = containers(self.pod)
-            .filter(|it| it.is_init && !self.is_init)
+            .filter(|it| it.is_init && !it.is_sidecar() && !self.is_init)
             .filter_map(Self::started_at);
         let created = sandbox.and_then(|it| it.last_transition_time.as_ref());
         let pod_start = init_starts.max().max(created.map(|time| time.0));
@@ -166,6 +167,18 @@ impl<'a> Container<'a> {
             .as_ref()
             .is_some_and(|ended| Some(ended.0) < pod_start)
             || end.exit_code == 0 && run_time(end) >= START_TIME && runs_again
+    }
+
+    /// Returns true for an init container that runs beside the other containers.
+    fn is_sidecar(self) -> bool {
+        let specs = self
+            .pod
+            .spec
+            .iter()
+            .filter_map(|it| it.init_containers.as_ref());
+        specs.flatten().any(|spec| {
+            spec.name == self.status.name && spec.restart_policy.as_deref() == Some("Always")
+        })
     }
 
     fn started_at(self) -> Option<Timestamp> {
@@ -240,6 +253,21 @@ mod tests {
             let container = json!({"restartCount": 2, "state": {"running": {}}, "lastState": last});
             let status = json!({"conditions": [sandbox], "containerStatuses": [container]});
             assert_eq!(has_failed(json!({"status": status})), expected, "{status}");
+        }
+    }
+
+    #[test]
+    fn the_restart_of_a_native_sidecar_is_no_reboot() {
+        for (policy, expected) in [(Some("Always"), true), (None, false)] {
+            let crashed = json!({
+                "restartCount": 2, "state": {"running": {}}, "lastState": ended(1, "Error", 400),
+            });
+            let init = json!({"name": "proxy", "state": {"running": {"startedAt": at(500)}}});
+            let pod = json!({
+                "spec": {"initContainers": [{"name": "proxy", "restartPolicy": policy}]},
+                "status": {"initContainerStatuses": [init], "containerStatuses": [crashed]},
+            });
+            assert_eq!(has_failed(pod), expected, "{policy:?}");
         }
     }
 
