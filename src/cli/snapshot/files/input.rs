@@ -502,6 +502,37 @@ items:
     }
 
     #[test]
+    fn an_unrendered_template_is_named_if_it_is_no_yaml() {
+        for (text, line) in [
+            ("kind: A\nspec:\n  numVfs: {{ .Values.numVfs }}", Some(3)),
+            ("{{- if .Values.enabled }}\nkind: A\n{{- end }}", Some(1)),
+            ("{{/* A policy. */}}\nkind: A", Some(1)),
+            (
+                "kind: A\n---\nkind: B\nnames:\n  - {{ .Values.nic | quote }}",
+                Some(5),
+            ),
+            (
+                "kind: A\nlabels:\n  {{- include \"labels\" . | nindent 2 }}",
+                Some(3),
+            ),
+            ("kind: A\nnames: [{{ .Values.nic }}]", Some(2)),
+            ("kind: A\nname: {{ .Release.Name }}-fast", Some(2)),
+            ("kind: A\n{% if fast %}\nnumVfs: 4\n{% endif %}", Some(2)),
+            (
+                "kind: A # a: {{ b }}\nsummary: \"Node: {{ $labels.node }}\"\n[a]: b",
+                None,
+            ),
+            ("kind: A\nsummary: Node {{ $labels.node }}\n[a]: b", None),
+        ] {
+            let error = parse(text).unwrap_err().to_string();
+            let hint = line.map(|line| format!("; line {line} looks like a part of a template"));
+            assert_eq!(error.contains("helm template"), hint.is_some(), "{error}");
+            assert!(error.contains(&hint.unwrap_or_default()), "{error}");
+        }
+        parse("kind: A\nrules: |\n  {{ $labels.node }}").unwrap();
+    }
+
+    #[test]
     fn a_pasted_invisible_character_is_named() {
         let findings = |text: &str| {
             let mut documents = Vec::new();

@@ -8,5 +8,6 @@ pub(crate) mod images;
 pub(crate) mod input;
 mod invisible;
 mod lines;
+mod unrendered;
 pub(crate) mod workload;
 mod yaml;

@@ -11,6 +11,7 @@ use super::{
     budget::{BudgetError, COLLECTION, LINE, MemoryBudget, SCALAR},
     invisible,
     lines::{Lines, Parts},
+    unrendered,
 };
 use crate::base::text::quote;
 
@@ -91,10 +92,12 @@ pub(super) fn parse(
             budget,
             warnings: slip.iter().cloned().collect(),
         };
-        // The parser fails at a later line, and its message does not show the character.
-        let document = reader.document().map_err(|error| match slip {
-            Some(slip) if !error.is::<BudgetError>() => anyhow!("{error}; {slip}"),
-            _ => error,
+        // The parser can fail at a later line, and its message does not show these causes.
+        let document = reader.document().map_err(|error| {
+            match slip.or_else(|| unrendered::describe_first(text, skipped)) {
+                Some(cause) if !error.is::<BudgetError>() => anyhow!("{error}; {cause}"),
+                _ => error,
+            }
         });
         documents.extend(document?);
     }
