@@ -2,6 +2,7 @@
 //!
 //! Equal nodes share one list of NICs, so the command keeps little more than the name of each node.
 
+mod held;
 mod models;
 mod report;
 mod screen;
@@ -18,7 +19,7 @@ use self::report::{ListedState, NicReport, NodeGroups};
 use crate::{
     api::SriovNetworkNodeState,
     cli::{
-        output::ReportArgs,
+        output::{ReportArgs, print_warning},
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             misplaced,
@@ -66,6 +67,7 @@ async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<Nic
     let supported = supported.map(|map| map.and_then(|map| map.data).unwrap_or_default());
     let mut groups = NodeGroups::new(supported.read());
     let mut nodes = BTreeSet::new();
+    let mut may_be_held = false;
     let all_nodes = filter.nodes().metadata_only();
     let states = filter.narrow(
         cluster.collection::<SriovNetworkNodeState>(),
@@ -75,7 +77,10 @@ async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<Nic
         reader.scan(
             &states,
             |_| true,
-            |object, state: ListedState| groups.add(&object.key.name, &state)
+            |object, state: ListedState| {
+                may_be_held = may_be_held || held::may_be_held(&object.text);
+                groups.add(&object.key.name, &state);
+            }
         ),
         reader.for_each(&all_nodes, |node: PartialObjectMeta| nodes
             .extend(node.metadata.name)),
@@ -87,6 +92,15 @@ async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<Nic
         groups.set_nodes(&nodes);
     } else if filter.selector.is_some() {
         listed_nodes.required()?;
+    }
+    if may_be_held {
+        match Box::pin(held::read_specs(cluster)).await {
+            Ok(specs) => groups.set_held_specs(&specs),
+            // The list needs no permission for the policies, so the exit code stays.
+            Err(error) => print_warning(format_args!(
+                "the wanted numbers of VFs omit the changes that are held: {error:#}"
+            )),
+        }
     }
     Ok(groups.report(|node| filter.has_name(node), reader.unreadable()))
 }

@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::models;
+use super::{held::HeldSpecs, models};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec,
@@ -49,7 +49,7 @@ pub(super) struct NodeGroup {
 }
 
 /// A NIC without the properties that differ between equal nodes, such as the MAC address.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ListedNic {
     pub(super) pci_address: String,
@@ -68,14 +68,15 @@ pub(super) struct ListedNic {
     pub(super) net_filter: Option<String>,
     pub(super) total_vfs: i64,
     pub(super) num_vfs: i64,
-    /// The number of VFs in the spec of the node state. `None` if no policy uses the NIC.
+    /// The number of VFs in the spec of the node state, or in the spec that a hold delays. `None`
+    /// if no policy uses the NIC.
     pub(super) wanted_vfs: Option<i64>,
     pub(super) policies: Vec<PolicyUse>,
     /// `None` if the list of supported NICs cannot be read.
     pub(super) supported: Option<bool>,
 }
 
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct PolicyUse {
     pub(super) name: Option<String>,
@@ -84,7 +85,7 @@ pub(super) struct PolicyUse {
 }
 
 /// The content of a node state, as far as the list shows it.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum NodeNics {
     Reported(Vec<ListedNic>),
     NoNic,
@@ -117,12 +118,7 @@ impl NodeGroups {
             .unwrap_or_default()
             .into_iter()
             .map(|(nic, link, speed)| {
-                let wanted = state
-                    .spec
-                    .interfaces
-                    .iter()
-                    .flatten()
-                    .find(|wanted| wanted.pci_address == nic.pci_address);
+                let wanted = find_wanted(&state.spec, &nic.pci_address);
                 self.describe(nic, link, speed, wanted)
             })
             .collect();
@@ -182,6 +178,23 @@ impl NodeGroups {
         }
     }
 
+    /// Takes the wanted numbers of VFs from the specs that a hold delays. This can split a group.
+    pub(super) fn set_held_specs(&mut self, specs: &HeldSpecs) {
+        for (stored, nodes) in std::mem::take(&mut self.groups) {
+            for node in nodes {
+                let mut listed = stored.clone();
+                if let (NodeNics::Reported(nics), Some(spec)) = (&mut listed, specs.get(&node)) {
+                    for nic in nics {
+                        let wanted = find_wanted(spec, &nic.pci_address);
+                        let count = wanted.map(|it| it.num_vfs.unwrap_or_default());
+                        nic.wanted_vfs = count.or(nic.wanted_vfs.and(Some(0)));
+                    }
+                }
+                self.groups.entry(listed).or_default().insert(node);
+            }
+        }
+    }
+
     /// Keeps only these nodes, and adds those that have no node state.
     pub(super) fn set_nodes(&mut self, nodes: &BTreeSet<String>) {
         let mut without_state = nodes.clone();
@@ -214,4 +227,12 @@ impl NodeGroups {
         report.groups.sort_by_cached_key(order);
         report
     }
+}
+
+fn find_wanted<'a>(
+    spec: &'a SriovNetworkNodeStateSpec,
+    pci_address: &str,
+) -> Option<&'a Interface> {
+    let mut nics = spec.interfaces.iter().flatten();
+    nics.find(|nic| nic.pci_address == pci_address)
 }

@@ -7,9 +7,10 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
+    api::annotations::PAUSED,
     cli::{output::Report, snapshot::cluster::installation::ensure_installed},
     k8s::fake_api::FakeApi,
-    testing::read_recording,
+    testing::{custom_resource_in, node, node_state, policy_spec, read_recording},
 };
 
 const STATES: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
@@ -127,6 +128,61 @@ async fn unusual_nics_are_described() {
         ],
     );
     assert_eq!(json!(report)["groups"][0]["nics"][2]["supported"], true);
+}
+
+#[tokio::test]
+async fn a_held_node_shows_the_number_that_its_policies_want() {
+    let own = |plural: &str| STATES.replace("sriovnetworknodestates", plural);
+    let policies = own("sriovnetworknodepolicies");
+    let nics = [(1, 4), (2, 0)].map(|(number, vfs)| {
+        json!({
+            "name": format!("ens{number}"), "pciAddress": format!("0000:0{number}:00.0"),
+            "vendor": "8086", "deviceID": "158b", "totalvfs": 8, "numVfs": vfs,
+        })
+    });
+    let group = json!({"policyName": "fast", "resourceName": "fast", "vfRange": "0-3"});
+    let stored =
+        json!({"name": "ens1", "pciAddress": "0000:01:00.0", "numVfs": 4, "vfGroups": [group]});
+    let paused = json!([{
+        "type": "Progressing", "status": "False", "reason": "Paused", "message": "",
+        "lastTransitionTime": "2027-01-01T00:00:00Z",
+    }]);
+    for (conditions, nic, vfs, expected) in [
+        (&paused, "ens1", 8, ["4/8 (8 wanted) fast", "0/8 -"]),
+        (&Value::Null, "ens1", 8, ["4/8 (8 wanted) fast", "0/8 -"]),
+        (
+            &paused,
+            "ens2",
+            2,
+            ["4/8 (0 wanted) fast", "0/8 (2 wanted)"],
+        ),
+        (&paused, "ens1", 9, ["4/8 fast", "0/8 -"]),
+    ] {
+        let status =
+            json!({"syncStatus": "Succeeded", "interfaces": nics, "conditions": conditions});
+        let api = cluster(&[]);
+        let labels = json!({"sriov": "on"});
+        api.put("/api/v1/nodes", node("a", &labels));
+        api.put(
+            STATES,
+            node_state("sriov", "a", &json!({"interfaces": [stored]}), &status),
+        );
+        let spec = json!({"configDaemonNodeSelector": labels});
+        let mut config = custom_resource_in("sriov", "SriovOperatorConfig", "default", spec);
+        config["metadata"]["annotations"] = json!({PAUSED: "true"});
+        api.put(&own("sriovoperatorconfigs"), config);
+        let spec = policy_spec(nic, &json!({"nodeSelector": labels, "numVfs": vfs}));
+        api.put(
+            &policies,
+            custom_resource_in("sriov", "SriovNetworkNodePolicy", "fast", spec),
+        );
+        shows(&list(&api, &[]).await.unwrap(), &expected);
+
+        api.fail("sriovnetworknodepolicies", Some(StatusCode::FORBIDDEN));
+        let report = list(&api, &[]).await.unwrap();
+        shows(&report, &["4/8 fast"]);
+        assert_eq!(report.not_read, Vec::<String>::new());
+    }
 }
 
 #[tokio::test]

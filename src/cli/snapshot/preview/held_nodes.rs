@@ -73,9 +73,19 @@ const NODE_PARTS: [Part; 6] = [
     Part::Trials,
 ];
 
-/// Decides which nodes wait. Reads the nodes only if an annotation or an invalid policy can hold
-/// them.
+/// Decides which nodes wait.
 pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
+    let preview = read_preview(reader).await?;
+    Ok(preview
+        .iter()
+        .flat_map(ClusterPreview::holds)
+        .map(|(name, hold)| (name.to_owned(), hold.clone()))
+        .collect())
+}
+
+/// Returns the future of the nodes. Reads them only if an annotation or an invalid policy can hold
+/// them.
+pub(crate) async fn read_preview(reader: &FactReader<'_>) -> Result<Option<ClusterPreview>> {
     let config: Option<SriovOperatorConfig> = reader.one(Part::Config).await.required()?;
     let pools: Vec<SriovNetworkPoolConfig> = reader.all(Part::POOLS).await.required()?;
     let policies: Vec<SriovNetworkNodePolicy> = reader.all(Part::POLICIES).await.required()?;
@@ -86,7 +96,7 @@ pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
             .any(|policy| ParsedPolicy::new(policy).is_err() || is_refused(policy))
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
     if !can_hold {
-        return Ok(HoldsByNode::new());
+        return Ok(None);
     }
     // The default settings are enough, because no setting affects a hold.
     let settings = operator_settings::assume(&reader.cluster.namespace, &GivenSettings::default())?;
@@ -96,10 +106,7 @@ pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
         .for_each_of(&parts, |object| state.insert(&object))
         .await
         .required()?;
-    Ok(ClusterPreview::new(&state, time::now())
-        .holds()
-        .map(|(name, hold)| (name.to_owned(), hold.clone()))
-        .collect())
+    Ok(Some(ClusterPreview::new(&state, time::now())))
 }
 
 /// Returns true if the condition of a policy says that a node does not get it.
