@@ -108,6 +108,11 @@ pub(crate) fn read_conformance(file: &str) -> Value {
     read_json(&format!("conformance/{file}"))
 }
 
+/// Reads one subject of `tests/data/released/hashes.json`.
+pub(crate) fn released_hashes(subject: &str) -> Value {
+    read_json("released/hashes.json")[subject].take()
+}
+
 /// Returns the objects of the recorded cluster in `world.json`.
 pub(crate) fn world_objects() -> Vec<Value> {
     object(read_conformance("world.json")["objects"].take())

@@ -26,5 +26,7 @@ pub mod status;
 pub mod stored;
 #[cfg(test)]
 pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
 pub(crate) mod tracker;
 pub(crate) mod young_pods;

@@ -12,5 +12,6 @@ mod recordings;
 mod reverts;
 mod script;
 mod slips;
+mod stored_hashes;
 mod systemd_mode;
 mod timers;
