@@ -9,6 +9,7 @@ mod flux;
 mod image;
 mod layers;
 mod release;
+mod released_methods;
 pub(crate) mod released_names;
 mod released_paths;
 mod released_structs;

@@ -1,5 +1,7 @@
-//! Every public path of release 0.1.0. If one disappears, this file does not compile. Add a
-//! re-export to `src/compat.rs` then.
+//! Every public path of release 0.8.0, which include those of all earlier releases. If one
+//! disappears, this file does not compile. Add a re-export to `src/compat.rs` then.
+//!
+//! The paths are those in the JSON of rustdoc with `--document-hidden-items`.
 
 #![allow(unused_imports, reason = "the imports are the test")]
 
@@ -9,12 +11,25 @@ use sriov_operator::admission::{
     PodWebhook as _, ReviewLimits as _, ReviewObject as _, StatusDetails as _,
     ValidatingWebhook as _, new_pod as _, router as _,
 };
+use sriov_operator::api::annotations::{
+    CANARY_NODES as _, CANARY_READY_FOR as _, CANARY_READY_SINCE as _, CANARY_SINCE as _,
+    CORDONED_BY as _, CURRENT_STATE as _, DEFAULT_NETWORK as _, DESIRED_STATE as _,
+    DRAIN_GIVEN_UP as _, DRAIN_STARTED as _, DRAIN_TIMEOUT as _, DRAIN_TIMEOUT_ACTION as _,
+    EXTERNAL_DRAINER as _, INJECTED_RESOURCES as _, INSTALLATION_ANNOTATION as _,
+    LAST_NAMESPACE_ANNOTATION as _, NETWORKS as _, NODE_SELECTOR as _, OWNER_ANNOTATION as _,
+    PAUSED as _, RESOURCE_ANNOTATION as _, RESOURCES_CONTAINER as _, STATE as _,
+    WAIT_FOR_CONFIG as _, WINDOW as _, WINDOW_APPLIES_TO as _,
+};
 use sriov_operator::api::condition::{
     Condition as _, ConditionsStatus as _, MatchedNodesStatus as _, READY as _,
 };
 use sriov_operator::api::crd::all as _;
 use sriov_operator::api::features::{Feature as _, Features as _};
 use sriov_operator::api::ib_network::{SriovIBNetwork as _, SriovIBNetworkSpec as _};
+use sriov_operator::api::labels::{
+    DEVICE_PLUGIN_LABEL as _, MACHINE_CONFIG_ROLE_LABEL as _, MANAGED_BY_LABEL as _,
+    OPERATOR_LABEL as _,
+};
 use sriov_operator::api::network::{SriovNetwork as _, SriovNetworkSpec as _};
 use sriov_operator::api::node_policy::{
     Bridge as _, DEFAULT_POLICY_NAME as _, E_SWITCH_LEGACY as _, E_SWITCH_SWITCHDEV as _,
@@ -45,7 +60,9 @@ use sriov_operator::api::{
     SriovNetworkNodePolicySpec as _, SriovNetworkNodeState as _, SriovNetworkNodeStateSpec as _,
     SriovNetworkNodeStateStatus as _, SriovNetworkPoolConfig as _, SriovNetworkPoolConfigSpec as _,
     SriovNetworkSpec as _, SriovOperatorConfig as _, SriovOperatorConfigSpec as _,
-    UPSTREAM_FIELD_MANAGER as _, VERSION as _, WAIT_FOR_CONFIG as _,
+    UPSTREAM_FIELD_MANAGER as _, VERSION as _, WAIT_FOR_CONFIG as _, annotations as _,
+    condition as _, crd as _, features as _, ib_network as _, labels as _, network as _,
+    node_policy as _, node_state as _, operator_config as _, ovs_network as _, pool_config as _,
 };
 use sriov_operator::base::field_error::{FieldError as _, FieldErrorKind as _, join_errors as _};
 use sriov_operator::base::finalizers::{FinalizerChange as _, Finalizers as _};
@@ -68,12 +85,15 @@ use sriov_operator::base::text::{
     quote as _, quote_unless_long as _, quote_value as _, shorten as _,
 };
 use sriov_operator::base::time::{after as _, annotation_text as _, before as _, span as _};
+use sriov_operator::base::{
+    field_error as _, finalizers as _, fingerprint as _, json_scan as _, names as _, object as _,
+    quantity as _, text as _, time as _,
+};
 use sriov_operator::caches::{
     Cache as _, CacheChange as _, CacheStatus as _, Cached as _, Caches as _, ClusterStores as _,
     NadListError as _, ObjectKey as _, PodStores as _, StoreUnavailable as _, has_no_node as _,
     node_selector as _,
 };
-use sriov_operator::certs::SecretData as _;
 use sriov_operator::certs::bundle::{Bundle as _, BundleError as _};
 use sriov_operator::certs::ca::{CA_NAME as _, CaError as _};
 use sriov_operator::certs::certificate::{Certificate as _, CertificateError as _};
@@ -90,27 +110,39 @@ use sriov_operator::certs::rotation::state::{
 };
 use sriov_operator::certs::rotation::{
     CaChange as _, RotationInput as _, RotationPhase as _, RotationPlan as _, plan as _,
+    serving_secret as _, state as _,
 };
 use sriov_operator::certs::secrets::removal::{
     SecretResults as _, delete_managed as _, delete_of_cert_manager as _, find_managed as _,
 };
 use sriov_operator::certs::secrets::{
     CertificateChange as _, NewIssuer as _, SecretError as _, SecretInput as _, SecretOutcome as _,
-    SecretReconciler as _,
+    SecretReconciler as _, removal as _,
 };
 use sriov_operator::certs::serving::slot::{
     CertificateSlot as _, ReloadCounts as _, ServingStatus as _, UNUSABLE_GRACE as _,
 };
-use sriov_operator::certs::serving::{ReloadCounts as _, ServingStatus as _, ServingStore as _};
+use sriov_operator::certs::serving::{
+    ReloadCounts as _, ServingStatus as _, ServingStore as _, slot as _,
+};
 use sriov_operator::certs::serving_certificate::{
     CA_CRT as _, CertificateChain as _, TLS_CRT as _, TLS_KEY as _, UnusableCertificate as _,
 };
 use sriov_operator::certs::webhook_call::{WebhookCallError as _, call_webhook as _};
+use sriov_operator::certs::{
+    SecretData as _, bundle as _, ca as _, certificate as _, key as _, lifetimes as _, names as _,
+    published as _, rotation as _, secrets as _, serving as _, serving_certificate as _,
+    webhook_call as _,
+};
 use sriov_operator::change::ChangeOutcome as _;
+use sriov_operator::cli::check::schema as _;
 use sriov_operator::cli::check::schema::Schema as _;
+use sriov_operator::cli::config_daemon::known_errors as _;
 use sriov_operator::cli::config_daemon::known_errors::{KNOWN_ERRORS as _, KnownError as _};
 use sriov_operator::cli::images::DeployedImage as _;
-use sriov_operator::cli::{Cli as _, KubectlPlugin as _, main as _};
+use sriov_operator::cli::{
+    Cli as _, KubectlPlugin as _, check as _, config_daemon as _, images as _, main as _,
+};
 use sriov_operator::cluster::daemon_nodes::{default_daemon_nodes as _, linux_workers as _};
 use sriov_operator::cluster::daemon_settings::DaemonSettings as _;
 use sriov_operator::cluster::drain_timeout::{
@@ -148,7 +180,10 @@ use sriov_operator::cluster::vf_range::{
 use sriov_operator::cluster::{
     CORDONED_BY_OPERATOR as _, Cluster as _, ClusterView as _, IgnoredObject as _, LabelList as _,
     NamespaceSummary as _, Node as _, NodeSelection as _, NodeSummary as _, Nodes as _,
-    ParsedPolicy as _, ReportedState as _,
+    ParsedPolicy as _, ReportedState as _, daemon_nodes as _, daemon_settings as _,
+    drain_timeout as _, label_selector as _, maintenance_window as _, max_unavailable as _,
+    net_filter as _, nic_selector as _, node_policy as _, platform as _, pool as _,
+    rollout_settings as _, supported_nics as _, vf_range as _,
 };
 use sriov_operator::controllers::config::{ConfigController as _, ConfigKey as _};
 use sriov_operator::controllers::drain::{DrainController as _, DrainKey as _};
@@ -158,7 +193,8 @@ use sriov_operator::controllers::pools::PoolController as _;
 use sriov_operator::controllers::rollout_status::{RolloutStatusController as _, StatusKey as _};
 use sriov_operator::controllers::{
     Controller as _, ControllerContext as _, ControllerInputs as _, Error as _, FirstLists as _,
-    NodeDelays as _, Queue as _, ReconcileOutcome as _, run as _, tasks as _,
+    NodeDelays as _, Queue as _, ReconcileOutcome as _, config as _, drain as _, networks as _,
+    policies as _, pools as _, rollout_status as _, run as _, tasks as _,
 };
 use sriov_operator::drain::budget::{DrainBudget as _, DrainDenial as _};
 use sriov_operator::drain::pause::{
@@ -179,7 +215,8 @@ use sriov_operator::drain::{
     DRAIN_COMPLETE as _, DRAIN_GIVEN_UP as _, DRAIN_REQUIRED as _, DRAIN_STARTED as _,
     DRAINING as _, DrainBudget as _, DrainDenial as _, DrainNodeView as _, DrainRequest as _,
     DrainStep as _, EXTERNAL_DRAINER as _, IDLE as _, MachinePool as _, NodeView as _, Pool as _,
-    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, find_next_step as _,
+    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, budget as _,
+    find_next_step as _, pause as _, pods as _, protocol as _, queue as _,
 };
 use sriov_operator::field_error::{FieldError as _, FieldErrorKind as _, join_errors as _};
 use sriov_operator::fingerprint::fingerprint as _;
@@ -191,7 +228,7 @@ use sriov_operator::inject::{
     CONFIG_KEY as _, ControlSwitches as _, DEFAULT_NETWORK as _, INJECTED_RESOURCES as _,
     Injection as _, KnownNads as _, LoadedControlSwitches as _, NETWORKS as _, NODE_SELECTOR as _,
     Nad as _, NadKey as _, Nads as _, PodReview as _, RESOURCES_CONTAINER as _, decide as _,
-    match_condition as _,
+    match_condition as _, selection as _,
 };
 use sriov_operator::json_scan::{
     MAX_VALUES as _, Scanner as _, count_values as _, decode_collection as _, decode_limited as _,
@@ -220,7 +257,10 @@ use sriov_operator::k8s::lease::{
     Elector as _, LEASE_NAME as _, Leadership as _, current_holder as _, service_account as _,
 };
 use sriov_operator::k8s::reflectors::Reflectors as _;
-use sriov_operator::k8s::watch as _;
+use sriov_operator::k8s::{
+    apply as _, cache as _, call as _, client as _, collection as _, health as _, lease as _,
+    reflectors as _, watch as _,
+};
 use sriov_operator::machine_config::{
     ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
     ROLE as _, is_current as _, machine_config as _, machine_config_name as _,
@@ -251,7 +291,8 @@ use sriov_operator::node_state::rdma::{RdmaMode as _, find_mode as _};
 use sriov_operator::node_state::{
     ConfiguredNics as _, NodePlan as _, NodeView as _, PolicyProblem as _, Resource as _,
     ResourceNames as _, WaitingNic as _, hash_spec as _, interfaces as _,
-    is_same_plugin_config as _, plan as _, policy_problems as _, waiting_nics as _,
+    is_same_plugin_config as _, placement as _, plan as _, plugin as _, policy_problems as _,
+    rdma as _, waiting_nics as _,
 };
 use sriov_operator::observe::health::{
     CheckResult as _, HealthChecks as _, HealthReport as _, router as _,
@@ -259,11 +300,13 @@ use sriov_operator::observe::health::{
 use sriov_operator::observe::metrics::{
     InProgress as _, LabeledMetric as _, MetricKind as _, Metrics as _, router as _,
 };
+use sriov_operator::observe::{health as _, metrics as _};
 use sriov_operator::process::supervisor::{
     ShutdownStage as _, ShutdownTimes as _, StopSignal as _, Supervisor as _, TaskError as _,
     TaskFailure as _, stop_signals as _,
 };
 use sriov_operator::process::telemetry::{LevelHandle as _, Verbosity as _, init as _};
+use sriov_operator::process::{supervisor as _, telemetry as _};
 use sriov_operator::quantity::ParsedQuantity as _;
 use sriov_operator::render::machine_config::{
     ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
@@ -278,7 +321,7 @@ use sriov_operator::render::{
     MANAGED_BY_LABEL as _, MUTATING_PATH as _, OPERATOR_SERVICE as _, OPERATOR_WEBHOOK_CONFIG as _,
     ObjectName as _, Owner as _, Owners as _, RenderError as _, RenderInput as _,
     RenderWarning as _, RenderedComponent as _, Renderer as _, VALIDATING_PATH as _,
-    WebhookRegistration as _, all as _,
+    WebhookRegistration as _, all as _, machine_config as _, objects as _,
 };
 use sriov_operator::rollout_hold::{
     CANARY_READY_SINCE as _, CANARY_SINCE as _, CanaryMark as _, CanaryProgress as _,
@@ -290,7 +333,7 @@ use sriov_operator::rollout_plan::known_errors::{KNOWN_ERRORS as _, KnownError a
 use sriov_operator::rollout_plan::{
     AffectedNodes as _, NodeChange as _, NodeEffect as _, READ_WITHIN as _, ReportedNode as _,
     ReportedPf as _, ReportedVfs as _, RolloutView as _, certain_effect as _,
-    first_difference as _, possible_effect as _, predict_changes as _,
+    first_difference as _, known_errors as _, possible_effect as _, predict_changes as _,
 };
 use sriov_operator::rollout_status::{
     ConditionKind as _, DaemonReport as _, DrainPhase as _, NodeHold as _, NodeProgress as _,
@@ -314,7 +357,8 @@ use sriov_operator::rules::drain::{
     DRAIN_COMPLETE as _, DRAIN_GIVEN_UP as _, DRAIN_REQUIRED as _, DRAIN_STARTED as _,
     DRAINING as _, DrainBudget as _, DrainDenial as _, DrainRequest as _, DrainStep as _,
     EXTERNAL_DRAINER as _, IDLE as _, MachinePool as _, NodeView as _, Pool as _,
-    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, find_next_step as _,
+    REBOOT_REQUIRED as _, STATE as _, StateView as _, TimeLimit as _, budget as _,
+    find_next_step as _, pause as _, pods as _, protocol as _, queue as _,
 };
 use sriov_operator::rules::inject::selection::{
     DEFAULT_NETWORK as _, NETWORKS as _, SelectedNetwork as _, Selections as _, parse as _,
@@ -323,7 +367,7 @@ use sriov_operator::rules::inject::{
     CONFIG_KEY as _, ControlSwitches as _, DEFAULT_NETWORK as _, INJECTED_RESOURCES as _,
     Injection as _, KnownNads as _, LoadedControlSwitches as _, NETWORKS as _, NODE_SELECTOR as _,
     Nad as _, NadKey as _, Nads as _, PodReview as _, RESOURCES_CONTAINER as _, decide as _,
-    match_condition as _,
+    match_condition as _, selection as _,
 };
 use sriov_operator::rules::model::daemon_nodes::{default_daemon_nodes as _, linux_workers as _};
 use sriov_operator::rules::model::daemon_settings::DaemonSettings as _;
@@ -364,7 +408,10 @@ use sriov_operator::rules::model::vf_range::{
 use sriov_operator::rules::model::{
     CORDONED_BY_OPERATOR as _, Cluster as _, ClusterView as _, IgnoredObject as _, LabelList as _,
     NamespaceSummary as _, Node as _, NodeSelection as _, NodeSummary as _, Nodes as _,
-    ParsedPolicy as _, ReportedState as _,
+    ParsedPolicy as _, ReportedState as _, daemon_nodes as _, daemon_settings as _,
+    drain_timeout as _, label_selector as _, maintenance_window as _, max_unavailable as _,
+    net_filter as _, nic_selector as _, node_policy as _, platform as _, pool as _,
+    rollout_settings as _, supported_nics as _, vf_range as _,
 };
 use sriov_operator::rules::network::{
     CommonFields as _, LAST_NAMESPACE_ANNOTATION as _, NetworkKind as _, NetworkRef as _,
@@ -372,13 +419,14 @@ use sriov_operator::rules::network::{
     RESOURCE_ANNOTATION as _, StoredNad as _, WantedNad as _, check_spec as _,
     config_fingerprint as _,
 };
+use sriov_operator::rules::node::config_daemon as _;
 use sriov_operator::rules::node::config_daemon::known_errors::{
     KNOWN_ERRORS as _, KnownError as _,
 };
 use sriov_operator::rules::node::config_daemon::{
     NodeChange as _, NodeEffect as _, READ_WITHIN as _, ReportedNode as _, ReportedPf as _,
     ReportedVfs as _, RolloutView as _, certain_effect as _, first_difference as _,
-    possible_effect as _, predict_changes as _,
+    known_errors as _, possible_effect as _, predict_changes as _,
 };
 use sriov_operator::rules::node_state::placement::{
     DaemonPlacement as _, SelectedNode as _, daemon_selector as _, find_placement as _,
@@ -391,7 +439,8 @@ use sriov_operator::rules::node_state::rdma::{RdmaMode as _, find_mode as _};
 use sriov_operator::rules::node_state::{
     ConfiguredNics as _, NodePlan as _, NodeView as _, PolicyProblem as _, Resource as _,
     ResourceNames as _, WaitingNic as _, hash_spec as _, interfaces as _,
-    is_same_plugin_config as _, plan as _, policy_problems as _, waiting_nics as _,
+    is_same_plugin_config as _, placement as _, plan as _, plugin as _, policy_problems as _,
+    rdma as _, waiting_nics as _,
 };
 use sriov_operator::rules::render::machine_config::{
     ExistingObjects as _, MACHINE_CONFIG_GROUP as _, MachineConfigPlan as _, OffloadPool as _,
@@ -406,7 +455,7 @@ use sriov_operator::rules::render::{
     MANAGED_BY_LABEL as _, MUTATING_PATH as _, OPERATOR_SERVICE as _, OPERATOR_WEBHOOK_CONFIG as _,
     ObjectName as _, Owner as _, Owners as _, RenderError as _, RenderInput as _,
     RenderWarning as _, RenderedComponent as _, Renderer as _, VALIDATING_PATH as _,
-    WebhookRegistration as _, all as _,
+    WebhookRegistration as _, all as _, machine_config as _, objects as _,
 };
 use sriov_operator::rules::rollout::hold::{
     CANARY_READY_SINCE as _, CANARY_SINCE as _, CanaryMark as _, CanaryProgress as _,
@@ -424,15 +473,21 @@ use sriov_operator::rules::rollout::stored::{
     KEEP_UNTIL as _, NodeStateSummary as _, StoredPolicy as _, StoredPool as _, StoredStatus as _,
     WrittenState as _,
 };
+use sriov_operator::rules::rollout::{hold as _, plan as _, status as _, stored as _};
 use sriov_operator::rules::validate::node_policy::{NicClaim as _, claims as _};
 use sriov_operator::rules::validate::validation::{StatusCause as _, Validation as _};
 use sriov_operator::rules::validate::{
     NicClaim as _, ResourceKind as _, StatusCause as _, Validation as _, ValidationSettings as _,
-    ValidationSubject as _, claims as _, default_node_policy as _, validate as _,
+    ValidationSubject as _, claims as _, default_node_policy as _, node_policy as _, validate as _,
+    validation as _,
+};
+use sriov_operator::rules::{
+    drain as _, inject as _, model as _, network as _, node as _, node_state as _, render as _,
+    rollout as _, validate as _,
 };
 use sriov_operator::server::tls::{SharedTlsConfig as _, TlsConfigError as _, configure as _};
 use sriov_operator::server::{
-    ListenerMetrics as _, ServerOptions as _, ServerShutdown as _, bind as _, serve as _,
+    ListenerMetrics as _, ServerOptions as _, ServerShutdown as _, bind as _, serve as _, tls as _,
 };
 use sriov_operator::settings::tls::{
     CipherSuite as _, Curve as _, TlsOptions as _, TlsSettings as _, TlsVersion as _,
@@ -449,7 +504,8 @@ use sriov_operator::settings::{
     PodSettings as _, PolicyPort as _, ProcessSettings as _, ProvidedBundles as _,
     ResourceSettings as _, SecretNames as _, Settings as _, SettingsError as _, Toleration as _,
     WebhookSettings as _, duration as _, flags_among as _, flags_of_variables as _,
-    format_duration as _, invalid_setting as _, without_empty_flags as _,
+    format_duration as _, invalid_setting as _, tls as _, tls_profile as _,
+    without_empty_flags as _,
 };
 use sriov_operator::stores::{
     ApiServerConfig as _, CORDONED_BY_OPERATOR as _, Cache as _, CacheChange as _,
@@ -474,7 +530,17 @@ use sriov_operator::validate::node_policy::{NicClaim as _, claims as _};
 use sriov_operator::validate::validation::{StatusCause as _, Validation as _};
 use sriov_operator::validate::{
     NicClaim as _, ResourceKind as _, StatusCause as _, Validation as _, ValidationSettings as _,
-    ValidationSubject as _, claims as _, default_node_policy as _, validate as _,
+    ValidationSubject as _, claims as _, default_node_policy as _, node_policy as _, validate as _,
+    validation as _,
+};
+use sriov_operator::{
+    admission as _, api as _, base as _, caches as _, certs as _, change as _, cli as _,
+    cluster as _, controllers as _, drain as _, field_error as _, fingerprint as _, health as _,
+    inject as _, installation as _, json_scan as _, k8s as _, machine_config as _, metrics as _,
+    names as _, network_definition as _, node_state as _, observe as _, process as _,
+    quantity as _, render as _, rollout_hold as _, rollout_plan as _, rollout_status as _,
+    rules as _, server as _, settings as _, stores as _, supervisor as _, telemetry as _,
+    text as _, time as _, validate as _,
 };
 
 #[test]
