@@ -58,6 +58,7 @@ pub(super) const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-
 pub(super) const CANARY_READY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-ready-since";
 pub(super) const CORDONED_BY: &str = "sriovnetwork.openshift.io/cordoned-by";
 pub(super) const WAIT_FOR_CONFIG: &str = "sriovnetwork.openshift.io/device-plugin-wait-config";
+pub(super) const RESTART_AFTER_DRAIN: &str = "sriovnetwork.openshift.io/restart-after-drain";
 pub(super) const ALLOCATION: &str = "sriovnetwork.openshift.io/device-allocation";
 pub(super) const ALLOCATION_MOVE: &str = "sriovnetwork.openshift.io/device-allocation-move";
 

@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 use super::{
     nic::{Nic, NicGlitch, is_vfio},
     operator::DaemonVersion,
-    server::{BootService, Server, ServerFault, ServerTruth, SpecWork},
+    server::{BootService, DrainUse, Server, ServerFault, ServerTruth, SpecWork},
 };
 use crate::{
     k8s::fake_api::FakeWriter,
@@ -230,6 +230,8 @@ impl ConfigDaemon {
             self.server.change(|truth| {
                 truth.work.requests += u32::from(request == IDLE);
                 truth.is_failing |= truth.work.requests > 2;
+                truth.drain_requests += 1;
+                truth.drain_use = DrainUse::Unfinished;
             });
             self.request_after(
                 state,
@@ -283,6 +285,11 @@ impl ConfigDaemon {
                 .await
                 .ok();
             self.unblock_plugin();
+        }
+        let is_drained = self.state().annotation(CURRENT_STATE) == DRAIN_COMPLETE;
+        if is_drained && self.server.truth().drain_use == DrainUse::Unfinished {
+            self.server
+                .change(|truth| truth.drain_use = DrainUse::Configured);
         }
         self.request(IDLE);
         sleep(self.server.random.seconds(0..=8)).await;
@@ -347,6 +354,7 @@ impl ConfigDaemon {
     async fn reboot(&self, spec: &Value) {
         self.note("reboots the node");
         self.server.change(|truth| {
+            truth.drain_use = DrainUse::Rebooted;
             if truth.fault == Some(ServerFault::IgnoresBootSettings) {
                 return truth.record_setback();
             }

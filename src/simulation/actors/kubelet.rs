@@ -17,6 +17,7 @@ use tokio::{
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
+    agents::{self, AGENTS, is_agent},
     daemon::ConfigDaemon,
     installation,
     offers::{self, RunningPlugin},
@@ -102,6 +103,9 @@ impl Kubelet {
         }
         self.sync_offers();
         self.sync_workload(&node, &pods);
+        if self.world.platform.has_agents {
+            self.sync_agents(&pods);
+        }
         self.lose_setting();
     }
 
@@ -176,7 +180,8 @@ impl Kubelet {
                 );
             }
         }
-        for pod in pods.iter().filter(|pod| owner(pod)["kind"] == "DaemonSet") {
+        let own_pods = pods.iter().filter(|pod| !is_agent(pod));
+        for pod in own_pods.filter(|pod| owner(pod)["kind"] == "DaemonSet") {
             let is_current = selecting.iter().any(|daemon_set| {
                 let template = &daemon_set["spec"]["template"]["spec"];
                 owner(pod)["uid"] == daemon_set.uid()
@@ -218,6 +223,9 @@ impl Kubelet {
             if self.is_due(&format!("stop {name}"), seconds) {
                 self.writer().delete(PODS, &key(pod), Some(0));
             }
+            return;
+        }
+        if agents::lacks_image(pod) {
             return;
         }
         if !pod["spec"]["initContainers"].is_null() && !self.initialized.contains(name) {
@@ -296,6 +304,19 @@ impl Kubelet {
         if !has_pod(false) && self.is_due("schedule without a VF", 10..=60) {
             let pod = installation::workload_pod(&self.world, &self.server, None);
             self.writer().create(PODS, pod);
+        }
+    }
+
+    /// Keeps one pod of each agent on the node, also if the node is cordoned.
+    fn sync_agents(&mut self, pods: &[Arc<Value>]) {
+        let Some(resource) = self.server.truth().offered.keys().next().cloned() else {
+            return;
+        };
+        for app in AGENTS {
+            if pods.iter().all(|pod| pod.label("app") != app) && self.is_due(app, 0..=2) {
+                let pod = agents::pod(&self.world, &self.server, app, &resource);
+                self.writer().create(PODS, pod);
+            }
         }
     }
 

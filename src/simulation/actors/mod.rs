@@ -4,12 +4,14 @@
 //! | --- | --- |
 //! | `administrator`, `installation`, `repair` | the edits of the administrator, their objects, and the last repair |
 //! | `server`, `nic`, `daemon`, `kubelet`, `offers` | a server and its programs |
+//! | `agents` | the pods that no drain removes |
 //! | `operator` | the process with the real controllers |
 //! | `fleet`, `machine_pool`, `other_drainer` | other programs that add, delete, drain or reboot nodes |
 //! | `faults`, `accidents` | failures, and short absences of labels and objects |
 
 pub(super) mod accidents;
 pub(super) mod administrator;
+pub(super) mod agents;
 pub(super) mod daemon;
 pub(super) mod faults;
 pub(super) mod fleet;

@@ -52,6 +52,8 @@ pub(crate) struct Platform {
     /// The seed has accidents, and nodes that join and leave.
     pub(crate) has_accidents: bool,
     pub(crate) has_dra: bool,
+    /// The nodes have pods that no drain removes.
+    pub(crate) has_agents: bool,
     /// The controllers reconcile each key periodically. Most seeds lack this, so that they find
     /// forgotten wake-ups.
     pub(crate) has_period: bool,
@@ -219,6 +221,11 @@ impl Operator {
         state
             .current_from
             .is_some_and(|from| from.max(state.watch_delay.1) + time <= Instant::now())
+    }
+
+    /// Returns a number that differs for each leader.
+    pub(crate) fn term(&self) -> u64 {
+        self.state.lock().term
     }
 
     pub(crate) fn stop(&self) {

@@ -101,6 +101,17 @@ pub(crate) enum Membership {
     Removed,
 }
 
+/// The use that the config daemon has made of the last drain that it has requested.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum DrainUse {
+    /// The config daemon waits for the drain, still works, or has never got the drain.
+    #[default]
+    Unfinished,
+    Rebooted,
+    /// The config daemon has applied a spec on the drained node, and has ended the drain.
+    Configured,
+}
+
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ServerTruth {
@@ -123,6 +134,9 @@ pub(crate) struct ServerTruth {
     pub(crate) was_drained_alone: bool,
     /// Somebody else has uncordoned the Node after the evictions of its current drain.
     pub(crate) is_uncordoned_early: bool,
+    /// The number of times that the config daemon has requested a drain.
+    pub(crate) drain_requests: u32,
+    pub(crate) drain_use: DrainUse,
     /// The last spec with which the config daemon has succeeded, or null.
     pub(crate) applied_spec: Value,
     /// The last program that has started to offer the VFs is the DRA driver.

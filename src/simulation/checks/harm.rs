@@ -78,7 +78,7 @@ pub(crate) fn check_nic_change(world: &World, server: &Server, nic: usize) {
         return;
     }
     for pod in world.pods_on(&server.name) {
-        if truth.nics[nic].users.contains(pod.name()) {
+        if is_workload(&pod) && truth.nics[nic].users.contains(pod.name()) {
             world.journal.fail(
                 Check::Pods,
                 "a pod has a VF when its NIC changes",

@@ -14,6 +14,7 @@ pub(super) mod harm;
 mod holds;
 pub(super) mod plans;
 pub(super) mod readiness;
+pub(super) mod restarts;
 pub(super) mod settled;
 pub(super) mod slips;
 pub(super) mod specs;
@@ -62,6 +63,10 @@ pub(crate) enum Check {
     /// An edit with which a policy cannot work evicts no pod and removes no VF, and each output
     /// names its field and the way out. See `slips`.
     Slips,
+    /// Of the pods that no drain removes, the operator deletes only those that ask for a restart.
+    /// Each leader does so at most once, between the end of a drain without a reboot and the
+    /// uncordon. See `restarts`.
+    Restarts,
     /// A seed runs to its end.
     NoPanic,
 }

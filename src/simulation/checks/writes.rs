@@ -9,6 +9,7 @@ use super::{
     causes::CauseChecks,
     delays::{GRACE, HARMLESS_ABSENCE},
     drains, harm, holds,
+    restarts::RestartChecks,
     specs::{self, SpecChecks},
     trials::TrialChecks,
 };
@@ -23,6 +24,7 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct WriteChecks {
     causes: CauseChecks,
+    restarts: RestartChecks,
     specs: SpecChecks,
     trials: TrialChecks,
 }
@@ -33,6 +35,7 @@ impl WriteChecks {
         drains::check_write(world, activity, change);
         harm::check_write(world, activity, change);
         self.causes.check_write(world, activity, change);
+        self.restarts.check_write(world, activity, change);
         self.trials.check_write(world, activity, change);
         let before = &*change.before;
         let after = &*change.after;

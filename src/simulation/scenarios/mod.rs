@@ -9,6 +9,7 @@ mod overtaking;
 mod pools;
 mod reboots;
 mod recordings;
+mod restarts;
 mod reverts;
 mod script;
 mod slips;

@@ -16,7 +16,7 @@ use crate::{
     simulation::{
         actors::{
             administrator::{self, ZONES},
-            installation,
+            agents, installation,
             kubelet::Kubelet,
             machine_pool,
             nic::Nic,
@@ -96,6 +96,8 @@ pub(crate) fn choose(seed: u64, detail: Detail) -> Rc<World> {
         daemons,
         has_accidents,
         has_dra,
+        // A move to DRA would wait without end for the agents with VFs.
+        has_agents: !has_dra && seed % 7 == 6,
         has_period: seed.is_multiple_of(4),
     };
     Rc::new(World::new(platform, servers, intent, random, detail))
@@ -197,6 +199,9 @@ pub(crate) fn start(
             .set_unknown("machineconfiguration.openshift.io", true);
     }
     installation::install(world);
+    if world.platform.has_agents {
+        agents::install(world);
+    }
     for server in &world.servers {
         spawn_local(Kubelet::run(Rc::clone(world), Rc::clone(server)));
     }

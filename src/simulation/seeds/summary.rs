@@ -27,10 +27,11 @@ const ENOUGH_SEEDS: u64 = 200;
 const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
-const PHASES: [&str; 25] = [
+const PHASES: [&str; 26] = [
     "the watch of a new hold is late",
     "another drainer reboots a node",
     "an accident meets a server at rest",
+    "a pod restarts after a drain",
     "nodestates request Drain_Required",
     "nodestates request Reboot_Required",
     "nodestates drain Draining",

@@ -1,0 +1,68 @@
+//! Checks each deletion of a pod that no drain removes.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{
+    Check,
+    activity::{Activity, is_by_operator, node_of},
+};
+use crate::{
+    k8s::fake_api::ObjectChange,
+    simulation::{
+        actors::{agents::is_agent, kubelet::requested_resource, server::DrainUse},
+        journal::describe,
+        objects::{ObjectFields, RESTART_AFTER_DRAIN, owner},
+        world::World,
+    },
+};
+
+#[derive(Default)]
+pub(crate) struct RestartChecks {
+    /// The node, the number of its drain request and the leader of each restart.
+    restarts: BTreeSet<(String, u32, u64)>,
+}
+
+impl RestartChecks {
+    pub(crate) fn check_write(
+        &mut self,
+        world: &World,
+        activity: &Activity,
+        change: &ObjectChange,
+    ) {
+        if !is_by_operator(change) || change.path.plural() != "pods" || !is_agent(&change.before) {
+            return;
+        }
+        let server = node_of(change).and_then(|name| world.server(name)).unwrap();
+        let truth = server.truth();
+        let restart = (
+            server.name.clone(),
+            truth.drain_requests,
+            world.operator.term(),
+        );
+        let is_cordoned = activity.nodes[&server.name].node.is_cordoned();
+        let rule = if !may_restart(&change.before) {
+            "the operator deletes a pod that must stay"
+        } else if truth.drain_use == DrainUse::Unfinished {
+            "a pod restarts before the config daemon has ended a completed drain"
+        } else if truth.drain_use == DrainUse::Rebooted {
+            "a pod restarts after a reboot"
+        } else if !is_cordoned && !truth.is_uncordoned_early {
+            "a pod restarts after the uncordon"
+        } else if !self.restarts.insert(restart) {
+            "one leader restarts a pod twice for one drain"
+        } else {
+            return world.journal.count("phase: a pod restarts after a drain");
+        };
+        world.journal.fail(Check::Restarts, rule, describe(change));
+    }
+}
+
+/// Returns true if a pod asks for a restart, runs, and has a VF and a DaemonSet.
+fn may_restart(pod: &Value) -> bool {
+    pod.annotation(RESTART_AFTER_DRAIN) == "true"
+        && pod["status"]["phase"] == "Running"
+        && requested_resource(pod).is_some()
+        && owner(pod)["kind"] == "DaemonSet"
+}

@@ -1,0 +1,106 @@
+//! Scripted tests of the annotation `restart-after-drain`.
+
+use std::{rc::Rc, time::Duration};
+
+use tokio::time::sleep;
+
+use super::script::{
+    add_pool, assert_no_harm, find_pod, finish_first_rollout, is_drained, is_idle, is_rolled_out,
+    minutes, new_cluster, wait_for,
+};
+use crate::simulation::{
+    actors::{
+        administrator::act,
+        agents::{AGENTS, ASKING},
+        operator::{Platform, WriteFault},
+        server::ServerPace,
+    },
+    checks::restarts::RestartChecks,
+    intent::NicSettings,
+    objects::{DESIRED_STATE, IDLE, ObjectFields},
+    seeds::cluster::{self, in_virtual_time},
+    world::World,
+};
+
+async fn cluster_with_agents() -> Rc<World> {
+    let platform = Platform {
+        has_agents: true,
+        ..Platform::default()
+    };
+    let world = new_cluster(platform, ServerPace::RECORDED, 2, |it| add_pool(it, 1));
+    let mut checks = RestartChecks::default();
+    cluster::start(&world, move |world, activity, change| {
+        checks.check_write(world, activity, change);
+    });
+    finish_first_rollout(&world).await;
+    world
+}
+
+fn edit_policy(world: &World, edit: impl FnOnce(&mut NicSettings)) {
+    act(world, "change the policy", |_, intent| {
+        edit(&mut intent.policies.get_mut(&0).unwrap().settings);
+    });
+}
+
+/// Returns the label `app` and the name of each pod of an agent.
+fn agent_pods(world: &World) -> Vec<(&'static str, String)> {
+    let servers = world.servers.iter();
+    servers
+        .flat_map(|server| AGENTS.map(|app| (app, find_pod(world, server, app).unwrap())))
+        .collect()
+}
+
+/// Waits for the end of the rollout, and returns the label `app` of each replaced pod.
+async fn replaced_agents(world: &World, before: &[(&'static str, String)]) -> Vec<&'static str> {
+    wait_for(world, "the rollout", || is_rolled_out(world)).await;
+    sleep(minutes(2)).await;
+    assert_no_harm(world);
+    let mut pods = agent_pods(world);
+    pods.retain(|pod| !before.contains(pod));
+    pods.into_iter().map(|(app, _)| app).collect()
+}
+
+#[test]
+fn a_drain_restarts_only_the_pods_that_ask_for_it_and_a_reboot_restarts_none() {
+    in_virtual_time(async {
+        let world = cluster_with_agents().await;
+        let before = agent_pods(&world);
+        edit_policy(&world, |settings| settings.num_vfs = 8);
+        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+
+        let before = agent_pods(&world);
+        edit_policy(&world, |settings| settings.is_vfio = true);
+        assert_eq!(replaced_agents(&world, &before).await, [""; 0]);
+    });
+}
+
+#[test]
+fn failed_uncordons_do_not_restart_the_successor_of_a_pod() {
+    in_virtual_time(async {
+        let world = cluster_with_agents().await;
+        let before = agent_pods(&world);
+        edit_policy(&world, |settings| settings.num_vfs = 8);
+        let drained = || world.servers.iter().find(|it| is_drained(&world, it));
+        wait_for(&world, "a drain", || drained().is_some()).await;
+        let server = drained().unwrap();
+        let has_ended = || world.state(server).annotation(DESIRED_STATE) == IDLE;
+        wait_for(&world, "the end of the request", has_ended).await;
+
+        // The first write is the deletion.
+        world.operator.plan_fault(1, WriteFault::Fails);
+        while world.operator.has_planned_fault() {
+            sleep(Duration::from_millis(1)).await;
+        }
+        world.operator.fail_writes(u64::MAX);
+        let has_successor = || {
+            world.pods_on(&server.name).iter().any(|pod| {
+                let is_new = before.iter().all(|(_, name)| name != pod.name());
+                pod.label("app") == ASKING && pod.is("Ready") && is_new
+            })
+        };
+        wait_for(&world, "the successor", has_successor).await;
+        assert!(!is_idle(&world, server));
+        world.operator.cancel_faults();
+        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+    });
+}
