@@ -122,7 +122,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     report.figure("heap afterwards", heap(process)?, "MiB", MOST_HEAP);
     report.add_without_limit("highest memory", most, "MiB");
     measure_idle(report, &mut scene, &mut written, idle).await?;
-    write_ratio::measure(report, &mut scene, written.restart(), nodes).await?;
+    write_ratio::measure(report, &mut scene, EVERYWHERE, written.restart(), nodes).await?;
     sizes::finish(scene)
 }
 

@@ -10,7 +10,6 @@ use serde_json::json;
 use sriov_operator::{api::SriovNetworkNodeState, k8s::apply::patch_params};
 
 use crate::{
-    fleet::EVERYWHERE,
     operator::cpu,
     report::{Limit, Report},
     support::{
@@ -26,15 +25,17 @@ const PLAIN_WRITERS: usize = 16;
 /// The limit is above the goal. docs/develop/benchmarks.md gives the measured causes.
 const MOST_WRITE_RATIO: Limit = Limit::AtMost(1.7);
 
-/// Changes the MTU of all nodes with the idle operator, and then with the plain client. `written`
-/// must be a new count. The operator stays stopped, because it would undo the second change.
+/// Changes the MTU of all nodes with the idle operator, and then with the plain client. `policy`
+/// must select all nodes, and `written` must be a new count. The operator stays stopped, because it
+/// would undo the second change.
 pub(crate) async fn measure(
     report: &mut Report,
     scene: &mut Scene,
+    policy: &str,
     written: Written,
     nodes: usize,
 ) -> Result<()> {
-    let operator = write_with_operator(scene, written, nodes).await?;
+    let operator = write_with_operator(scene, policy, written, nodes).await?;
     scene.operator.stop().await?;
     let plain = write_with_plain_client(scene).await?;
     operator.add_to(report, "the operator");
@@ -47,12 +48,13 @@ pub(crate) async fn measure(
 
 async fn write_with_operator(
     scene: &Scene,
+    policy: &str,
     mut written: Written,
     nodes: usize,
 ) -> Result<WriteCost> {
     let edit = json!({ "spec": { "mtu": 7000 } });
     let writes = async {
-        scene.admin().merge(POLICY, EVERYWHERE, &edit).await?;
+        scene.admin().merge(POLICY, policy, &edit).await?;
         written.wait_for_specs(scene, nodes).await
     };
     WriteCost::measure(scene, scene.operator.process_id()?, writes).await
