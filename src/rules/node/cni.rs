@@ -1,6 +1,10 @@
 //! The rules with which the CNI plugins check their configuration: sriov-cni v2.10.0, ib-sriov-cni
 //! v1.3.0 and ovs-cni v0.39.0. If a plugin rejects the configuration of a network, no pod of this
 //! network starts.
+//!
+//! This file follows `pkg/config/config.go` of sriov-cni, `cmd/ib-sriov-cni/main.go` and
+//! `pkg/config/config.go` of ib-sriov-cni, and `pkg/plugin/plugin.go` and `pkg/sriov/sriov.go` of
+//! ovs-cni.
 
 use serde_json::{Map, Value};
 

@@ -1,4 +1,7 @@
 //! The interfaces that Multus has added to a pod, and what has happened to their VFs since then.
+//!
+//! This file follows `pkg/multus/multus.go` of Multus, and `pkg/daemon/status.go` of
+//! sriov-network-operator.
 
 use std::time::Duration;
 

@@ -3,6 +3,8 @@
 //! The driver derives the GUID from the MAC address that the VF has when the driver binds it. The
 //! config daemon sets that address and binds the VF again only while it changes a NIC. No CNI
 //! plugin checks the GUID, but the RDMA connection manager identifies a device by it.
+//!
+//! This file follows `pkg/host/internal/sriov/sriov.go` of sriov-network-operator.
 
 use crate::{
     api::{

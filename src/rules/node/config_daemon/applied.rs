@@ -1,4 +1,6 @@
 //! Compares a node with its spec, after the config daemon has reported success.
+//!
+//! This file follows `api/v1/helper.go` and `pkg/daemon/daemon.go`.
 
 use std::time::Duration;
 

@@ -11,6 +11,8 @@
 //! - It remembers the kernel arguments of each spec that it has read, and the number of the last
 //!   generation that it has applied. So only a new config daemon forgets a reverted reboot.
 //! - Until the node is drained, it does not let a new pod of the device plugin start.
+//!
+//! This file follows `pkg/daemon/daemon.go` and `pkg/daemon/status.go`.
 
 use super::{
     applied::first_difference,

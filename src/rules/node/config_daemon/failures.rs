@@ -1,5 +1,7 @@
 //! The signs of a config daemon that fails. In daemon mode, commit 249e2001 reports no error: the
 //! node state stays `InProgress`.
+//!
+//! This file follows `pkg/daemon/daemon.go`.
 
 use std::time::Duration;
 

@@ -1,5 +1,8 @@
 //! The rules for the firmware of Mellanox NICs. A change of the firmware applies when the node
 //! restarts.
+//!
+//! This file follows `pkg/plugins/mellanox/mellanox_plugin.go` and
+//! `pkg/vendors/mellanox/mellanox.go`.
 
 use std::collections::BTreeMap;
 

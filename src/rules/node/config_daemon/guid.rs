@@ -1,8 +1,11 @@
-//! Finds the InfiniBand VFs without a GUID, which ib-sriov-cni rejects (`applyVFGuid`).
+//! Finds the InfiniBand VFs without a GUID, which ib-sriov-cni rejects (`ApplyVFConfig`).
 //!
 //! The config daemon sets GUIDs only while it changes a NIC. It also searches its report for zero
 //! GUIDs, but in a format with four groups that no report has. So it never repairs such a VF, and
 //! never drains a node for it.
+//!
+//! This file follows `api/v1/helper.go` and `pkg/host/internal/infiniband/infiniband.go`, and
+//! `pkg/sriov/sriov.go` of ib-sriov-cni.
 
 use crate::{
     api::{

@@ -1,4 +1,6 @@
 //! The limits of the config daemon on some operating systems.
+//!
+//! This file follows `pkg/plugins/generic/generic_plugin.go` and `bindata/scripts/kargs.sh`.
 
 use crate::rules::model::operating_system::OperatingSystem::{
     self, Debian, Flatcar, Suse, Talos, Ubuntu,

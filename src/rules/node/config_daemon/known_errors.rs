@@ -2,6 +2,10 @@
 //! table.
 //!
 //! To add an error, add an entry to [`KNOWN_ERRORS`] and run `make generate`.
+//!
+//! The texts come from the kernel, `pkg/host/internal/sriov/sriov.go`,
+//! `pkg/plugins/mellanox/mellanox_plugin.go`, `pkg/vendors/mellanox/mellanox.go` and
+//! `cmd/sriov-network-config-daemon/service.go`.
 
 use serde::Serialize;
 

@@ -2,6 +2,9 @@
 //!
 //! The daemon finds most of them only after the drain. It then repeats the attempt without end, and
 //! the device plugin of the node waits for it, so that the node offers no resource at all.
+//!
+//! This file follows `pkg/host/internal/sriov/sriov.go` and
+//! `pkg/plugins/mellanox/mellanox_plugin.go`.
 
 use super::reported::ReportedPf;
 use crate::{

@@ -1,5 +1,7 @@
 //! Finds the NICs without a link. The config daemon reports the speed from sysfs, and does not
 //! compare it with anything.
+//!
+//! This file follows `pkg/host/internal/network/network.go`.
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, node_state::InterfaceStatus},

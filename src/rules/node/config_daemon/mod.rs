@@ -28,6 +28,9 @@
 //! | `node` | software bridges | drain |
 //!
 //! Each comparison ends with a restart of the device plugin.
+//!
+//! The comparison is in `pkg/daemon/daemon.go` of sriov-network-operator. The files of this folder
+//! name their sources by their paths in that repository.
 
 mod applied;
 mod change;

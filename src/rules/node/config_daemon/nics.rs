@@ -1,4 +1,6 @@
 //! The rules for single NICs.
+//!
+//! This file follows `api/v1/helper.go` and `pkg/plugins/generic/generic_plugin.go`.
 
 use super::{
     change::{

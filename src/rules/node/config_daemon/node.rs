@@ -1,4 +1,7 @@
 //! The rules for whole nodes.
+//!
+//! This file follows `pkg/plugins/generic/generic_plugin.go`, `pkg/plugins/k8s/k8s_plugin.go` and
+//! `pkg/host/internal/systemd/systemd.go`.
 
 use super::{
     change::{

@@ -4,6 +4,8 @@
 //! version 1.6 and earlier keep the request, and reboot at `DrainComplete` (`handleDrain`). Later
 //! versions reboot only if `desired-state` is `Reboot_Required`. All versions wait while the node
 //! state is `Draining`, and reset the request after a success.
+//!
+//! This file follows `pkg/daemon/daemon.go`.
 
 use super::{change::NodeEffect, firmware, host, node, reported::ReportedNode, view::RolloutView};
 use crate::{

@@ -1,6 +1,8 @@
 //! The state that the config daemon reports, cut down to the parts that decide about drains and
 //! restarts. A node state has a kilobyte for each virtual function, and a plan needs the states of
 //! all nodes.
+//!
+//! This file follows `pkg/host/internal/sriov/sriov.go` and `pkg/daemon/status.go`.
 
 use super::guid::has_zero_guid;
 use crate::{

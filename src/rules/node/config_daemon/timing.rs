@@ -1,4 +1,6 @@
 //! The time after which the state of a node no longer changes by itself.
+//!
+//! This file follows `pkg/daemon/daemon.go` and `pkg/consts/constants.go`.
 
 use std::time::Duration;
 

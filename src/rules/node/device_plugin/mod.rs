@@ -3,6 +3,8 @@
 //!
 //! One process offers all resources of a node. If it rejects one resource, the node loses all of
 //! them.
+//!
+//! This file follows `pkg/resources/server.go` and `pkg/netdevice/netDeviceProvider.go`.
 
 pub(crate) mod restart;
 pub(crate) mod selection;

@@ -1,5 +1,7 @@
 //! Predicts what happens to the pod of the device plugin during a change. From its end until the
 //! node is configured, all SR-IOV resources of the node are 0. Running pods keep their VFs.
+//!
+//! This file follows `pkg/daemon/daemon.go` of sriov-network-operator.
 
 use serde::Serialize;
 

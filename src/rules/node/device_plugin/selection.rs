@@ -1,6 +1,8 @@
 //! Computes which devices of a node the device plugin v3.11.0 selects. A device must match all
 //! fields of the selectors. In a list of names or addresses, the first entry that is equal to the
 //! name decides.
+//!
+//! This file follows `pkg/netdevice/netDeviceProvider.go` and `pkg/resources/deviceSelectors.go`.
 
 use serde::Serialize;
 

@@ -1,5 +1,7 @@
 //! The objects of `resource.k8s.io/v1`, cut down while they are decoded, because users can write
 //! large ones.
+//!
+//! The parameters of the driver follow its `pkg/api/virtualfunction/v1alpha1/api.go`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! The objects that tell the driver and the scheduler which VFs belong to a resource.
+//!
+//! This file follows `pkg/api/sriovdra/v1alpha1/api.go` and
+//! `pkg/controller/resourcepolicycontroller.go` of the driver.
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,8 @@
 //! The driver finds VFs only at its start, and the config daemon restarts only pods with the label
 //! `app` of the device plugin. So the pods of the driver have the labels and the init container of
 //! the device plugin, and also its account and its placement.
+//!
+//! This file follows `deployments/helm/dra-driver-sriov/templates/dra-driver.yaml` of the driver.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::{Value, json};

@@ -1,4 +1,7 @@
 //! The policies that the driver cannot serve.
+//!
+//! This file follows `pkg/driver/driver.go`, `pkg/devicestate/discovery.go` and
+//! `pkg/devicestate/statehelpers.go` of the driver.
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_policy::DEFAULT_POLICY_NAME},

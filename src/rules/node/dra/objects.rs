@@ -1,5 +1,7 @@
 //! Follows the claims of a pod to their classes, and counts the devices that they request for the
 //! networks of the pod.
+//!
+//! This file follows `pkg/draclient/draclient.go` of Multus.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,6 @@
 //! The `ResourceSlice`s in which the driver publishes the VFs of a node.
+//!
+//! This file follows `pkg/driver/driver.go` of the driver.
 
 use std::collections::BTreeMap;
 

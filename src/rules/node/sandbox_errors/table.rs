@@ -5,6 +5,17 @@
 //! A program wraps the error of the program that it calls. So a text must come from the innermost
 //! error, or stand after the more exact ones. The thick Multus also quotes its own configuration,
 //! so the name of one of its settings is no text.
+//!
+//! | program | source of most texts |
+//! | --- | --- |
+//! | libcni | `pkg/invoke` |
+//! | Multus | `pkg/multus/multus.go`, `pkg/k8sclient/k8sclient.go` |
+//! | Whereabouts | `pkg/storage/kubernetes/ipam.go`, `pkg/config/config.go` |
+//! | host-local, static, dhcp | `plugins/ipam` and `pkg/ipam` of containernetworking/plugins |
+//! | sriov-cni | `pkg/sriov/sriov.go`, `pkg/config/config.go` |
+//! | ib-sriov-cni | `pkg/sriov/sriov.go`, `pkg/utils/rdma.go` |
+//! | ovs-cni | `pkg/plugin/plugin.go` |
+//! | rdma-cni | `cmd/rdma/main.go` |
 
 use self::ErrorPlace::{Network, Pod, Programs, Vfs};
 
