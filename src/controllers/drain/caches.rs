@@ -183,7 +183,7 @@ impl DrainCaches {
     pub(super) fn claim(&self, node: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
         self.held.lock().remove(node);
         self.budget(|budget| budget.claim(node, given_up))?;
-        // The share can be older than a list that has shown a lower limit.
+        // The budget may have granted the share before a list of the pools showed a lower limit.
         if self.budget(|budget| budget.confirm(node)).is_ok() {
             return Ok(());
         }
@@ -293,7 +293,7 @@ fn on_state(
     queue: &Queue<DrainKey>,
 ) {
     let name = &change.key.name;
-    // This precedes the end of the drain, so that no other node can begin between the two.
+    // Record the result before the end of the drain, so that no other drain begins in between.
     let result = change
         .after
         .map_or(Some(NodeResult::Settled), |state| state.result());

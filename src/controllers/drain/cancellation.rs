@@ -98,7 +98,8 @@ impl DrainController {
     ) -> bool {
         match self.canceled_boots.lock().get(name) {
             Some(boot) => *boot != node.boot,
-            // A new leader has only times of two clocks. A wrong clock costs it one more restart.
+            // A new leader can only compare a time of the kubelet with one of the API server. If a
+            // clock is wrong, the leader restarts the config daemon once more.
             None => node.ready_changed_at > state.times.operator,
         }
     }
@@ -132,8 +133,8 @@ impl DrainController {
         Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO))
     }
 
-    /// Restarts the config daemon, and resets its request after it has stopped. The old one would
-    /// repeat the request for a reboot, and can take a new spec for one that it has applied.
+    /// Restarts the config daemon, and resets its request after the old pod has stopped. That pod
+    /// would repeat a request for a reboot, and can mistake a new spec for an applied one.
     async fn continue_cancellation(
         &self,
         name: &str,

@@ -19,7 +19,8 @@ impl DrainController {
         if let Some(left) = self.new_leader.settles_in(BATCH_DELAY) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
-        // It finds them only after its lists, which take seconds in a large cluster.
+        // The leader finds blocked drains only after it has listed the Nodes and node states again,
+        // which takes seconds in a large cluster.
         let stored = self.caches.config.current();
         if stored.is_some_and(|config| has_blocked_drain(&config))
             && !self.new_leader.has_caught_up_for(BATCH_DELAY)

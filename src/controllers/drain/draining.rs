@@ -63,10 +63,11 @@ impl DrainController {
             {
                 return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
             }
-            // The lists before the start still count, unless the node has waited since.
+            // The lists that confirmed the start also confirm the cordon, unless the node waited.
             let confirmed = self.confirm(name, state, ticket);
             if confirmed.is_err() && state.drain_started().is_some() {
-                // Otherwise, the time limit could delete pods before the first eviction.
+                // Remove the start time. Otherwise, the time limit could expire during this wait,
+                // and delete pods before the first eviction.
                 self.writer.set_start_time(name, state, false).await?;
             }
             if !confirmed? {
@@ -135,7 +136,8 @@ impl DrainController {
                 exceeded.as_ref().map(|limit| limit.timeout.action),
             )
             .await;
-        // A reboot gives each pod a new VF, and a move waits for these pods.
+        // Only a drain without a reboot leaves pods with broken VFs. A reboot gives each pod a new
+        // VF, and a move waits until no pod has a VF.
         let is_exposed = progress == EvictionProgress::Done
             && widened == DrainRequest::Drain
             && has_drain_request(node.daemon_request());
@@ -149,7 +151,7 @@ impl DrainController {
                 Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_BACKOFF))
             }
             EvictionProgress::Done => {
-                // After a lost answer to the write, no reconcile returns here to warn.
+                // Warn before the write, because no reconcile returns here if its answer is lost.
                 self.events.record_remaining_users(name, state, &users);
                 self.complete(name, state, "the node is drained").await
             }

@@ -618,8 +618,8 @@ mod tests {
         }
     }
 
-    /// A replica ended while the API server deleted a pod for it. In a cluster without a kubelet,
-    /// the pod stayed forever, and the drain of its node never ended.
+    /// If a replica stops while the API server deletes a pod for it, the pod stays. Without a
+    /// kubelet that removes the pod, the drain would never end.
     #[tokio::test(start_paused = true)]
     async fn an_interrupted_deletion_is_completed() {
         let api = FakeApi::default();

@@ -40,7 +40,8 @@ impl DrainController {
             .confirm(name, ticket, fingerprint(state.generation))
     }
 
-    /// Returns the hold of a drain, and the outcome with which a waiting node notices a change.
+    /// Returns the hold of a drain, if there is one. The outcome requeues the node when the hold
+    /// can change without a change of an object.
     pub(super) async fn find_hold(
         &self,
         name: &str,

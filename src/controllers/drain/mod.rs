@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! Nodes, node states, pools -> caches -> budget
-//!                                '-> crate::rules::drain::next -> pause the MachineConfigPool, cordon, evict, write the node state
+//!                                '-> find_next_step -> pause, cordon, evict, write the node state
 //! pods of a draining node -> evictions
 //! ```
 //!

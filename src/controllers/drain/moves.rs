@@ -21,7 +21,7 @@ use crate::{
 
 /// The delay between two lists of the pods of a node.
 const DELAY: Duration = Duration::from_secs(3);
-/// The same, if a user has to do something.
+/// The delay between two lists if the move waits for a user.
 const BLOCKED_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns true if the move of a node can go on, because the node is drained and its config daemon
@@ -88,7 +88,7 @@ impl DrainController {
             Ok(next) => {
                 let patch = allocation_patch(allocation, next);
                 if next.step.is_none() && facts.is_daemon_working {
-                    // The end of the drain would let the next node fail in the same way.
+                    // Keep the drain, because its end would let the next node fail in the same way.
                     self.writer
                         .hand_over_drain(name, node, state, patch)
                         .await?;
@@ -105,7 +105,7 @@ impl DrainController {
             Err(wait) => wait,
         };
         if wait != MoveWait::Users && !facts.is_late {
-            // The write that has ended an earlier obstacle can have lost its answer.
+            // Clear an earlier obstacle, because the write that ended it can have lost its answer.
             self.events.unblock(name);
             return Ok(ReconcileOutcome::RequeueAfter(DELAY));
         }

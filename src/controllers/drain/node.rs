@@ -54,7 +54,7 @@ impl DrainController {
         }
         match step {
             DrainStep::Begin(_) => return self.answer_request(name, &node, state, ticket).await,
-            // After half a reset, only the node state has the request.
+            // If a reset has reached only the Node, the node state still has the request.
             DrainStep::Idle | DrainStep::Unknown(_)
                 if !protocol::is_draining_or_drained(state.drain_progress())
                     && self.pending_request(name, &node, state).is_doubtful() =>
@@ -92,8 +92,8 @@ impl DrainController {
                     self.writer.initialize_node(name, &node).await?;
                 }
             }
-            // If the leader stopped after the uncordon, the config daemon would take the node for
-            // drained, and apply the newer spec beside new pods.
+            // Take `DrainComplete` back first. If the leader stopped right after the uncordon, the
+            // config daemon would apply the newer spec beside new pods.
             DrainStep::End { .. }
                 if state.has_doubt() && state.drain_progress() == Some(DRAIN_COMPLETE) =>
             {

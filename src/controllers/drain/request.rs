@@ -182,7 +182,7 @@ impl DrainController {
         (denial.to_string(), denial.is_lasting())
     }
 
-    /// Records that a request needs no place in its pool now, and that nothing blocks it.
+    /// Records that a waiting node neither counts toward `maxUnavailable` nor is blocked.
     fn postpone(&self, name: &str) {
         self.caches.record_held(name);
         self.events.unblock(name);

@@ -103,7 +103,7 @@ impl StalledNodeFinder {
     pub(super) async fn find(&self, table: &NodeTable) -> StalledNodes {
         let mut found = StalledNodes::default();
         let mut stalled = table.failed();
-        // The config daemon of such a node has finished, or waits for the operator.
+        // In these phases, the config daemon has finished, or waits for the operator.
         stalled.retain(|(_, node)| {
             !matches!(
                 node.verdict.phase,

@@ -101,7 +101,8 @@ impl DrainController {
         else {
             return Ok(());
         };
-        // The cache can lack the beginning of an attempt, for which the pod must wait.
+        // Read the node state again, because the cache may not show yet that the config daemon has
+        // begun an attempt. The pod must wait during an attempt.
         let stored = self.writer.read_state(node).await?;
         if stored.and_then(|it| it.resource_version()) != Some(state.version.to_string()) {
             return Ok(());

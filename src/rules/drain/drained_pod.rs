@@ -112,8 +112,8 @@ impl DrainedPod {
             .flatten();
         let annotations = metadata.annotations.unwrap_or_default();
         let networks = annotations.get(NETWORK_STATUS);
-        // A search, because a parser would miss the device if another entry of the annotation is
-        // malformed.
+        // Search the text, because a parser would miss the device if another entry of the
+        // annotation is malformed.
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
         // A needless eviction does less harm than a pod that loses its VF.
         let has_virtual_functions = claims.len() > MAX_POD_CLAIMS

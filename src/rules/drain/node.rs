@@ -4,8 +4,8 @@ use super::{DRAIN_REQUIRED, IDLE, protocol::NodeView};
 use crate::rules::model::NodeSummary;
 
 impl NodeSummary {
-    /// The request of the config daemon. A node that moves between the device plugin and the DRA
-    /// driver needs a drain without one.
+    /// Returns the drain request that applies to the node. A node that moves between the device
+    /// plugin and the DRA driver needs a drain even if its config daemon requests none.
     pub fn drain_request(&self) -> Option<&str> {
         match self.daemon_request() {
             Some(IDLE) if self.allocation().step.is_some() => Some(DRAIN_REQUIRED),

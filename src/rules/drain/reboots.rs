@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Returns true if a node has or awaits a drain that leaves the pods without VFs.
+/// Returns true if a node has or awaits a drain that evicts only the pods with VFs.
 pub(crate) fn is_partial_drain(request: Option<&str>, current: Option<&str>) -> bool {
     match request {
         Some(REBOOT_REQUIRED) => false,

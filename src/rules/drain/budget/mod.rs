@@ -248,7 +248,7 @@ impl DrainBudget {
             }
         });
         if was_draining != is_draining && self.has_failed_nodes() {
-            // A wait for failed nodes needs a person only while no node drains.
+            // A node that waits for failed nodes counts as blocked only while no node drains.
             return self.waiting.keys().cloned().collect();
         }
         self.next_nodes()
@@ -279,7 +279,7 @@ impl DrainBudget {
         decision
     }
 
-    /// Checks that a node whose drain has begun would still get its place. The pools can change
+    /// Checks that `maxUnavailable` still allows a drain that has begun. The pools can change
     /// before the cordon.
     pub(crate) fn confirm(&self, name: &str) -> Result<(), DrainDenial> {
         let node = self.nodes.get(name).filter(|node| node.labels.is_some());

@@ -1,4 +1,4 @@
-//! Words the beginning of a drain. The config daemon gives no reason, so the cause is what differs
+//! Describes why a drain begins. The config daemon gives no reason, so the cause is the difference
 //! between its report and the spec.
 
 use super::PendingRequest;

@@ -35,7 +35,8 @@ pub(crate) enum RequestWait {
     Uninstalled,
     /// A cancellation waits for the end of the old config daemon.
     Canceling,
-    /// The report confirms a doubtful reboot, and the operator has yet to store that.
+    /// The report confirms a request for a reboot that may be outdated, and the operator has yet to
+    /// remove the annotation `drain-doubt`.
     Confirming,
     /// The Node has the request, but the node state lacks it.
     Incomplete,
@@ -91,8 +92,8 @@ pub(crate) struct RequestObstacles {
     pub(crate) looping_node: Option<Box<str>>,
 }
 
-/// Decides about a request. `find_place` asks the pool of the node. It is called only if nothing
-/// else is in the way, so that a node which waits for another reason takes no place.
+/// Decides about a request. `find_place` checks `maxUnavailable`. It is called only if nothing else
+/// delays the drain, so that a node which waits for another reason does not count toward it.
 pub(crate) fn decide_request(
     request: &PendingRequest<'_>,
     obstacles: RequestObstacles,
@@ -188,9 +189,9 @@ impl PendingRequest<'_> {
             && self.node.allocation().step.is_none()
     }
 
-    /// Returns true if a new config daemon would request a reboot too. No report confirms a smaller
-    /// request, because it does not show each cause of a reboot, such as the kernel arguments. A
-    /// slow config daemon would raise its request only after the drain, and reboot with the pods.
+    /// Returns true if a new config daemon would request a reboot too. No report confirms
+    /// `Drain_Required`, because reports omit some causes of a reboot, such as kernel arguments. A
+    /// slow config daemon would find the cause after the drain, and reboot the node with its pods.
     fn is_confirmed(&self) -> bool {
         // The report of a node that is down can be older than its firmware.
         self.kind() == DrainRequest::Reboot

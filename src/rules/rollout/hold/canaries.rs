@@ -74,8 +74,8 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         }
     }
 
-    /// Returns the existing canaries that have not passed their own time, whatever they test. So
-    /// one policy for each node is as safe as one for all.
+    /// Returns the existing canaries that have not been ready for long enough, whichever change
+    /// they test. So a separate policy for each node is as safe as one policy for all nodes.
     fn unfinished(&self, trials: &PoolTrials) -> Vec<&'m RolloutMember<'a>> {
         // A canary without a record can have any change.
         let mut canaries = self.marked.clone();
@@ -131,7 +131,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         let (related, others): (Vec<_>, Vec<_>) =
             self.unfinished(trials).into_iter().partition(|member| {
                 match trials.canaries.get(member.node.name) {
-                    // If the change has all its canaries, the wait is for them alone.
+                    // If the change has enough canaries, the other nodes wait only for these.
                     Some(record) => !is_full && tests_subject(member, record, change),
                     None => true,
                 }
@@ -225,8 +225,8 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     }
 }
 
-/// Returns true if a node is down, and has no place as a canary yet. It would fail without having
-/// read the change, and stop its pool.
+/// Returns true if a node is down, and is not chosen as a canary yet. As a canary, the node would
+/// fail without having read the change, and stop the rollout in its pool.
 fn is_down_before_trial(member: &RolloutMember<'_>, trials: &PoolTrials) -> bool {
     // The operator stores a canary before it writes the mark.
     let record = trials.canaries.get(member.node.name);
@@ -259,7 +259,8 @@ fn find_unproven(member: &RolloutMember<'_>, trials: &PoolTrials) -> Vec<Change>
 
 /// Stores a node as a canary of these changes.
 fn begin_trial(member: &RolloutMember<'_>, changes: Vec<Change>, trials: &mut PoolTrials) {
-    // If a pool gets its canaries together with a change, nothing has proven its settings yet.
+    // If one edit enables the canaries of a pool and changes a policy, the earlier version has no
+    // proof yet. That version works on this ready node, so record it as proven.
     if member.is_ready() && !member.is_marked() {
         for before in member.origin.versions.known() {
             let is_same_subject = |change: &Change| change.subject == before.subject;

@@ -40,8 +40,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) is_uncompared: bool,
     /// True if the node waits for something that is missing.
     pub(crate) has_absence: bool,
-    /// True if the drain of the node leaves the pods without VFs. A change then needs a drain only
-    /// if it reboots the node.
+    /// True if the drain of the node evicts only the pods with VFs. A change then needs a further
+    /// drain only if it reboots the node.
     pub(crate) has_partial_drain: bool,
     /// True if the node counts toward `maxUnavailable` without a drain.
     pub(crate) has_failed_in_systemd_mode: bool,

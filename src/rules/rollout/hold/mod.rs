@@ -2,7 +2,7 @@
 //! of a pool or the config. A mistake in a policy or a pool also holds nodes.
 //!
 //! ```text
-//! annotations -> cluster::RolloutSettings -> current: pause and window ------+
+//! annotations -> model::RolloutSettings -> current: pause and window --------+
 //! nodes with a pending change, their canary marks and progress --------------+-> decide -> release or hold, marks, next time
 //! ```
 //!

@@ -127,7 +127,8 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             if self.moved.contains(name) {
                 continue;
             }
-            // The mark does not say which change it tests, so it counts for all that the node has.
+            // The mark does not say which change the node tests, so the node counts as a canary of
+            // each change that it has or waits for.
             let mut changes: BTreeSet<Change> = wanted
                 .iter()
                 .filter(|change| member.has(change) || member.wants(change))
@@ -211,7 +212,8 @@ fn record_readiness(record: &mut CanaryRecord, member: &RolloutMember<'_>) {
     if !member.is_leaving {
         record.tainted_with = None;
     } else if record.tainted_with.is_none() {
-        // The taint alone proves nothing, because a broken canary is empty and attracts it.
+        // The taint alone proves nothing, because the autoscaler also taints a broken, empty
+        // canary.
         record.tainted_with = Some(record.ready_with.clone());
     }
 }

@@ -193,7 +193,7 @@ fn decide_pool<'m, 'a>(
     }
 }
 
-/// Stores which marks the operator removes, because only the removal by a person frees a place.
+/// Stores which marks the operator removes, because only a removal by a person gives a canary up.
 fn record_removed_marks(decisions: &RolloutDecisions<'_>, trials: &mut Trials) {
     for (name, change) in &decisions.marks {
         for pool in trials.0.values_mut() {

@@ -100,8 +100,8 @@ pub(super) struct CanaryRecord {
     /// The changes with which the node was ready when the operator last saw it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ready_with: BTreeSet<Change>,
-    /// The same at the time when the autoscaler tainted the Node. The server can stop before its
-    /// Node is deleted.
+    /// The value of `ready_with` when the autoscaler tainted the Node. The server can stop before
+    /// its Node is deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) tainted_with: Option<BTreeSet<Change>>,
     /// The Node is deleted.
@@ -110,8 +110,8 @@ pub(super) struct CanaryRecord {
 }
 
 impl CanaryRecord {
-    /// Returns true if the node takes one of the places of a change. A node that worked until its
-    /// deletion says nothing against the change.
+    /// Returns true if the node counts toward the number of canaries of a change. A deleted node
+    /// does not count if it worked with the change until its deletion.
     pub(super) fn takes_place(&self, change: &Change) -> bool {
         let mut working = self.tainted_with.iter().chain([&self.ready_with]);
         let is_freed = self.is_gone && working.any(|changes| changes.contains(change));
@@ -124,7 +124,7 @@ impl PoolTrials {
         self.proven.contains(change)
     }
 
-    /// Returns the names of the nodes that take the places of a change.
+    /// Returns the names of the nodes that count as canaries of a change.
     pub(super) fn testers<'a>(&'a self, change: &'a Change) -> impl Iterator<Item = &'a str> {
         self.canaries
             .iter()
@@ -137,8 +137,8 @@ impl PoolTrials {
         records.any(|record| record.changes.contains(change))
     }
 
-    /// Limits the records of deleted nodes that take no place, because an autoscaler can delete
-    /// each canary before it passes.
+    /// Limits the records of deleted nodes that no longer count as canaries, because an autoscaler
+    /// can delete each canary before it passes.
     pub(super) fn forget_freed(&mut self) {
         let mut freed = 0;
         self.canaries.retain(|_, record| {

@@ -102,7 +102,8 @@ impl SpecAnswer {
         }
     }
 
-    /// Records the result of [`Self::report`]. A success before the read is for an earlier spec.
+    /// Records the result of [`Self::report`]. A success is for an earlier spec if the config
+    /// daemon has not read the current one yet.
     pub(super) fn record_result(&mut self, report: &DaemonReport) {
         if self.reaction == Reaction::Read && *report == DaemonReport::Applied {
             self.reaction = Reaction::Applied;

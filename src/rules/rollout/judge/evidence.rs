@@ -94,9 +94,9 @@ impl FailureEvidence {
             self.lost_settings.clone_from(&state.details.differences);
         }
         if matches!(report, DaemonReport::Applied | DaemonReport::Differing(_)) {
-            // A success with other settings is for an earlier spec, or lacks a NIC. One with a
-            // doubt can be for an earlier spec too, because the report does not show a NIC to
-            // reset.
+            // If the NICs differ from the spec, the success is for an earlier spec, or the report
+            // lacks a NIC. While a drain request may be outdated, the success can be for an earlier
+            // spec too, because the report does not show that a NIC still needs a reset.
             self.has_succeeded |=
                 before.is_in_progress && *report == DaemonReport::Applied && !state.has_doubt();
             self.has_failed = false;

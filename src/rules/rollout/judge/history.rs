@@ -75,13 +75,13 @@ fn count_vfs(state: &NodeStateSummary) -> i64 {
     counts.fold(0, i64::saturating_add)
 }
 
-/// Returns true if the report lacks a NIC, and the spec will follow it. It follows neither an empty
-/// report nor that of a canary.
+/// Returns true if the report lacks a NIC, so that the operator will remove that NIC from the spec.
+/// The operator keeps the spec if the report is empty, or if the node is a canary.
 fn needs_other_spec(state: &NodeStateSummary) -> bool {
     !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
 }
 
-/// Returns true if the report is empty. For a canary, the change can be the cause.
+/// Returns true if the report is empty, except on a canary, where the change can be the cause.
 fn has_lost_all_nics(state: &NodeStateSummary) -> bool {
     state.nics.is_empty() && state.written.canary.is_none()
 }
@@ -198,7 +198,8 @@ impl NodeHistory {
             prefix: settings.prefix,
         };
         view.activity = match view.activity {
-            // The spec stays, but the config daemon has finished, and the loss has its own limit.
+            // The operator keeps the spec after an empty report, but the config daemon has
+            // finished. The loss of the VFs has its own time limit.
             NodePhase::Differing if has_lost_all_nics(state) && self.offers.has_loss(view) => {
                 NodePhase::Incomplete
             }

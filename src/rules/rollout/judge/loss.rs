@@ -208,7 +208,8 @@ impl OfferHistory {
     ) -> Option<Loss> {
         let offered = view.offered(&offer.resource);
         let expected = view.expected(offer);
-        // The drain was the last step before the change, so a revert does not bring the VFs back.
+        // Once the node is drained, the config daemon can remove the VFs that the change takes
+        // away. So do not expect them, even after a revert.
         if view.state.drain_progress() == Some(DRAIN_COMPLETE) {
             offer.vfs = expected;
         }
@@ -219,7 +220,7 @@ impl OfferHistory {
         }
         let since = earlier.or_else(|| view.is_resting().then(|| whole_second(now)))?;
         let canary = view.state.written.canary;
-        // Each further edit renews the mark, but must not excuse the loss of an earlier one.
+        // Each edit renews the mark of the canary, but a loss from an earlier edit still counts.
         let is_in_trial = canary.is_some_and(|mark| was_in_trial || since >= mark.since);
         let loss = Loss {
             resource: offer.resource.clone(),

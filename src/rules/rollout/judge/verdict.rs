@@ -190,7 +190,8 @@ impl NodeVerdict {
             NodePhase::Failing if self.report.error().is_none() => with(": ", differences),
             NodePhase::RebootLoop => with(": ", Some(&details.reboot_causes.remedy())),
             NodePhase::DrainLoop => {
-                // The report comes first, because a new leader knows only that.
+                // Prefer the differences in the report, because a new leader does not know the
+                // settings that were lost earlier.
                 let text = with(": ", differences.or(lost_settings));
                 format!("{text}; stop the program that changes them, such as a network manager")
                     .into()

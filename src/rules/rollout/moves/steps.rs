@@ -46,7 +46,7 @@ pub(crate) fn next_step(
     match node.step {
         Some(MoveStep::Drain) if facts.has_users => Err(MoveWait::Users),
         Some(MoveStep::Drain) => Ok(node.at(Some(MoveStep::Stop))),
-        // The pod has come after the last list. It needs the old program to end.
+        // A pod has got a VF since the last list, and cannot end without the old program.
         Some(MoveStep::Stop) if facts.has_users => Ok(node.at(Some(MoveStep::Drain))),
         Some(MoveStep::Stop) if facts.has_program || facts.label != Some(PLUGIN_DISABLED) => {
             Err(MoveWait::OldProgram)

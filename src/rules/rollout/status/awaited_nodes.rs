@@ -1,7 +1,7 @@
 //! The conditions of a policy that may exist before its nodes.
 //!
-//! Without nodes, the policy waits, which is no failure. A node that does not fit is one, because
-//! admission would have denied the policy.
+//! Without nodes, the policy waits, which is not a failure. A node that does not fit the policy
+//! is a failure, because admission would have denied the policy.
 
 use super::{
     ConditionKind::{Degraded, Progressing, Ready},

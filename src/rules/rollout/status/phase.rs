@@ -83,7 +83,7 @@ impl NodePhase {
         Self::DrainLoop,
     ];
 
-    /// Returns the stored name, the limit and the text. Each comment names the usual exit.
+    /// Returns the stored name, the limit and the text. Each comment names what ends the phase.
     fn row(self) -> (&'static str, PhaseLimit, &'static str) {
         use PhaseLimit::{Failure, Open, Timeout};
         let stalls = Timeout(Self::Stalled);
@@ -102,14 +102,14 @@ impl NodePhase {
                 stalls,
                 "the config daemon configures the node",
             ),
-            // A free place in the pool. `Progressing` names a hold, and `DrainDegraded` each other
+            // The start of the drain. `Progressing` names a hold, and `DrainDegraded` each other
             // lasting cause.
             Self::WaitingForDrain => (
                 "WaitingForDrain",
                 Open,
                 "the config daemon waits for the drain of the node",
             ),
-            // A free place in the pool. A hold makes it `VfsLost`.
+            // The start of the drain. With a hold, the phase becomes `VfsLost`.
             Self::WaitingWithoutVfs => ("WaitingWithoutVfs", Open, LOST_VFS),
             // The end of the hold, or a drain that evicts no pod.
             Self::VfsLost => ("VfsLost", Failure(RESOURCE_NOT_OFFERED), LOST_VFS),

@@ -69,7 +69,7 @@ fn each_wait_that_needs_a_repair_raises_an_alert() {
         let needs_alert = match reason {
             WaitReason::Held(hold) => hold == HoldReason::CanaryFailed,
             WaitReason::ObjectMissing | WaitReason::NoPolicy => true,
-            // The first has a time limit, and the second makes the node `Degraded`.
+            // `LabelMissing` has a time limit, and `PluginConfigFull` makes the node `Degraded`.
             WaitReason::LabelMissing | WaitReason::PluginConfigFull => false,
         };
         let has_alert = alerting.split('|').any(|it| it == reason.as_str());

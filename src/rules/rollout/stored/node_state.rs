@@ -261,7 +261,7 @@ impl NodeStateSummary {
         self.drain.canceled_generation.is_some()
     }
 
-    /// Returns true if that request was for the present spec.
+    /// Returns true if [`Self::has_canceled_request`] is true for the present spec.
     pub(crate) fn has_canceled_generation(&self) -> bool {
         self.has_canceled_request() && self.drain.canceled_generation == self.generation
     }

@@ -189,8 +189,8 @@ impl RolloutTracker {
             .is_some_and(Reconciles::has_backlog)
     }
 
-    /// Returns true if config daemons may still be reading the specs of a backlog. Its last specs
-    /// are written after its end.
+    /// Returns true if config daemons may still be reading the specs of a backlog. The operator
+    /// writes the last specs when too few nodes wait to count as a backlog.
     pub(crate) fn had_backlog(&self, now: Instant) -> bool {
         self.backlog_at
             .is_some_and(|at| now.duration_since(at) < 2 * READ_WITHIN)
