@@ -22,7 +22,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use tokio::time::Instant;
 
-use super::{DrainController, history::DrainHistory};
+use super::{DrainController, record::DrainHistory};
 use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
     base::{fingerprint::fingerprint, time},
@@ -51,16 +51,14 @@ impl DrainController {
     pub(super) async fn follow_cause(&self, name: &str) -> Result<Option<Duration>, Error> {
         let node = self.caches.nodes.get("", name);
         let Some((node, state)) = node.zip(self.caches.states.get(&self.namespace, name)) else {
-            self.histories.lock().remove(name);
-            self.canceled_boots.lock().remove(name);
-            self.seen_drains.lock().remove(name);
+            self.records.with(name, std::mem::take);
             return Ok(None);
         };
         let progress = state.drain_progress();
         if let Some(daemon) = state.canceled_daemon()
             && progress != Some(DRAIN_COMPLETE)
         {
-            self.histories.lock().remove(name);
+            self.records.with(name, |it| it.history = None);
             return self
                 .continue_cancellation(name, &node, &state, daemon)
                 .await;
@@ -68,7 +66,7 @@ impl DrainController {
         if can_lose_cause(&node, &state) {
             return self.check_begun_drain(name, &node, &state).await;
         }
-        self.histories.lock().remove(name);
+        self.records.with(name, |it| it.history = None);
         if has_any_request(&node, &state) || !self.has_applied(name, &state) {
             return Ok(None);
         }
@@ -96,8 +94,8 @@ impl DrainController {
         node: &NodeSummary,
         state: &NodeStateSummary,
     ) -> bool {
-        match self.canceled_boots.lock().get(name) {
-            Some(boot) => *boot != node.boot,
+        match self.records.with(name, |it| it.canceled_boot) {
+            Some(boot) => boot != node.boot,
             // A new leader can only compare a time of the kubelet with one of the API server. If a
             // clock is wrong, the leader restarts the config daemon once more.
             None => node.ready_changed_at > state.times.operator,
@@ -156,7 +154,8 @@ impl DrainController {
                 return Ok(None);
             }
         }
-        self.canceled_boots.lock().insert(name.into(), node.boot);
+        self.records
+            .with(name, |it| it.canceled_boot = Some(node.boot));
         self.writer.reset_request(name, node, state).await?;
         let note = "the operator has reset the drain request, and the config daemon repeats it \
             unless the NICs have the settings of the spec or can get them without a drain";
@@ -204,7 +203,7 @@ impl DrainController {
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) -> Result<Option<Duration>, Error> {
-        let history = self.record_facts(name, node, state);
+        let mut history = self.record_facts(name, node, state);
         let delay = settle_time(self.progress_timeout);
         let left = delay.saturating_sub(history.checked.elapsed());
         if !left.is_zero() {
@@ -213,9 +212,8 @@ impl DrainController {
         if let Some(read) = self.writer.read_state(name).await? {
             self.end_without_cause(name, state, &read, history).await?;
         }
-        if let Some(history) = self.histories.lock().get_mut(name) {
-            history.checked = Instant::now();
-        }
+        history.checked = Instant::now();
+        self.records.with(name, |it| it.history = Some(history));
         Ok(Some(delay))
     }
 
@@ -231,18 +229,15 @@ impl DrainController {
             state.drain_started(),
         );
         let facts = fingerprint((progress, &state.nics, state.generation));
-        let mut histories = self.histories.lock();
-        let history = match histories.get(name) {
-            Some(known) if known.facts == facts => *known,
-            known => DrainHistory {
+        self.records.with(name, |it| match it.history {
+            Some(known) if known.facts == facts => known,
+            known => *it.history.insert(DrainHistory {
                 seen: known.map_or_else(time::now, |known| known.seen),
                 facts,
                 stable_since: Instant::now(),
                 checked: Instant::now(),
-            },
-        };
-        histories.insert(name.into(), history);
-        history
+            }),
+        })
     }
 
     /// `read` is the whole node state, of which `state` is a summary.

@@ -145,7 +145,7 @@ impl DrainController {
         if is_exposed {
             users = evictions.remaining_users(&self.pod_calls).await;
         }
-        self.evictions.lock().insert(name.into(), evictions);
+        self.records.with(name, |it| it.evictions = Some(evictions));
         match progress {
             EvictionProgress::Listing => {
                 Ok(ReconcileOutcome::RequeueAfter(evictions::RETRY_BACKOFF))
@@ -202,23 +202,23 @@ impl DrainController {
         name: &str,
         node: &NodeSummary,
         state: &NodeStateSummary,
-    ) -> Evictions {
+    ) -> Box<Evictions> {
         let resources = self.vf_resources(name, node, state);
-        let known = self.evictions.lock().remove(name);
+        let known = self.records.with(name, |it| it.evictions.take());
         let known = known.filter(|known| known.resources == resources);
         known.unwrap_or_else(|| {
             let earlier = state
                 .drain_started()
                 .map(|at| time::span(at, time::now()))
                 .unwrap_or_default();
-            Evictions::start(
+            Box::new(Evictions::start(
                 &self.client,
                 &self.namespace,
                 name,
                 resources,
                 earlier,
                 &self.queue,
-            )
+            ))
         })
     }
 
@@ -229,7 +229,7 @@ impl DrainController {
         note: &str,
     ) -> Result<ReconcileOutcome, Error> {
         self.writer.complete_drain(name, state).await?;
-        self.evictions.lock().remove(name);
+        self.records.with(name, |it| it.evictions = None);
         self.events
             .record_step(name, state, Reason::DrainCompleted, note);
         Ok(ReconcileOutcome::Done)

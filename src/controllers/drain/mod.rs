@@ -26,7 +26,6 @@ mod draining;
 mod early_plugins;
 mod events;
 mod evictions;
-mod history;
 mod holds;
 mod key;
 mod machine_pools;
@@ -36,6 +35,7 @@ mod pod_calls;
 mod pod_restarts;
 mod reboot_loops;
 mod reboots;
+mod record;
 mod replicas;
 mod request;
 mod stalled;
@@ -53,11 +53,10 @@ pub use self::key::DrainKey;
 use self::{
     caches::{DrainCaches, on_verdict},
     events::DrainEvents,
-    evictions::Evictions,
-    history::DrainHistory,
     key::BATCH_DELAY,
     machine_pools::MachinePools,
     pod_calls::PodCalls,
+    record::DrainRecords,
     stalled::StalledNodeFinder,
     writer::DrainWriter,
 };
@@ -74,7 +73,6 @@ use super::{
 use crate::{
     caches::{Cache, ClusterStores},
     k8s::{apply::LiveObject, call::CallSlots, daemon_set::count_outdated},
-    rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain},
 };
 
 /// The controller of drains.
@@ -93,13 +91,7 @@ pub struct DrainController {
     delays: NodeDelays,
     table: Arc<NodeTable>,
     _reader: TableReader,
-    evictions: Mutex<HashMap<Box<str>, Evictions>>,
-    histories: Mutex<HashMap<Box<str>, DrainHistory>>,
-    seen_drains: Mutex<HashMap<Box<str>, SeenDrain>>,
-    /// The boot in which this leader has last canceled the request of each node.
-    canceled_boots: Mutex<HashMap<Box<str>, Option<u64>>>,
-    /// The step in which this leader has last seen each drained node that moves.
-    move_steps: Mutex<HashMap<Box<str>, NodeAllocation>>,
+    records: DrainRecords,
     component_pods: Cache<ComponentPod>,
     daemon_sets: Cache<LiveObject>,
     /// The fingerprint of the versions of a waiting pod and its node state for which the operator
@@ -178,11 +170,7 @@ impl Controller for DrainController {
             stalled_nodes: StalledNodeFinder::new(context, &caches),
             delays: context.delays.clone(),
             _reader: reader,
-            evictions: Mutex::default(),
-            histories: Mutex::default(),
-            seen_drains: Mutex::default(),
-            canceled_boots: Mutex::default(),
-            move_steps: Mutex::default(),
+            records: DrainRecords::default(),
             component_pods,
             daemon_sets,
             decided_pods: Mutex::default(),

@@ -51,19 +51,20 @@ impl DrainController {
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
     ) -> Result<ReconcileOutcome, Error> {
-        self.evictions.lock().remove(name);
+        self.records.with(name, |it| it.evictions = None);
         let allocation = node.allocation();
         let pods = match allocation.step {
             Some(MoveStep::Start) => VfPods::default(),
             _ => self.read_vf_pods(name, node, state).await?,
         };
-        let is_new_step =
-            self.move_steps.lock().insert(name.into(), allocation) != Some(allocation);
+        let last_step = self
+            .records
+            .with(name, |it| it.move_step.replace(allocation));
         // Pods can have come since the drain. Those that come back again and again must not be
         // evicted without end.
         if allocation.step == Some(MoveStep::Drain)
             && pods.can_evict
-            && (is_new_step || !node.is_cordoned())
+            && (last_step != Some(allocation) || !node.is_cordoned())
         {
             self.writer.start_drain(name, state).await?;
             return Ok(ReconcileOutcome::Done);

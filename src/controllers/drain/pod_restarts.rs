@@ -13,9 +13,7 @@ use crate::{
     caches::Cached,
     controllers::Error,
     rules::{
-        drain::drained_pod::DrainedPod,
-        model::NodeSummary,
-        rollout::{pod_restart::SeenDrain, stored::NodeStateSummary},
+        drain::drained_pod::DrainedPod, model::NodeSummary, rollout::stored::NodeStateSummary,
     },
 };
 
@@ -31,11 +29,7 @@ impl DrainController {
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) {
-        let mut seen = self.seen_drains.lock().remove(name).unwrap_or_default();
-        let is_due = seen.record(node, state);
-        if seen != SeenDrain::Nothing {
-            self.seen_drains.lock().insert(name.into(), seen);
-        }
+        let is_due = self.records.with(name, |it| it.seen.record(node, state));
         // A config daemon also ends a drain to request a reboot instead.
         if !is_due || self.caches.is_uninstalled(node) || self.expects_reboot(node, state) {
             return;

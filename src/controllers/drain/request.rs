@@ -61,7 +61,7 @@ impl DrainController {
         state: &Cached<NodeStateSummary>,
         ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
-        self.evictions.lock().remove(name);
+        self.records.with(name, |it| it.evictions = None);
         let request = self.pending_request(name, node, state);
         let mut whole = None;
         if request.is_doubtful() && request.kind() == DrainRequest::Reboot {

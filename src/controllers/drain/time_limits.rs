@@ -47,7 +47,7 @@ impl DrainController {
         self.writer.give_up_drain(name, node, state).await?;
         // Forget the evictions only after the writes. Otherwise, the attempt after a conflict would
         // have to read the pods and their DaemonSets again.
-        self.evictions.lock().remove(name);
+        self.records.with(name, |it| it.evictions = None);
         self.queue.add(DrainKey::PausedPools);
         self.events
             .record_step(name, state, Reason::DrainGivenUp, note);
