@@ -1,14 +1,17 @@
 //! The trait that each controller implements, and the parts of the process that a controller gets.
 
-use std::{fmt::Debug, hash::Hash, sync::Arc, time::Duration};
+use std::{fmt::Debug, hash::Hash, ops::Deref, sync::Arc, time::Duration};
 
 use futures::future;
 use kube::Client;
 use tokio::sync::watch;
 
 use super::{
-    failures::ReconcileFailures, inputs::ControllerInputs, node_delays::NodeDelays,
-    node_table::NodeTable, queue::ReconcileOutcome,
+    failures::ReconcileFailures,
+    inputs::ControllerInputs,
+    node_delays::NodeDelays,
+    node_table::{NodeTable, SharedNodeTable},
+    queue::ReconcileOutcome,
 };
 pub use crate::k8s::call::CallError as Error;
 use crate::{
@@ -17,10 +20,10 @@ use crate::{
     k8s::events::Events,
     observe::{health::HealthChecks, metrics::Metrics},
     rules::{inject::LoadedControlSwitches, render::Renderer},
-    settings::Settings,
+    settings::{AddedSettings, Settings},
 };
 
-/// The parts of the process that the controllers share.
+/// The parts of the process that a caller of the library gives the controllers.
 #[derive(Clone)]
 pub struct ControllerContext {
     pub client: Client,
@@ -50,24 +53,49 @@ pub struct ControllerContext {
     pub control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
 }
 
-impl ControllerContext {
-    /// Returns the reconciles of all controllers that keep failing.
-    pub(super) fn failures(&self) -> &ReconcileFailures {
-        &self.delays.failures
-    }
+/// Everything that the controllers of a process share. New parts go here, because callers of the
+/// library build [`ControllerContext`].
+#[derive(Clone)]
+pub(crate) struct OperatorContext {
+    pub(crate) released: ControllerContext,
+    pub(crate) added: Arc<AddedSettings>,
+    pub(crate) shared: SharedState,
+}
 
-    /// Returns the channel that says if the new pod template of the DRA driver waits for young
-    /// pods. The controller of the driver writes it, and that of the config reports it.
-    pub(super) fn driver_wait(&self) -> &watch::Sender<bool> {
-        &self.delays.driver_wait
+/// The state that several controllers read and write. Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct SharedState {
+    /// The reconciles of all controllers that keep failing.
+    pub(super) failures: ReconcileFailures,
+    /// True while the new pod template of the DRA driver waits for young pods. The controller of
+    /// the driver writes this, and that of the config reports it.
+    pub(super) driver_wait: watch::Sender<bool>,
+    table: SharedNodeTable,
+}
+
+impl OperatorContext {
+    pub(crate) fn new(released: ControllerContext, added: AddedSettings) -> Self {
+        Self {
+            released,
+            added: Arc::new(added),
+            shared: SharedState::default(),
+        }
     }
 
     /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until
     /// the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {
-        self.delays
+        self.shared
             .table
             .get(&self.caches, &self.settings.components)
+    }
+}
+
+impl Deref for OperatorContext {
+    type Target = ControllerContext;
+
+    fn deref(&self) -> &ControllerContext {
+        &self.released
     }
 }
 
@@ -76,7 +104,8 @@ pub trait Controller: Sized + Send + Sync + 'static {
     /// The subject of a reconcile, such as one object or one node.
     type Key: Clone + Debug + Eq + Hash + Ord + Send + Sync + 'static;
 
-    /// The parts of the process that the controller uses: [`ControllerContext`], except in tests.
+    /// The parts of the process that the controller uses. A released controller has
+    /// [`ControllerContext`] here, and the operator starts it with its own function `new`.
     type Context: Send + Sync + 'static;
 
     /// The name in logs and in the label `controller` of metrics.

@@ -20,7 +20,7 @@ const MAX_ERROR_BYTES: usize = 600;
 /// The keys whose reconciles fail, grouped by `Controller::DUTY`, such as "drain nodes". Clones
 /// share the same map.
 #[derive(Clone, Default)]
-pub(super) struct ReconcileFailures(Arc<Mutex<BTreeMap<&'static str, FailingKeys>>>);
+pub(crate) struct ReconcileFailures(Arc<Mutex<BTreeMap<&'static str, FailingKeys>>>);
 
 type FailingKeys = BTreeMap<String, FailingKey>;
 

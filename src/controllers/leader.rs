@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, debug, info, info_span, warn};
 
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, Error, OperatorContext},
     failures::ReconcileFailures,
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
@@ -49,7 +49,7 @@ pub(super) struct NewLeader {
 
 impl NewLeader {
     /// Call this when the leadership begins.
-    pub(super) fn new(context: &ControllerContext) -> Self {
+    pub(super) fn new(context: &OperatorContext) -> Self {
         Self {
             since: Instant::now(),
             settle_time: context.settings.leader_settle_time,
@@ -99,40 +99,9 @@ impl NewLeader {
     }
 }
 
-/// Runs a controller while this replica is the leader, until `shutdown`.
-pub async fn run<C: Controller>(
-    context: C::Context,
-    leadership: watch::Receiver<Leadership>,
-    metrics: Arc<Metrics>,
-    shutdown: CancellationToken,
-) {
-    let failures = ReconcileFailures::default();
-    run_with_period::<C>(
-        context,
-        leadership,
-        metrics,
-        failures,
-        shutdown,
-        Some(PERIOD),
-    )
-    .await;
-}
-
-/// Like [`run`]. Without a period, only changes trigger reconciles.
-pub(super) async fn run_with_period<C: Controller>(
-    context: C::Context,
-    leadership: watch::Receiver<Leadership>,
-    metrics: Arc<Metrics>,
-    failures: ReconcileFailures,
-    shutdown: CancellationToken,
-    period: Option<Duration>,
-) {
-    let start = |inputs: &mut _| C::start(&context, inputs);
-    run_started_by::<C>(start, leadership, metrics, failures, shutdown, period).await;
-}
-
-/// Like [`run_with_period`]. `start` creates the controller for each leadership.
-pub(super) async fn run_started_by<C: Controller>(
+/// Runs a controller while this replica is the leader, until `shutdown`. `start` creates the
+/// controller for each leadership. Without a period, only changes trigger reconciles.
+pub(crate) async fn run_started_by<C: Controller>(
     start: impl Fn(&mut ControllerInputs<C::Key>) -> C,
     mut leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
@@ -370,7 +339,12 @@ mod tests {
         let (leads, leadership) = watch::channel(Leadership::Following);
         let shutdown = CancellationToken::new();
         let context = (reflectors, Arc::clone(&reconciled));
-        let controller = run::<Recorder>(context, leadership, Arc::default(), shutdown.clone());
+        let controller = crate::controllers::run::<Recorder>(
+            context,
+            leadership,
+            Arc::default(),
+            shutdown.clone(),
+        );
         let watches = tokio::spawn(watches);
         let controller = tokio::spawn(controller);
         let news = async || {
@@ -429,8 +403,11 @@ mod tests {
             let metrics = Arc::new(Metrics::new());
             let failures = ReconcileFailures::default();
             let (_leads, leadership) = watch::channel(Leadership::Leading);
-            let controller = tokio::spawn(run_with_period::<Contested>(
-                Instant::now() + Duration::from_secs(seconds),
+            let controller = tokio::spawn(run_started_by(
+                {
+                    let context = Instant::now() + Duration::from_secs(seconds);
+                    move |inputs| Contested::start(&context, inputs)
+                },
                 leadership,
                 Arc::clone(&metrics),
                 failures.clone(),

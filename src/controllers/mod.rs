@@ -5,7 +5,7 @@
 //! ```
 //!
 //! [`Controller::start`] names the caches that a controller reads, and the keys that a change
-//! concerns. [`Controller::reconcile`] handles one key. [`run`] does the rest:
+//! concerns. [`Controller::reconcile`] handles one key. `run_started_by` does the rest:
 //!
 //! - It runs the controller while this replica is the leader, after the caches are filled.
 //! - It reconciles different keys side by side, but never one key twice at a time. After a failure,
@@ -51,28 +51,29 @@ use futures::{FutureExt, future::BoxFuture};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::leader::PERIOD;
-use self::{
-    condition_metrics::ConditionMetrics,
-    config::ConfigController,
-    leader::{run_started_by, run_with_period},
-};
+use self::{condition_metrics::ConditionMetrics, config::ConfigController};
 pub use self::{
     controller::{Controller, ControllerContext, Error},
     inputs::{ControllerInputs, FirstLists},
-    leader::run,
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
+pub(crate) use self::{
+    controller::{OperatorContext, SharedState},
+    failures::ReconcileFailures,
+    leader::{PERIOD, run_started_by},
+};
+#[doc(hidden)]
+pub use crate::compat::controllers::{run, tasks};
 use crate::k8s::lease::Leadership;
 
-/// The controllers, each with its name and the task that runs it until `shutdown`. If the
+/// Returns the controllers, each with its name and the task that runs it until `shutdown`. If the
 /// cluster has another installation, only the controller of the config runs.
-pub fn tasks(
-    context: &ControllerContext,
+pub(crate) fn all_tasks(
+    context: &OperatorContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
-) -> Vec<(&'static str, BoxFuture<'static, ()>)> {
+) -> Vec<NamedTask> {
     let (others, guarded) = watch::channel(Leadership::Following);
     let mut tasks = tasks_with_period(context, &guarded, shutdown, Some(PERIOD));
     let conditions = ConditionMetrics {
@@ -84,58 +85,57 @@ pub fn tasks(
     context
         .metrics
         .before_scrape(move |metrics| conditions.export(metrics));
-    let metrics = Arc::clone(&context.metrics);
-    let failures = context.failures().clone();
-    let context = context.clone();
-    let config = run_started_by::<ConfigController>(
-        move |inputs| ConfigController::start(&context, inputs).guarding(others.clone()),
-        leadership.clone(),
-        metrics,
-        failures,
-        shutdown.clone(),
-        Some(PERIOD),
+    let config = task(
+        move |context, inputs| ConfigController::new(context, inputs).guarding(others.clone()),
+        (context, leadership, shutdown, Some(PERIOD)),
     );
-    tasks.insert(0, (ConfigController::NAME, config.boxed()));
+    tasks.insert(0, config);
     tasks
 }
 
-/// Returns the [`tasks`] except that of the config. Without a period, only changes trigger
+/// Returns [`all_tasks`] except that of the config. Without a period, only changes trigger
 /// reconciles.
 pub(crate) fn tasks_with_period(
-    context: &ControllerContext,
+    context: &OperatorContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
     period: Option<Duration>,
 ) -> Vec<NamedTask> {
-    fn task<C: Controller<Context = ControllerContext>>(
-        (context, leadership, shutdown, period): TaskArguments<'_>,
-    ) -> NamedTask {
-        let metrics = Arc::clone(&context.metrics);
-        let failures = context.failures().clone();
-        let context = context.clone();
-        let leadership = leadership.clone();
-        let shutdown = shutdown.clone();
-        let run = run_with_period::<C>(context, leadership, metrics, failures, shutdown, period);
-        (C::NAME, run.boxed())
-    }
     let arguments = (context, leadership, shutdown, period);
     let mut tasks = vec![
-        task::<policies::PolicyController>(arguments),
-        task::<networks::NetworkController>(arguments),
-        task::<pools::PoolController>(arguments),
-        task::<drain::DrainController>(arguments),
-        task::<rollout_status::RolloutStatusController>(arguments),
-        task::<resource_metrics::ResourceMetricsController>(arguments),
+        task(policies::PolicyController::new, arguments),
+        task(networks::NetworkController::new, arguments),
+        task(pools::PoolController::new, arguments),
+        task(drain::DrainController::new, arguments),
+        task(rollout_status::RolloutStatusController::new, arguments),
+        task(
+            resource_metrics::ResourceMetricsController::start,
+            arguments,
+        ),
     ];
     if !context.settings.components.dra_driver_image.is_empty() {
-        tasks.push(task::<dra::DraController>(arguments));
+        tasks.push(task(dra::DraController::start, arguments));
     }
     tasks
 }
 
+/// Returns the task of the controller that `start` creates for each leadership.
+fn task<C: Controller>(
+    start: impl Fn(&OperatorContext, &mut ControllerInputs<C::Key>) -> C + Send + 'static,
+    (context, leadership, shutdown, period): TaskArguments<'_>,
+) -> NamedTask {
+    let metrics = Arc::clone(&context.metrics);
+    let failures = context.shared.failures.clone();
+    let context = context.clone();
+    let start = move |inputs: &mut _| start(&context, inputs);
+    let (leadership, shutdown) = (leadership.clone(), shutdown.clone());
+    let run = run_started_by(start, leadership, metrics, failures, shutdown, period);
+    (C::NAME, run.boxed())
+}
+
 type NamedTask = (&'static str, BoxFuture<'static, ()>);
 type TaskArguments<'a> = (
-    &'a ControllerContext,
+    &'a OperatorContext,
     &'a watch::Receiver<Leadership>,
     &'a CancellationToken,
     Option<Duration>,

@@ -1,26 +1,18 @@
-//! Shares the [`RolloutTracker`] and the [`SharedNodeTable`] between the controllers. This file
-//! owns the lock of the tracker, its clock and the notification about its changes.
+//! Shares the [`RolloutTracker`] between the controllers. This file owns the lock of the tracker,
+//! its clock and the notification about its changes.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::Mutex;
-use tokio::{
-    sync::{Notify, watch},
-    time::Instant,
-};
+use tokio::{sync::Notify, time::Instant};
 
-use super::{failures::ReconcileFailures, node_table::SharedNodeTable};
 use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, RolloutTracker};
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
 #[derive(Clone, Default)]
 pub struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
-    changed: Arc<Notify>,
-    /// The released `ControllerContext` cannot get a field for this or for the next ones.
-    pub(super) table: SharedNodeTable,
-    pub(super) failures: ReconcileFailures,
-    pub(super) driver_wait: watch::Sender<bool>,
+    pub(crate) changed: Arc<Notify>,
 }
 
 #[derive(Default)]

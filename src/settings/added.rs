@@ -14,7 +14,7 @@ pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
 pub(crate) const SERVICE_PORT: u16 = 443;
 
 /// The values of the added settings.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, PartialEq, Args)]
 pub(crate) struct AddedSettings {
     /// Deny pods with a network annotation while the injector does not answer, so that they do not
     /// stay in ContainerCreating without a VF. Other pods follow --injector-failure-policy.
@@ -39,6 +39,18 @@ pub(crate) struct AddedSettings {
     #[arg(long, env, hide = true, value_name = "PORT", value_parser = port)]
     #[arg(default_value_t = SERVICE_PORT, help_heading = "Injector")]
     pub(crate) port_of_webhook_services: u16,
+}
+
+/// Callers of the library cannot give these settings, so they get the defaults of the flags.
+impl Default for AddedSettings {
+    fn default() -> Self {
+        Self {
+            require_injector: false,
+            missing_label_delay: MISSING_LABEL_DELAY,
+            bundled_nics: List::new(),
+            port_of_webhook_services: SERVICE_PORT,
+        }
+    }
 }
 
 /// Returns the flags of [`AddedSettings`].
@@ -79,7 +91,7 @@ mod tests {
     fn the_flag_and_the_library_have_the_same_default() {
         let matches = Command::new("run").args(flags()).get_matches_from(["run"]);
         let settings = AddedSettings::from_arg_matches(&matches).unwrap();
-        assert_eq!(settings.missing_label_delay, MISSING_LABEL_DELAY);
+        assert_eq!(settings, AddedSettings::default());
     }
 
     #[test]

@@ -117,8 +117,9 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         readiness,
         control_switches: pods.watch_control_switches(),
     };
+    let context = controllers::OperatorContext::new(context, added);
     let stopping = process.supervisor.stop_token(ShutdownStage::Writing);
-    for (name, controller) in controllers::tasks(&context, &leadership, &stopping) {
+    for (name, controller) in controllers::all_tasks(&context, &leadership, &stopping) {
         spawn_writer(&mut process, name, controller);
     }
     process.run().await

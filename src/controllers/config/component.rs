@@ -22,7 +22,7 @@ use crate::{
     },
     caches::node_selector,
     certs::published::WebhookConfiguration,
-    controllers::ControllerContext,
+    controllers::{ControllerContext, OperatorContext},
     k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef, teardown},
     rules::{
         inject,
@@ -41,7 +41,7 @@ const PLUGIN_CHECK: Duration = Duration::from_secs(2);
 
 /// Deploys components.
 pub(crate) struct ComponentDeployer {
-    pub(crate) context: ControllerContext,
+    pub(crate) context: OperatorContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) applier: Arc<Applier>,
     pub(crate) order: UpdateOrder,
@@ -200,7 +200,7 @@ impl ComponentDeployer {
             cluster,
             control_switches,
             ..
-        } = &self.context;
+        } = &self.context.released;
         let platform = caches.platform(settings.components.cluster_type);
         let loaded = control_switches.borrow().clone();
         let [mutating, validating, injector] =

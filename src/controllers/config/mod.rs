@@ -57,7 +57,7 @@ use self::{
     webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     inputs::{ControllerInputs, FirstLists},
     queue::{Queue, ReconcileOutcome},
 };
@@ -81,7 +81,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The controller for one leadership.
 pub struct ConfigController {
-    context: ControllerContext,
+    context: OperatorContext,
     caches: Arc<ConfigCaches>,
     /// The lists that the operator needs before it deploys a component.
     lists: FirstLists,
@@ -96,71 +96,14 @@ pub struct ConfigController {
 }
 
 impl ConfigController {
-    /// Passes the leadership on to `others` while the cluster has no other installation.
-    pub(super) fn guarding(mut self, others: watch::Sender<Leadership>) -> Self {
-        self.guard.others = others;
-        self
-    }
-
-    /// Sends the dry runs, and triggers [`ConfigKey::Status`] after each new result.
-    async fn test_webhooks(&self) {
-        let namespace = self.context.caches.namespace();
-        let run = |configuration| WebhookTest::run(&self.context.client, namespace, configuration);
-        self.status
-            .webhook_tester
-            .follow(run, || self.queue.add(ConfigKey::Status))
-            .await;
-    }
-
-    /// Writes the conditions while the components are deployed.
-    async fn report(&self, config: &SriovOperatorConfig) -> Result<ReconcileOutcome, Error> {
-        let (mut report, missing, since) = self.progress.lock().summarize(config);
-        let rest = REPORT_TIMEOUT.saturating_sub(since);
-        let is_complete =
-            missing.is_empty() && self.status.pods.is_listed() && self.status.warnings.is_listed();
-        if !(rest.is_zero() || is_complete) {
-            return Ok(ReconcileOutcome::RequeueAfter(rest));
-        }
-        for key in missing {
-            report.wait_for(key, "an answer of the API server");
-        }
-        if *self.context.driver_wait().borrow() {
-            report.wait_for_young_pods("dra-driver", DRIVER_DAEMON_SET);
-        }
-        self.status.reconcile(config, report).await
-    }
-
-    /// Writes the conditions of a config that is being deleted, if something cannot be deleted.
-    async fn report_removal(
-        &self,
-        config: &SriovOperatorConfig,
-    ) -> Result<ReconcileOutcome, Error> {
-        let (report, ..) = self.progress.lock().summarize(config);
-        if !report.is_ready() {
-            self.status.write(config, &report).await?;
-        }
-        Ok(ReconcileOutcome::Done)
-    }
-}
-
-impl Controller for ConfigController {
-    type Key = ConfigKey;
-    type Context = ControllerContext;
-    const NAME: &'static str = "sriovoperatorconfig";
-    const DUTY: &'static str = "deploy the components";
-    // One for each key, so that no key waits for another one.
-    const WORKERS: usize = Component::ALL.len() + 3;
-    const LONGEST_RETRY: Duration = Duration::from_secs(10);
-    // The condition `Ready` names the missing lists.
-    const WAITS_FOR_LISTS: bool = false;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
         let ControllerContext {
             client,
             settings,
             caches,
             ..
-        } = context;
+        } = &context.released;
         let namespace = &settings.process.namespace;
         let queue = inputs.queue().clone();
         let applier = Arc::new(Applier::watching(
@@ -205,6 +148,68 @@ impl Controller for ConfigController {
         }
     }
 
+    /// Passes the leadership on to `others` while the cluster has no other installation.
+    pub(super) fn guarding(mut self, others: watch::Sender<Leadership>) -> Self {
+        self.guard.others = others;
+        self
+    }
+
+    /// Sends the dry runs, and triggers [`ConfigKey::Status`] after each new result.
+    async fn test_webhooks(&self) {
+        let namespace = self.context.caches.namespace();
+        let run = |configuration| WebhookTest::run(&self.context.client, namespace, configuration);
+        self.status
+            .webhook_tester
+            .follow(run, || self.queue.add(ConfigKey::Status))
+            .await;
+    }
+
+    /// Writes the conditions while the components are deployed.
+    async fn report(&self, config: &SriovOperatorConfig) -> Result<ReconcileOutcome, Error> {
+        let (mut report, missing, since) = self.progress.lock().summarize(config);
+        let rest = REPORT_TIMEOUT.saturating_sub(since);
+        let is_complete =
+            missing.is_empty() && self.status.pods.is_listed() && self.status.warnings.is_listed();
+        if !(rest.is_zero() || is_complete) {
+            return Ok(ReconcileOutcome::RequeueAfter(rest));
+        }
+        for key in missing {
+            report.wait_for(key, "an answer of the API server");
+        }
+        if *self.context.shared.driver_wait.borrow() {
+            report.wait_for_young_pods("dra-driver", DRIVER_DAEMON_SET);
+        }
+        self.status.reconcile(config, report).await
+    }
+
+    /// Writes the conditions of a config that is being deleted, if something cannot be deleted.
+    async fn report_removal(
+        &self,
+        config: &SriovOperatorConfig,
+    ) -> Result<ReconcileOutcome, Error> {
+        let (report, ..) = self.progress.lock().summarize(config);
+        if !report.is_ready() {
+            self.status.write(config, &report).await?;
+        }
+        Ok(ReconcileOutcome::Done)
+    }
+}
+
+impl Controller for ConfigController {
+    type Key = ConfigKey;
+    type Context = ControllerContext;
+    const NAME: &'static str = "sriovoperatorconfig";
+    const DUTY: &'static str = "deploy the components";
+    // One for each key, so that no key waits for another one.
+    const WORKERS: usize = Component::ALL.len() + 3;
+    const LONGEST_RETRY: Duration = Duration::from_secs(10);
+    // The condition `Ready` names the missing lists.
+    const WAITS_FOR_LISTS: bool = false;
+
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+        Self::new(&context.into(), inputs)
+    }
+
     async fn follow(&self) {
         let add_all = || add_all(&self.queue);
         add_all();
@@ -222,7 +227,7 @@ impl Controller for ConfigController {
             self.lists.follow(add_all),
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
-            follow(self.context.driver_wait().subscribe(), || self
+            follow(self.context.shared.driver_wait.subscribe(), || self
                 .queue
                 .add(ConfigKey::Status)),
             listed,

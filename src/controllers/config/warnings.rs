@@ -16,7 +16,7 @@ use crate::{
     },
     base::{text::ShortList, time},
     caches::{Cache, node_selector},
-    controllers::{ControllerContext, node_table::NodeTable},
+    controllers::{OperatorContext, node_table::NodeTable},
     k8s::collection::Collection,
     rules::{
         model::{
@@ -69,7 +69,7 @@ impl AnnotationWarnings {
 
 /// Finds the warnings, and notices when they change.
 pub(crate) struct ClusterWarnings {
-    context: ControllerContext,
+    context: OperatorContext,
     table: Arc<NodeTable>,
     annotations: [Cache<AnnotationWarnings>; 2],
     /// The last result of [`Self::report`], or `None` before the first one.
@@ -77,7 +77,7 @@ pub(crate) struct ClusterWarnings {
 }
 
 impl ClusterWarnings {
-    pub(crate) fn new(context: &ControllerContext) -> Self {
+    pub(crate) fn new(context: &OperatorContext) -> Self {
         let caches = &context.caches;
         let namespace = Some(caches.namespace());
         let policies = caches.policy_collection();
@@ -174,7 +174,7 @@ impl ClusterWarnings {
         );
         warnings.extend(self.check_nic_ids());
         warnings.extend(self.check_held_states());
-        warnings.extend(self.context.failures().warnings());
+        warnings.extend(self.context.shared.failures.warnings());
         warnings.extend(self.check_annotations(config));
         warnings.extend(self.context.caches.blocked_duties());
         warnings

@@ -30,7 +30,7 @@ use self::{
     objects::DriverObjects,
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, Error, OperatorContext},
     inputs::ControllerInputs,
     patcher::Patcher,
     queue::{Queue, ReconcileOutcome},
@@ -90,13 +90,13 @@ fn is_dra(node: &NodeSummary) -> bool {
 
 impl Controller for DraController {
     type Key = DraKey;
-    type Context = ControllerContext;
+    type Context = OperatorContext;
 
     const NAME: &'static str = "dra";
     const DUTY: &'static str = crate::api::condition::DRA_DUTY;
     const WORKERS: usize = 8;
 
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DraKey>) -> Self {
+    fn start(context: &OperatorContext, inputs: &mut ControllerInputs<DraKey>) -> Self {
         let caches = &context.caches;
         let nodes = inputs.watch(caches.nodes(), |change, queue| {
             let name = &change.key.name;
@@ -171,7 +171,7 @@ impl Controller for DraController {
             attributes: watch(objects::DEVICE_ATTRIBUTES, |_| DraKey::Resources),
             policies: watch(objects::RESOURCE_POLICY, |name| DraKey::Policy(name.into())),
             driver_template: TemplateWait::default(),
-            driver_wait: context.driver_wait().clone(),
+            driver_wait: context.shared.driver_wait.clone(),
             compared: Mutex::default(),
             settings: Arc::clone(&context.settings),
             namespace: caches.namespace().to_owned(),

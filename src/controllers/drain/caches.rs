@@ -16,7 +16,7 @@ use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
     caches::{Cache, CacheChange, Caches},
-    controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
+    controllers::{ControllerInputs, OperatorContext, Queue, node_table::VerdictChange},
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
@@ -57,7 +57,7 @@ pub(crate) struct OpenShiftCaches {
 
 impl DrainCaches {
     pub(crate) fn new(
-        context: &ControllerContext,
+        context: &OperatorContext,
         inputs: &mut ControllerInputs<DrainKey>,
     ) -> Arc<Self> {
         let caches = &context.caches;

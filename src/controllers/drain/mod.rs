@@ -61,7 +61,7 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     hold_lists::HoldLists,
     inputs::ControllerInputs,
     leader::NewLeader,
@@ -102,14 +102,9 @@ pub struct DrainController {
     lists: HoldLists,
 }
 
-impl Controller for DrainController {
-    type Key = DrainKey;
-    type Context = ControllerContext;
-    const NAME: &'static str = "drain";
-    const DUTY: &'static str = crate::api::condition::DRAIN_DUTY;
-    const WORKERS: usize = 32;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
+impl DrainController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
         let namespace = context.caches.namespace();
         let table = context.node_table();
         let reader = table.subscribe({
@@ -181,6 +176,18 @@ impl Controller for DrainController {
             writer,
             table,
         }
+    }
+}
+
+impl Controller for DrainController {
+    type Key = DrainKey;
+    type Context = ControllerContext;
+    const NAME: &'static str = "drain";
+    const DUTY: &'static str = crate::api::condition::DRAIN_DUTY;
+    const WORKERS: usize = 32;
+
+    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
+        Self::new(&context.into(), inputs)
     }
 
     async fn follow(&self) {

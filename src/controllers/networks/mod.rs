@@ -20,7 +20,7 @@ use tracing::{info, warn};
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
     calls::ResourceRef,
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
@@ -66,17 +66,7 @@ impl Controller for NetworkController {
     const WORKERS: usize = usize::MAX;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<NetworkKey>) -> Self {
-        let namespace = context.caches.namespace();
-        Self {
-            settings: NetworkSettings::new(&context.settings, namespace),
-            caches: NetworkCaches::new(&context.caches, inputs),
-            writer: NetworkWriter::new(context.client.clone()),
-            queue: inputs.queue().clone(),
-            admin_turns: NamespaceTurns::new(4),
-            user_turns: NamespaceTurns::new(1),
-            events: context.events.clone(),
-            drift: Drift::new(COMPONENT, &context.metrics),
-        }
+        Self::new(&context.into(), inputs)
     }
 
     fn keys(&self) -> Vec<NetworkKey> {
@@ -104,6 +94,24 @@ impl Controller for NetworkController {
 }
 
 impl NetworkController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(
+        context: &OperatorContext,
+        inputs: &mut ControllerInputs<NetworkKey>,
+    ) -> Self {
+        let namespace = context.caches.namespace();
+        Self {
+            settings: NetworkSettings::new(&context.settings, namespace),
+            caches: NetworkCaches::new(&context.caches, inputs),
+            writer: NetworkWriter::new(context.client.clone()),
+            queue: inputs.queue().clone(),
+            admin_turns: NamespaceTurns::new(4),
+            user_turns: NamespaceTurns::new(1),
+            events: context.events.clone(),
+            drift: Drift::new(COMPONENT, &context.metrics),
+        }
+    }
+
     /// Returns the turns of a network, and the namespace whose users can make its requests slow.
     fn turn_of(&self, network: &NetworkRef) -> (&NamespaceTurns, String) {
         if network.namespace != self.settings.operator_namespace {

@@ -69,7 +69,7 @@ use self::{
 };
 use super::{
     calls::{NODE_STATE, POLICY, POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     drift::Drift,
     hold_lists::HoldLists,
     inputs::ControllerInputs,
@@ -150,6 +150,58 @@ impl Controller for PolicyController {
     const WORKERS: usize = 256;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
+        Self::new(&context.into(), inputs)
+    }
+
+    async fn follow(&self) {
+        self.lists
+            .follow(|node| self.queue.add(PolicyKey::Node(node)))
+            .await;
+    }
+
+    fn is_suspended(&self, key: &PolicyKey) -> bool {
+        matches!(key, PolicyKey::Node(name) if self.lists.is_awaited_by(name))
+    }
+
+    fn keys(&self) -> Vec<PolicyKey> {
+        let nodes = self.node_names().into_iter().map(PolicyKey::Node);
+        let policies = self.policies.names().into_iter().map(PolicyKey::Policy);
+        nodes.chain(policies).chain([PolicyKey::Rollout]).collect()
+    }
+
+    async fn reconcile(&self, key: &PolicyKey) -> Result<ReconcileOutcome, Error> {
+        self.queue.record_step(key, ReconcileStep::Began);
+        let outcome = match key {
+            PolicyKey::All => self.reconcile_all().await,
+            PolicyKey::Policy(name) => {
+                self.reconcile_policy(name);
+                Ok(ReconcileOutcome::Done)
+            }
+            PolicyKey::Node(name) => self.reconcile_node(name).await,
+            PolicyKey::Rollout => self.reconcile_rollout().await,
+        };
+        let step = match outcome {
+            Ok(_) => ReconcileStep::Succeeded,
+            Err(_) => ReconcileStep::Failed,
+        };
+        self.queue.record_step(key, step);
+        match outcome {
+            Ok(outcome) => Ok(outcome),
+            Err(NodeWriteError::Call(error) | NodeWriteError::Trials(error)) => Err(error),
+            Err(NodeWriteError::NoRoom) => Ok(ReconcileOutcome::Retry),
+        }
+    }
+}
+
+impl Drop for PolicyController {
+    fn drop(&mut self) {
+        self.queue.record(RolloutEvent::LeadershipLost);
+    }
+}
+
+impl PolicyController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
         let client = &context.client;
         let caches = &context.caches;
         let namespace = caches.namespace();
@@ -232,53 +284,6 @@ impl Controller for PolicyController {
         }
     }
 
-    async fn follow(&self) {
-        self.lists
-            .follow(|node| self.queue.add(PolicyKey::Node(node)))
-            .await;
-    }
-
-    fn is_suspended(&self, key: &PolicyKey) -> bool {
-        matches!(key, PolicyKey::Node(name) if self.lists.is_awaited_by(name))
-    }
-
-    fn keys(&self) -> Vec<PolicyKey> {
-        let nodes = self.node_names().into_iter().map(PolicyKey::Node);
-        let policies = self.policies.names().into_iter().map(PolicyKey::Policy);
-        nodes.chain(policies).chain([PolicyKey::Rollout]).collect()
-    }
-
-    async fn reconcile(&self, key: &PolicyKey) -> Result<ReconcileOutcome, Error> {
-        self.queue.record_step(key, ReconcileStep::Began);
-        let outcome = match key {
-            PolicyKey::All => self.reconcile_all().await,
-            PolicyKey::Policy(name) => {
-                self.reconcile_policy(name);
-                Ok(ReconcileOutcome::Done)
-            }
-            PolicyKey::Node(name) => self.reconcile_node(name).await,
-            PolicyKey::Rollout => self.reconcile_rollout().await,
-        };
-        let step = match outcome {
-            Ok(_) => ReconcileStep::Succeeded,
-            Err(_) => ReconcileStep::Failed,
-        };
-        self.queue.record_step(key, step);
-        match outcome {
-            Ok(outcome) => Ok(outcome),
-            Err(NodeWriteError::Call(error) | NodeWriteError::Trials(error)) => Err(error),
-            Err(NodeWriteError::NoRoom) => Ok(ReconcileOutcome::Retry),
-        }
-    }
-}
-
-impl Drop for PolicyController {
-    fn drop(&mut self) {
-        self.queue.record(RolloutEvent::LeadershipLost);
-    }
-}
-
-impl PolicyController {
     /// Returns the config, unless it is being deleted.
     fn config(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.config.installed()

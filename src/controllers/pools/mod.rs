@@ -23,7 +23,7 @@ use tracing::info;
 use self::writer::PoolWriter;
 use super::{
     calls::{POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::ReconcileOutcome,
@@ -117,29 +117,7 @@ impl Controller for PoolController {
     const WORKERS: usize = 1;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
-        let caches = &context.caches;
-        let pools = inputs.watch(caches.pools(), |change, queue| {
-            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
-                queue.add(());
-            }
-        });
-        let config = inputs.watch(caches.config(), |change, queue| {
-            if change.has_changed(|config| config.metadata.deletion_timestamp.is_some()) {
-                queue.add(());
-            }
-        });
-        let is_openshift = context.settings.components.cluster_type == ClusterType::OpenShift;
-        // A MachineConfig can exist without a pool whose change would trigger a reconcile.
-        inputs.queue().add(());
-        Self {
-            config,
-            pools,
-            openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
-            writer: PoolWriter::new(context.client.clone(), caches.namespace()),
-            events: context.events.clone(),
-            drift: Drift::new("pools", &context.metrics),
-            checked: Mutex::default(),
-        }
+        Self::new(&context.into(), inputs)
     }
 
     fn keys(&self) -> Vec<()> {
@@ -182,6 +160,33 @@ impl Controller for PoolController {
 }
 
 impl PoolController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<()>) -> Self {
+        let caches = &context.caches;
+        let pools = inputs.watch(caches.pools(), |change, queue| {
+            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
+                queue.add(());
+            }
+        });
+        let config = inputs.watch(caches.config(), |change, queue| {
+            if change.has_changed(|config| config.metadata.deletion_timestamp.is_some()) {
+                queue.add(());
+            }
+        });
+        let is_openshift = context.settings.components.cluster_type == ClusterType::OpenShift;
+        // A MachineConfig can exist without a pool whose change would trigger a reconcile.
+        inputs.queue().add(());
+        Self {
+            config,
+            pools,
+            openshift: is_openshift.then(|| OpenShift::new(caches, inputs)),
+            writer: PoolWriter::new(context.client.clone(), caches.namespace()),
+            events: context.events.clone(),
+            drift: Drift::new("pools", &context.metrics),
+            checked: Mutex::default(),
+        }
+    }
+
     async fn apply_plan(
         &self,
         pools: &StoredPools,

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 
 use self::{pod_watch::PodWatch, series::ResourceSeries};
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, Error, OperatorContext},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
@@ -56,12 +56,12 @@ pub(super) struct ResourceMetricsController {
 
 impl Controller for ResourceMetricsController {
     type Key = ();
-    type Context = ControllerContext;
+    type Context = OperatorContext;
     const NAME: &'static str = "resource-metrics";
     const DUTY: &'static str = "export the metrics of resources";
     const WORKERS: usize = 1;
 
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
+    fn start(context: &OperatorContext, inputs: &mut ControllerInputs<()>) -> Self {
         let caches = &context.caches;
         Self {
             client: context.client.clone(),

@@ -30,7 +30,7 @@ use self::{
 };
 use super::{
     calls::NODE_STATE,
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext, Error, OperatorContext},
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
@@ -94,6 +94,30 @@ impl Controller for RolloutStatusController {
     const WORKERS: usize = 8;
 
     fn start(context: &ControllerContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
+        Self::new(&context.into(), inputs)
+    }
+
+    async fn follow(&self) {
+        tokio::join!(self.follow_delays(), self.follow_backlog());
+    }
+
+    fn keys(&self) -> Vec<StatusKey> {
+        let states = self.states.names().into_iter().map(StatusKey::NodeState);
+        states.chain(self.selecting.keys()).collect()
+    }
+
+    async fn reconcile(&self, key: &StatusKey) -> Result<ReconcileOutcome, Error> {
+        match key {
+            StatusKey::NodeState(name) => self.reconcile_node_state(name).await,
+            StatusKey::Policy(name) => self.reconcile_policy(key, name).await,
+            StatusKey::Pool(name) => self.reconcile_pool(key, name).await,
+        }
+    }
+}
+
+impl RolloutStatusController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
         let caches = &context.caches;
         let table = context.node_table();
         let selecting = SelectingObjects {
@@ -173,25 +197,6 @@ impl Controller for RolloutStatusController {
         }
     }
 
-    async fn follow(&self) {
-        tokio::join!(self.follow_delays(), self.follow_backlog());
-    }
-
-    fn keys(&self) -> Vec<StatusKey> {
-        let states = self.states.names().into_iter().map(StatusKey::NodeState);
-        states.chain(self.selecting.keys()).collect()
-    }
-
-    async fn reconcile(&self, key: &StatusKey) -> Result<ReconcileOutcome, Error> {
-        match key {
-            StatusKey::NodeState(name) => self.reconcile_node_state(name).await,
-            StatusKey::Policy(name) => self.reconcile_policy(key, name).await,
-            StatusKey::Pool(name) => self.reconcile_pool(key, name).await,
-        }
-    }
-}
-
-impl RolloutStatusController {
     async fn reconcile_node_state(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         self.recover_reboots(name).await;
         let times = self.table.refresh(name);

@@ -202,6 +202,8 @@ impl Operator {
             readiness: Arc::default(),
             control_switches: watch::channel(Arc::default()).1,
         };
+        let context =
+            controllers::OperatorContext::new(context, crate::settings::AddedSettings::default());
         let mut tasks = JoinSet::new();
         tasks.spawn(watches);
         tasks.spawn(publish);

@@ -15,7 +15,7 @@ use super::super::ConfigKey;
 use crate::{
     api::OPERATOR_LABEL,
     caches::{Cache, has_no_node},
-    controllers::{ControllerContext, ControllerInputs},
+    controllers::{ControllerInputs, OperatorContext},
     k8s::apply::{LiveObject, is_managed},
     observe::health::HealthChecks,
     rules::render::Component,
@@ -63,10 +63,7 @@ pub(super) struct Backends {
 }
 
 impl Backends {
-    pub(super) fn new(
-        context: &ControllerContext,
-        inputs: &mut ControllerInputs<ConfigKey>,
-    ) -> Self {
+    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
         let settings = &context.settings;
         let caches = &context.caches;
         let namespace = &settings.process.namespace;

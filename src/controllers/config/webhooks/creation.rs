@@ -89,7 +89,7 @@ impl WebhookPlanner {
             Component::Injector => INJECTOR_PATH,
             _ => VALIDATING_PATH,
         };
-        let address = SocketAddr::new(address, self.context.renderer.service_port);
+        let address = SocketAddr::new(address, self.context.added.port_of_webhook_services);
         let name = &webhook.endpoint.service;
         let error = match call_webhook(address, name, path, webhook.bundle_for_calls()).await {
             Ok(()) => {

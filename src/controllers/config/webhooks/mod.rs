@@ -51,7 +51,7 @@ use crate::{
         names::{self, TlsEndpoint},
         published::WebhookConfiguration,
     },
-    controllers::{ControllerContext, ControllerInputs},
+    controllers::{ControllerInputs, OperatorContext},
     k8s::apply::ObjectRef,
     rules::render::Component,
     settings::CertificateMode,
@@ -59,7 +59,7 @@ use crate::{
 
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct WebhookPlanner {
-    context: ControllerContext,
+    context: OperatorContext,
     endpoints: [TlsEndpoint; 2],
     backends: Backends,
     tester: Arc<WebhookTester>,
@@ -68,7 +68,7 @@ pub(crate) struct WebhookPlanner {
 
 impl WebhookPlanner {
     pub(crate) fn new(
-        context: &ControllerContext,
+        context: &OperatorContext,
         inputs: &mut ControllerInputs<ConfigKey>,
         tester: Arc<WebhookTester>,
     ) -> Self {

@@ -2,6 +2,8 @@
 //! documentation hides. The crate itself does not use them. `tests/offline/released_paths.rs` lists
 //! all paths of the release.
 
+pub(crate) mod controllers;
+
 use std::path::Path;
 
 use jiff::Timestamp;
