@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use serde::Serialize;
 
 use super::values::{List, boolean, duration, list, named_nic, port};
 
@@ -13,8 +14,8 @@ pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
 /// The port of the Services of the webhooks in each installation, and in the templates.
 pub(crate) const SERVICE_PORT: u16 = 443;
 
-/// The values of the added settings.
-#[derive(Clone, Debug, PartialEq, Args)]
+/// The values of the added settings. Templates read them in the variable `settings`.
+#[derive(Clone, Debug, PartialEq, Args, Serialize)]
 pub(crate) struct AddedSettings {
     /// Deny pods with a network annotation while the injector does not answer, so that they do not
     /// stay in ContainerCreating without a VF. Other pods follow --injector-failure-policy.

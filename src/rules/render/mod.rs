@@ -132,18 +132,20 @@ impl Component {
         let Some(own) = (self.definition().values)(input)? else {
             return Ok(DesiredComponent::Off);
         };
-        let mut context = input.context()?;
+        let mut context = input.context(&renderer.added)?;
         context.extend(own.values);
         if let Some(read) = renderer.copied_variables(self.name()) {
             former_variables::add(self, input, read, &mut context);
         }
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
-            if renderer.requires_injector && object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {
+            if renderer.added.require_injector
+                && object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG
+            {
                 components::add_required_entry(object, input);
             }
             if self.is_webhook() {
-                components::set_service_port(object, renderer.service_port);
+                components::set_service_port(object, renderer.added.port_of_webhook_services);
             }
             objects::set_label_and_owner(object, owners);
         }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{RenderError, objects};
-use crate::settings::{AddedSettings, SERVICE_PORT};
+use crate::settings::AddedSettings;
 
 /// Renders the templates of all components.
 pub struct Renderer {
@@ -26,10 +26,8 @@ pub struct Renderer {
     /// The paths of the variables that the templates of each directory read. Empty for the built-in
     /// templates.
     copied_variables: BTreeMap<String, BTreeSet<String>>,
-    /// The value of `--require-injector`, for which the released `RenderInput` has no field.
-    pub(super) requires_injector: bool,
-    /// The value of `--port-of-webhook-services`.
-    pub(crate) service_port: u16,
+    /// The settings that the released `RenderInput` lacks.
+    pub(super) added: AddedSettings,
 }
 
 impl Renderer {
@@ -46,8 +44,7 @@ impl Renderer {
             files: by_directory(names),
             copied: BTreeSet::new(),
             copied_variables: BTreeMap::new(),
-            requires_injector: false,
-            service_port: SERVICE_PORT,
+            added: AddedSettings::default(),
         })
     }
 
@@ -86,10 +83,9 @@ impl Renderer {
         Ok(renderer)
     }
 
-    /// Takes the added settings that change the rendered objects.
+    /// Gives the templates these settings instead of their defaults.
     pub(crate) fn with_settings(mut self, added: &AddedSettings) -> Self {
-        self.requires_injector = added.require_injector;
-        self.service_port = added.port_of_webhook_services;
+        self.added = added.clone();
         self
     }
 

@@ -149,7 +149,7 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
     for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
         let mut world = World::new();
         let usual = injector_entries(&world, &renderer);
-        renderer.requires_injector = true;
+        renderer.added.require_injector = true;
         let mut entries = injector_entries(&world, &renderer);
         let required = entries.pop().unwrap();
         assert_eq!(entries, usual);
@@ -173,17 +173,31 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
 #[test]
 fn another_service_port_replaces_each_default_port_with_all_templates() {
     for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
-        renderer.requires_injector = true;
+        renderer.added.require_injector = true;
         let world = World::new();
         let text = |renderer: &Renderer| {
             serde_json::to_string(&objects(world.all_with(renderer))).unwrap()
         };
         let usual = text(&renderer);
-        renderer.service_port = 17_443;
+        renderer.added.port_of_webhook_services = 17_443;
         assert!(usual.contains(r#""port":443"#));
         assert_eq!(
             text(&renderer),
             usual.replace(r#""port":443"#, r#""port":17443"#)
         );
     }
+}
+
+#[test]
+fn a_template_reads_the_added_settings_beside_the_released_ones() {
+    let template = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: read}\ndata:\n  \
+        text: {{ settings.cluster_type ~ ' ' ~ settings.port_of_webhook_services }}";
+    let texts = vec![("device-plugin/090-own.yaml".to_owned(), template.to_owned())];
+    let mut renderer = Renderer::from_texts(texts).unwrap();
+    renderer.added.port_of_webhook_services = 17_443;
+    let rendered = objects(World::new().all_with(&renderer));
+    let read = rendered
+        .values()
+        .find(|it| it["metadata"]["name"] == "read");
+    assert_eq!(read.unwrap()["data"]["text"], "kubernetes 17443");
 }

@@ -110,7 +110,9 @@ fn contexts() -> Vec<(Component, Value)> {
         injector_condition: "true",
     };
     let context = |component: Component| {
-        let mut context = input.context().unwrap();
+        let mut context = input
+            .context(&crate::settings::AddedSettings::default())
+            .unwrap();
         let enabled = (component.definition().values)(&input).unwrap().unwrap();
         context.extend(enabled.values);
         (component, Value::Object(context))
