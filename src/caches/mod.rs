@@ -8,6 +8,7 @@
 //! To watch another kind: define the part of it that is used in `rules`, and add a function to
 //! [`Caches`].
 
+mod annotated;
 mod claims;
 mod cluster;
 mod index;
@@ -16,7 +17,6 @@ mod nad_list;
 mod network_names;
 mod platform;
 mod pods;
-mod pools;
 mod recent;
 mod shared;
 mod shared_parts;
@@ -25,6 +25,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 
+pub(crate) use self::annotated::{CachedPolicy, CachedPool};
 pub use crate::k8s::{
     cache::{Cache, CacheChange, CacheStatus, Cached},
     object::ObjectKey,

@@ -5,7 +5,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde::de::DeserializeOwned;
 
-use super::{nad_collection::nad_collection, shared_parts::SharedParts};
+use super::{
+    annotated::{Annotated, CachedPolicy, CachedPool},
+    nad_collection::nad_collection,
+    shared_parts::SharedParts,
+};
 use crate::{
     api::{
         API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
@@ -28,7 +32,8 @@ use crate::{
         render::{
             CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, plugin_volume::PluginVolume,
         },
-        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        rollout::stored::NodeStateSummary,
+        validate::ResourceKind,
     },
 };
 
@@ -115,8 +120,9 @@ impl Caches {
 
     /// The `SriovNetworkNodePolicy` objects of the operator's namespace, without the terminating
     /// ones whose only finalizer is `foregroundDeletion`.
-    pub fn policies(&self) -> Cache<StoredPolicy> {
-        self.get(self.policy_collection())
+    pub(crate) fn policy_cache(&self) -> Cache<CachedPolicy> {
+        let decode = |text: &str| Annotated::decode(ResourceKind::NodePolicy, text);
+        self.get_with(self.policy_collection(), decode)
     }
 
     /// Returns the policies that are in force. Argo CD deletes in the foreground, and creates the
@@ -128,8 +134,13 @@ impl Caches {
     }
 
     /// The `SriovNetworkPoolConfig`s of the operator's namespace.
-    pub fn pools(&self) -> Cache<StoredPool> {
-        self.get(Collection::of::<SriovNetworkPoolConfig>(Some(&self.namespace)).required())
+    pub(crate) fn pool_cache(&self) -> Cache<CachedPool> {
+        let decode = |text: &str| Annotated::decode(ResourceKind::PoolConfig, text);
+        self.get_with(self.pool_collection(), decode)
+    }
+
+    pub(crate) fn pool_collection(&self) -> Collection {
+        Collection::of::<SriovNetworkPoolConfig>(Some(&self.namespace)).required()
     }
 
     /// The `ConfigMap` with the supported NICs.

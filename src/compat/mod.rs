@@ -2,6 +2,7 @@
 //! documentation hides. The crate itself does not use them. `tests/offline/released_paths.rs` lists
 //! all paths of the release.
 
+mod caches;
 pub(crate) mod controllers;
 
 use std::path::Path;

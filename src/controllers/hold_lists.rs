@@ -29,15 +29,9 @@ use tokio::{
 use super::controller::Error;
 use crate::{
     api::SriovOperatorConfig,
-    caches::{Cache, Caches},
+    caches::{Cache, CachedPolicy, CachedPool, Caches},
     k8s::{cache::Subscription, health::WatchHealth},
-    rules::{
-        model::pool::Pool,
-        rollout::{
-            hold::rollout_settings,
-            stored::{StoredPolicy, StoredPool},
-        },
-    },
+    rules::{model::pool::Pool, rollout::hold::rollout_settings},
 };
 
 /// A round serves the reconciles that begin within this time after its end.
@@ -49,8 +43,8 @@ const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
 /// The lists of one controller.
 pub(super) struct HoldLists {
     config: Cache<SriovOperatorConfig>,
-    pools: Cache<StoredPool>,
-    policies: Cache<StoredPolicy>,
+    pools: Cache<CachedPool>,
+    policies: Cache<CachedPolicy>,
     /// True if a hold or a pool has changed since the last list of the policies.
     have_holds_changed: Arc<AtomicBool>,
     rounds: Mutex<ListRounds>,
@@ -95,7 +89,7 @@ pub(super) struct ListTicket {
 impl HoldLists {
     pub(super) fn new(caches: &Caches) -> Self {
         let config = caches.config();
-        let pools = caches.pools();
+        let pools = caches.pool_cache();
         // A hold can have ended just before this leadership.
         let have_holds_changed = Arc::new(AtomicBool::new(true));
         let [of_config, of_pools] = [(); 2].map(|()| Arc::clone(&have_holds_changed));
@@ -111,7 +105,7 @@ impl HoldLists {
         Self {
             config,
             pools,
-            policies: caches.policies(),
+            policies: caches.policy_cache(),
             have_holds_changed,
             rounds: Mutex::default(),
             requested: Notify::new(),
@@ -240,7 +234,7 @@ impl HoldLists {
     fn has_holds(&self) -> bool {
         let config = self.config.current();
         rollout_settings(config.as_ref().map(|config| &config.body)).can_hold()
-            || self.pools.node_pools().iter().any(Pool::can_hold)
+            || self.pools.selecting_nodes().iter().any(Pool::can_hold)
     }
 }
 

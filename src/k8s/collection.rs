@@ -81,13 +81,6 @@ impl Collection {
         self.with_field("metadata.name", name)
     }
 
-    /// The same objects with another name in logs and metrics, for a second cache of a kind.
-    #[must_use]
-    pub(crate) fn for_part(mut self, part: &str) -> Self {
-        self.name = format!("{}:{part}", self.name);
-        self
-    }
-
     /// Only the objects whose `field` has this value.
     #[must_use]
     pub fn with_field(self, field: &str, value: &str) -> Self {

@@ -81,7 +81,7 @@ impl ConditionMetrics {
         KindCounts::of_cache(
             metrics,
             POLICY.kind,
-            &self.caches.policies(),
+            &self.caches.policy_cache(),
             |counts, key, policy| {
                 if &*key.name == DEFAULT_POLICY_NAME {
                     return;
@@ -106,7 +106,7 @@ impl ConditionMetrics {
         KindCounts::of_cache(
             metrics,
             POOL.kind,
-            &self.caches.pools(),
+            &self.caches.pool_cache(),
             |counts, key, pool| {
                 // A pool with hardware offload has no conditions.
                 let Some(nodes) = &pool.nodes else {

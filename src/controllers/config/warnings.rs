@@ -10,14 +10,10 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    api::{
-        DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig,
-        node_policy::DEFAULT_POLICY_NAME,
-    },
+    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
     base::{text::ShortList, time},
-    caches::{Cache, node_selector},
+    caches::{Cache, CachedPolicy, CachedPool, node_selector},
     controllers::{OperatorContext, node_table::NodeTable},
-    k8s::collection::Collection,
     rules::{
         model::{
             Cluster, ClusterView,
@@ -29,7 +25,7 @@ use crate::{
         },
         node_state::placement::daemon_selector,
         render::CONFIG_DAEMON,
-        validate::{ResourceKind, ineffective_annotations, invalid_holds},
+        validate::{ResourceKind, annotation_warnings},
     },
 };
 
@@ -38,62 +34,23 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a change, because many Nodes can change at the same time.
 const BATCH_DELAY: Duration = Duration::from_millis(250);
 
-/// The warnings about the annotations of a policy or a pool. They have their own caches, because
-/// the released `StoredPolicy` and `StoredPool` cannot get a field.
-struct AnnotationWarnings(Vec<String>);
-
-impl AnnotationWarnings {
-    fn decode(kind: ResourceKind, text: &str) -> Result<Self, serde_json::Error> {
-        let object: Value = serde_json::from_str(text)?;
-        let metadata = &object["metadata"];
-        let name = metadata["name"].as_str().unwrap_or_default();
-        Ok(Self::new(
-            kind,
-            name,
-            &metadata["annotations"],
-            &object["spec"],
-        ))
-    }
-
-    fn new(kind: ResourceKind, name: &str, annotations: &Value, spec: &Value) -> Self {
-        let invalid = invalid_holds(kind, name, annotations);
-        let warnings = invalid
-            .iter()
-            .map(ToString::to_string)
-            .chain(ineffective_annotations(kind, annotations, spec))
-            .map(|warning| format!("{} {name}: {warning}", kind.as_str()))
-            .collect();
-        Self(warnings)
-    }
-}
-
 /// Finds the warnings, and notices when they change.
 pub(crate) struct ClusterWarnings {
     context: OperatorContext,
     table: Arc<NodeTable>,
-    annotations: [Cache<AnnotationWarnings>; 2],
+    policies: Cache<CachedPolicy>,
+    pools: Cache<CachedPool>,
     /// The last result of [`Self::report`], or `None` before the first one.
     reported: Mutex<Option<Vec<String>>>,
 }
 
 impl ClusterWarnings {
     pub(crate) fn new(context: &OperatorContext) -> Self {
-        let caches = &context.caches;
-        let namespace = Some(caches.namespace());
-        let policies = caches.policy_collection();
-        let pools = Collection::of::<SriovNetworkPoolConfig>(namespace);
-        let annotations = [
-            caches.get_with(policies.for_part("annotations"), |text| {
-                AnnotationWarnings::decode(ResourceKind::NodePolicy, text)
-            }),
-            caches.get_with(pools.required().for_part("annotations"), |text| {
-                AnnotationWarnings::decode(ResourceKind::PoolConfig, text)
-            }),
-        ];
         Self {
             context: context.clone(),
             table: context.node_table(),
-            annotations,
+            policies: context.caches.policy_cache(),
+            pools: context.caches.pool_cache(),
             reported: Mutex::default(),
         }
     }
@@ -103,10 +60,8 @@ impl ClusterWarnings {
     pub(crate) fn is_listed(&self) -> bool {
         self.context.caches.supported_nics().health().is_filled()
             && self.context.caches.node_states().health().is_filled()
-            && self
-                .annotations
-                .iter()
-                .all(|cache| cache.health().is_filled())
+            && self.policies.health().is_filled()
+            && self.pools.health().is_filled()
     }
 
     /// Waits until [`Self::is_listed`] is true.
@@ -123,9 +78,8 @@ impl ClusterWarnings {
             .health()
             .wait_filled()
             .await;
-        for cache in &self.annotations {
-            cache.health().wait_filled().await;
-        }
+        self.policies.health().wait_filled().await;
+        self.pools.health().wait_filled().await;
     }
 
     /// Returns the warnings for the condition, and remembers them.
@@ -138,12 +92,13 @@ impl ClusterWarnings {
     /// Calls `on_change` if the warnings differ from the reported ones, until dropped.
     pub(crate) async fn follow(&self, on_change: impl Fn()) {
         let caches = &self.context.caches;
-        let mut sources = vec![
+        let mut sources = [
             caches.config().changes(),
             caches.nodes().changes(),
             caches.supported_nics().changes(),
+            self.policies.changes(),
+            self.pools.changes(),
         ];
-        sources.extend(self.annotations.iter().map(Cache::changes));
         loop {
             let changed = select_all(sources.iter_mut().map(|source| Box::pin(source.changed())));
             drop(timeout(CHECK_INTERVAL, changed).await);
@@ -264,16 +219,15 @@ impl ClusterWarnings {
     }
 
     fn check_annotations(&self, config: &SriovOperatorConfig) -> Option<String> {
-        let of_config = AnnotationWarnings::new(
+        let of_config = annotation_warnings(
             ResourceKind::OperatorConfig,
             DEFAULT_CONFIG_NAME,
             &json!(config.metadata.annotations),
             &Value::Null,
         );
-        let mut warnings: ShortList = of_config.0.iter().collect();
-        for object in self.annotations.iter().flat_map(Cache::list) {
-            warnings.extend(&object.body.0);
-        }
+        let mut warnings: ShortList = of_config.iter().collect();
+        warnings.extend(self.policies.list().iter().flat_map(|it| &it.warnings));
+        warnings.extend(self.pools.list().iter().flat_map(|it| &it.warnings));
         if warnings.is_empty() {
             return None;
         }

@@ -132,7 +132,7 @@ impl Controller for DraController {
                 queue.add_after(DraKey::Resources, BATCH_DELAY);
             }
         });
-        inputs.watch(caches.policies(), |change, queue| {
+        inputs.watch(caches.policy_cache(), |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add_after(DraKey::Resources, BATCH_DELAY);
             }

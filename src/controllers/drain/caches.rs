@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
-    caches::{Cache, CacheChange, Caches},
+    caches::{Cache, CacheChange, CachedPool, Caches},
     controllers::{ControllerInputs, OperatorContext, Queue, node_table::VerdictChange},
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
@@ -23,7 +23,7 @@ use crate::{
         rollout::{
             hold::{CurrentHolds, Hold, rollout_settings},
             status::NodePhase,
-            stored::{NodeStateSummary, StoredPool},
+            stored::NodeStateSummary,
         },
     },
     settings::ClusterType,
@@ -34,7 +34,7 @@ pub(crate) struct DrainCaches {
     pub(crate) nodes: Cache<NodeSummary>,
     pub(crate) states: Cache<NodeStateSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
-    pub(crate) pools: Cache<StoredPool>,
+    pub(crate) pools: Cache<CachedPool>,
     /// The nodes whose drain waits for an administrator, or for a new spec.
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// The nodes whose request is older than the settings of their config daemon.
@@ -62,12 +62,12 @@ impl DrainCaches {
     ) -> Arc<Self> {
         let caches = &context.caches;
         let budget: Arc<Mutex<DrainBudget>> = Arc::default();
-        let pools = caches.pools();
+        let pools = caches.pool_cache();
         let pools = inputs.watch(pools.clone(), {
             let budget = Arc::clone(&budget);
             move |change, queue| {
                 if change.has_changed(|pool| &pool.nodes) {
-                    let current = pools.node_pools();
+                    let current = pools.selecting_nodes();
                     // The pools of the first list existed before, so they must not count as edits.
                     let next = if pools.health().is_filled() {
                         budget.lock().edit_pools(current)
@@ -145,7 +145,7 @@ impl DrainCaches {
         state: &NodeStateSummary,
         now: Timestamp,
     ) -> (Option<Hold>, Option<Timestamp>) {
-        let pools = self.pools.node_pools();
+        let pools = self.pools.selecting_nodes();
         let config = self.config.current();
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
         let holds = CurrentHolds::new(&pools, &config, now);

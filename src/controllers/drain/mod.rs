@@ -143,7 +143,7 @@ impl DrainController {
         }));
         // The policies name the resources whose pods a drain evicts. A change can also outdate a
         // request.
-        inputs.watch(context.caches.policies(), |change, queue| {
+        inputs.watch(context.caches.policy_cache(), |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add_after(DrainKey::Held, BATCH_DELAY);
             }

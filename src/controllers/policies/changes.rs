@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     api::SriovOperatorConfig,
-    caches::{CacheChange, Cached, ClusterStores, node_selector},
+    caches::{CacheChange, Cached, CachedPolicy, CachedPool, ClusterStores, node_selector},
     controllers::node_table::VerdictChange,
     k8s::apply::LiveObject,
     rules::{
@@ -24,7 +24,7 @@ use crate::{
         rollout::{
             hold::rollout_settings,
             plugin_map::{PluginMap, changed_nodes},
-            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+            stored::NodeStateSummary,
             tracker::RolloutEvent,
         },
     },
@@ -47,7 +47,7 @@ pub(super) fn on_config(change: &CacheChange<'_, SriovOperatorConfig>, queue: &P
 }
 
 pub(super) fn on_pool(
-    change: &CacheChange<'_, StoredPool>,
+    change: &CacheChange<'_, CachedPool>,
     queue: &PolicyQueue,
     waits: &WaitTimes,
 ) {
@@ -59,7 +59,7 @@ pub(super) fn on_pool(
 }
 
 pub(super) fn on_policy(
-    change: &CacheChange<'_, StoredPolicy>,
+    change: &CacheChange<'_, CachedPolicy>,
     queue: &PolicyQueue,
     waits: &WaitTimes,
     cluster: &ClusterStores,
@@ -85,7 +85,7 @@ pub(super) fn on_policy(
 /// Returns the nodes that one of these versions of a policy selects.
 fn nodes_of<'a>(
     cluster: &ClusterStores,
-    versions: impl Iterator<Item = &'a Arc<Cached<StoredPolicy>>>,
+    versions: impl Iterator<Item = &'a Arc<Cached<CachedPolicy>>>,
 ) -> Vec<Box<str>> {
     cluster.read(|cluster| {
         let mut nodes: Vec<Box<str>> = versions

@@ -81,7 +81,7 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{Cache, Cached, ClusterStores},
+    caches::{Cache, Cached, CachedPolicy, CachedPool, ClusterStores},
     k8s::{
         apply::{Kind, LiveObject},
         call::CallSlots,
@@ -95,7 +95,7 @@ use crate::{
         },
         rollout::{
             hold::HoldReason,
-            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+            stored::NodeStateSummary,
             tracker::{ReconcileStep, RolloutEvent},
         },
     },
@@ -114,8 +114,8 @@ pub struct PolicyController {
     _reader: TableReader,
     deleted_states: DeletedStates,
     reports: Mutex<HashMap<Box<str>, NicReports>>,
-    policies: Cache<StoredPolicy>,
-    pools: Cache<StoredPool>,
+    policies: Cache<CachedPolicy>,
+    pools: Cache<CachedPool>,
     daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
     writer: NodeWriter,
@@ -215,7 +215,7 @@ impl PolicyController {
         });
         let waits = WaitTimes::default();
         let config = queue.watch(inputs, caches.config(), on_config);
-        let pools = queue.watch(inputs, caches.pools(), {
+        let pools = queue.watch(inputs, caches.pool_cache(), {
             let waits = waits.clone();
             move |change, queue| on_pool(change, queue, &waits)
         });
@@ -231,7 +231,7 @@ impl PolicyController {
             deleted.record(change);
             on_state(change, queue);
         });
-        let policies = queue.watch(inputs, caches.policies(), {
+        let policies = queue.watch(inputs, caches.policy_cache(), {
             let cluster = Arc::clone(&context.cluster);
             let waits = waits.clone();
             move |change, queue| {
@@ -325,7 +325,7 @@ impl PolicyController {
             let reason = Reason::InvalidNodeSelector;
             self.events.publish_once(&about, reason, &note);
         }
-        for pool in self.pools.node_pools() {
+        for pool in self.pools.selecting_nodes() {
             let stored = self.pools.get(&self.namespace, pool.name());
             if let (Some(error), Some(stored)) = (pool.selector_problem(), stored) {
                 let about =

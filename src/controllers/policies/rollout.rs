@@ -87,7 +87,7 @@ impl PolicyController {
             return Ok(ReconcileOutcome::Done);
         };
         let config = rollout_settings(Some(&config));
-        let pools = self.pools.node_pools();
+        let pools = self.pools.selecting_nodes();
         let stored = self.trials.get();
         let before = stored
             .as_ref()
@@ -135,7 +135,7 @@ impl PolicyController {
         self.apply(&decisions);
         // A hold that arrived during the decision has revoked only the earlier releases.
         let current = self.config().map(|it| rollout_settings(Some(&it)));
-        if current.as_ref() != Some(&config) || self.pools.node_pools() != pools {
+        if current.as_ref() != Some(&config) || self.pools.selecting_nodes() != pools {
             self.queue.record(RolloutEvent::HoldsChanged);
         }
         let denial = self.change_marks(&decisions, now).await?;

@@ -75,7 +75,7 @@ impl PolicyController {
     ) -> Result<NodeSnapshot, NoSnapshot> {
         let config = self.config().ok_or(NoSnapshot::NoConfig)?;
         let installation = self.crds.installation(&config.uid);
-        let pools = self.pools.node_pools();
+        let pools = self.pools.selecting_nodes();
         let node = self.nodes.get("", name);
         let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);

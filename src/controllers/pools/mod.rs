@@ -31,7 +31,7 @@ use super::{
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
     base::finalizers::FinalizerChange,
-    caches::{Cache, Cached, Caches},
+    caches::{Cache, Cached, CachedPool, Caches},
     k8s::{
         apply::{FieldManagerConflict, LiveObject, RepairReason},
         call::Deletion,
@@ -43,18 +43,18 @@ use crate::{
         render::machine_config::{
             ExistingObjects, MachineConfigPlan, machine_config_name, machine_pool_of, plan,
         },
-        rollout::stored::{StoredPool, to_offload_pool},
+        rollout::stored::to_offload_pool,
     },
     settings::ClusterType,
 };
 
 /// The pools of the operator's namespace by name.
-type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
+type StoredPools = BTreeMap<Box<str>, Arc<Cached<CachedPool>>>;
 
 /// The controller of pools with hardware offload.
 pub struct PoolController {
     config: Cache<SriovOperatorConfig>,
-    pools: Cache<StoredPool>,
+    pools: Cache<CachedPool>,
     openshift: Option<OpenShift>,
     writer: PoolWriter,
     events: Events,
@@ -163,7 +163,7 @@ impl PoolController {
     /// Creates the controller at the beginning of a leadership.
     pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<()>) -> Self {
         let caches = &context.caches;
-        let pools = inputs.watch(caches.pools(), |change, queue| {
+        let pools = inputs.watch(caches.pool_cache(), |change, queue| {
             if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
                 queue.add(());
             }
@@ -340,7 +340,7 @@ impl PoolController {
         Ok(())
     }
 
-    fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
+    fn reference(&self, name: &str, pool: &Cached<CachedPool>) -> ObjectReference {
         let namespace = self.writer.namespace();
         ResourceRef::new(POOL, namespace, name, &pool.uid).for_events()
     }

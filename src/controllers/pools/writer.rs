@@ -8,7 +8,7 @@ use kube::{
 use crate::{
     api::POOL_FINALIZER,
     base::finalizers::{FinalizerChange, Finalizers},
-    caches::Cached,
+    caches::{Cached, CachedPool},
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
@@ -17,11 +17,8 @@ use crate::{
         apply::{FIELD_MANAGER, Kind},
         call::{Deletion, call, delete, found, with_uid},
     },
-    rules::{
-        render::machine_config::{
-            is_current, machine_config, machine_config_name, machine_pool_of,
-        },
-        rollout::stored::StoredPool,
+    rules::render::machine_config::{
+        is_current, machine_config, machine_config_name, machine_pool_of,
     },
 };
 
@@ -75,7 +72,7 @@ impl PoolWriter {
     pub(crate) async fn change_finalizer(
         &self,
         name: &str,
-        pool: &Cached<StoredPool>,
+        pool: &Cached<CachedPool>,
         change: FinalizerChange,
     ) -> Result<Option<String>, Error> {
         let current = Finalizers {

@@ -25,13 +25,10 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
-    caches::Cache,
-    rules::{
-        model::{
-            NodeSummary,
-            vf_totals::{VfTotals, capacities},
-        },
-        rollout::stored::StoredPolicy,
+    caches::{Cache, CachedPolicy},
+    rules::model::{
+        NodeSummary,
+        vf_totals::{VfTotals, capacities},
     },
 };
 
@@ -46,7 +43,7 @@ pub(super) struct ResourceMetricsController {
     prefix: String,
     config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,
-    policies: Cache<StoredPolicy>,
+    policies: Cache<CachedPolicy>,
     queue: Queue<()>,
     /// `None` without the feature gate.
     pods: Mutex<Option<PodWatch>>,
@@ -76,7 +73,7 @@ impl Controller for ResourceMetricsController {
                     queue.add_after((), BATCH_DELAY);
                 }
             }),
-            policies: inputs.watch(caches.policies(), |change, queue| {
+            policies: inputs.watch(caches.policy_cache(), |change, queue| {
                 if change.has_changed(|policy| &policy.parsed) {
                     queue.add_after((), BATCH_DELAY);
                 }

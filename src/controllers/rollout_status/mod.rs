@@ -40,13 +40,9 @@ use super::{
 use crate::{
     api::SriovOperatorConfig,
     base::time,
-    caches::{Cache, ClusterStores, ObjectKey},
+    caches::{Cache, CachedPolicy, CachedPool, ClusterStores, ObjectKey},
     k8s::apply::Repairs,
-    rules::rollout::{
-        status::StoredConditions,
-        stored::{NodeStateSummary, StoredPolicy, StoredPool},
-        tracker::RolloutTracker,
-    },
+    rules::rollout::{status::StoredConditions, stored::NodeStateSummary, tracker::RolloutTracker},
 };
 
 /// The time for which the controller collects the changes of an object before it writes the status.
@@ -122,8 +118,8 @@ impl RolloutStatusController {
         let table = context.node_table();
         let selecting = SelectingObjects {
             cluster: Arc::clone(&context.cluster),
-            policies: caches.policies(),
-            pools: caches.pools(),
+            policies: caches.policy_cache(),
+            pools: caches.pool_cache(),
         };
         let reader = table.subscribe({
             let selecting = selecting.clone();
@@ -159,7 +155,7 @@ impl RolloutStatusController {
                 }
             }
         });
-        inputs.watch(caches.policies(), {
+        inputs.watch(caches.policy_cache(), {
             let selecting = selecting.clone();
             move |change, queue| {
                 queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
@@ -168,7 +164,7 @@ impl RolloutStatusController {
                 }
             }
         });
-        inputs.watch(caches.pools(), |change, queue| {
+        inputs.watch(caches.pool_cache(), |change, queue| {
             queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
         });
         let config = inputs.watch(caches.config(), {
@@ -293,15 +289,15 @@ impl RolloutStatusController {
 #[derive(Clone)]
 struct SelectingObjects {
     cluster: Arc<ClusterStores>,
-    policies: Cache<StoredPolicy>,
-    pools: Cache<StoredPool>,
+    policies: Cache<CachedPolicy>,
+    pools: Cache<CachedPool>,
 }
 
 impl SelectingObjects {
     /// Adds the node state of a node, and the policies and pools that select the node.
     fn add_with_node(&self, node: &str, queue: &Queue<StatusKey>) {
         queue.add_after(StatusKey::NodeState(node.into()), BATCH_DELAY);
-        let pools = self.pools.node_pools();
+        let pools = self.pools.selecting_nodes();
         let keys = self.cluster.read(|cluster| {
             let Some(node) = cluster.nodes().get(node) else {
                 return Vec::new();

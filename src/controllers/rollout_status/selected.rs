@@ -20,7 +20,7 @@ use crate::{
             policy_hold::find_policy_fault,
             selection::{LabeledNode, SelectionSummary},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
-            stored::{StoredPolicy, StoredPool, StoredStatus},
+            stored::StoredStatus,
             tracker::RolloutTracker,
         },
     },
@@ -86,8 +86,8 @@ impl RolloutStatusController {
         let written = self.write(key, &POLICY, name, &policy, &policy.status, &selection);
         let (outcome, written) = written.await?;
         if let Some((version, status)) = written {
-            let parsed = policy.parsed.clone();
-            let body = StoredPolicy { parsed, status };
+            let mut body = policy.body.clone();
+            body.stored.status = status;
             policies.record(&self.object(name), policy.with(version, body));
         }
         Ok(outcome)
@@ -132,10 +132,8 @@ impl RolloutStatusController {
         let written = self.write(key, &POOL, name, &pool, &pool.status, &selection);
         let (outcome, written) = written.await?;
         if let Some((version, status)) = written {
-            let body = StoredPool {
-                status,
-                ..pool.body.clone()
-            };
+            let mut body = pool.body.clone();
+            body.stored.status = status;
             pools.record(&self.object(name), pool.with(version, body));
         }
         Ok(outcome)

@@ -50,6 +50,21 @@ use crate::{
     },
 };
 
+/// Returns the warnings of the condition `Degraded` about the annotations of a stored object.
+pub(crate) fn annotation_warnings(
+    kind: ResourceKind,
+    name: &str,
+    annotations: &serde_json::Value,
+    spec: &serde_json::Value,
+) -> Vec<String> {
+    let invalid = invalid_holds(kind, name, annotations);
+    let invalid = invalid.iter().map(ToString::to_string);
+    invalid
+        .chain(ineffective_annotations(kind, annotations, spec))
+        .map(|warning| format!("{} {name}: {warning}", kind.as_str()))
+        .collect()
+}
+
 /// Validates an object.
 pub fn validate(
     subject: &ValidationSubject<'_>,
