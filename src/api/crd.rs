@@ -9,11 +9,10 @@ use schemars::{JsonSchema, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
 
 use super::{
-    GROUP, OVSNetwork, OVSNetworkSpec, SriovIBNetwork, SriovIBNetworkSpec, SriovNetwork,
-    SriovNetworkNodePolicy, SriovNetworkNodePolicySpec, SriovNetworkNodeState,
-    SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, SriovNetworkPoolConfig,
-    SriovNetworkPoolConfigSpec, SriovNetworkSpec, SriovOperatorConfig, SriovOperatorConfigSpec,
-    VERSION,
+    DecodedPolicy, GROUP, OVSNetwork, OVSNetworkSpec, PolicySpec, SriovIBNetwork,
+    SriovIBNetworkSpec, SriovNetwork, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+    SriovNetworkNodeStateStatus, SriovNetworkPoolConfig, SriovNetworkPoolConfigSpec,
+    SriovNetworkSpec, SriovOperatorConfig, SriovOperatorConfigSpec, VERSION,
     condition::{ConditionsStatus, MatchedNodesStatus},
     operator_config::SriovOperatorConfigStatus,
 };
@@ -106,7 +105,7 @@ pub fn all() -> Vec<Value> {
             &["sriovibnet"],
             &[READY, AGE, RESOURCE, NETWORK_NAMESPACE],
         ),
-        crd::<SriovNetworkNodePolicy, SriovNetworkNodePolicySpec, MatchedNodesStatus>(
+        crd::<DecodedPolicy, PolicySpec, MatchedNodesStatus>(
             "Creates virtual functions on the selected NICs of the selected nodes, and offers them as a resource.",
             &["sriovpolicy", "snnp"],
             &[MATCHED_NODES_COLUMNS.as_slice(), &POLICY_SPEC_COLUMNS].concat(),

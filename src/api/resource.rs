@@ -5,25 +5,29 @@
 
 /// Declares a namespaced custom resource `$kind` with its plural, its spec and its status type.
 ///
-/// A missing spec becomes the default, because the CRDs do not require a spec.
+/// A missing spec becomes the default, because the CRDs do not require a spec. The form
+/// `pub(crate) Name as Kind` declares a private type for a released kind.
 macro_rules! custom_resource {
     ($(#[$doc:meta])* $kind:ident, $plural:literal, $spec:ty, $status:ty) => {
+        custom_resource!($(#[$doc])* pub $kind as $kind, $plural, $spec, $status);
+    };
+    ($(#[$doc:meta])* $visibility:vis $name:ident as $kind:ident, $plural:literal, $spec:ty, $status:ty) => {
         $(#[$doc])*
         #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
         #[serde(rename_all = "camelCase")]
-        pub struct $kind {
+        $visibility struct $name {
             /// The API version and the kind. `None` for items of a list.
             #[serde(flatten, default)]
-            pub types: Option<kube::core::TypeMeta>,
+            $visibility types: Option<kube::core::TypeMeta>,
             #[serde(default)]
-            pub metadata: kube::core::ObjectMeta,
+            $visibility metadata: kube::core::ObjectMeta,
             #[serde(default)]
-            pub spec: $spec,
+            $visibility spec: $spec,
             #[serde(default, skip_serializing_if = "Option::is_none")]
-            pub status: Option<$status>,
+            $visibility status: Option<$status>,
         }
 
-        impl kube::Resource for $kind {
+        impl kube::Resource for $name {
             type DynamicType = ();
             type Scope = kube::core::NamespaceResourceScope;
 

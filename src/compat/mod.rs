@@ -4,6 +4,7 @@
 
 mod caches;
 pub(crate) mod controllers;
+mod policies;
 
 use std::path::Path;
 

@@ -263,14 +263,14 @@ mod tests {
             let mut cluster = Cluster::default();
             cluster.insert_node("node", [("rack", "a")], "");
             assert!(!is_scaled_to_zero(&cluster));
-            let policy: crate::api::SriovNetworkNodePolicy = object(json!({
+            let policy: crate::api::DecodedPolicy = object(json!({
                 "metadata": {"name": "fast", "annotations": {WAIT_FOR_NODES: waits}},
                 "spec": {
                     "resourceName": "fast", "numVfs": 4,
                     "nodeSelector": {"rack": rack}, "nicSelector": {"vendor": "8086"},
                 },
             }));
-            cluster.insert_policy(&policy).unwrap();
+            cluster.add_policy(&policy).unwrap();
             assert_eq!(is_scaled_to_zero(&cluster), expected, "{waits} {rack}");
         }
     }

@@ -18,8 +18,8 @@ use super::{
 };
 use crate::{
     api::{
-        DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, KEEP_STATE_UNTIL, SriovNetworkPoolConfigSpec,
-        SriovOperatorConfigSpec, annotations::EXTERNAL_DRAINER,
+        DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, DecodedPolicy, KEEP_STATE_UNTIL,
+        SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec, annotations::EXTERNAL_DRAINER,
     },
     base::field_error::decode_field,
 };
@@ -88,10 +88,14 @@ impl Cluster {
                         self.in_progress.remove(name);
                     }
                 }),
-            "SriovNetworkNodePolicy" if is_managed => {
-                decode("SriovNetworkNodePolicy", name, object)
-                    .and_then(|policy| self.insert_policy(&policy))
-            }
+            "SriovNetworkNodePolicy" if is_managed => match DecodedPolicy::decode(object) {
+                Ok(policy) => self.add_policy(&policy),
+                Err(error) => Err(IgnoredObject {
+                    kind: "SriovNetworkNodePolicy",
+                    name: name.to_owned(),
+                    error,
+                }),
+            },
             "SriovNetworkPoolConfig" if is_managed => {
                 let spec = Option::<SriovNetworkPoolConfigSpec>::deserialize(&object["spec"]);
                 let spec = spec.map(Option::unwrap_or_default);

@@ -67,7 +67,7 @@ pub use self::{
     nodes::{Node, NodeSelection, Nodes},
 };
 use crate::{
-    api::{SriovNetworkNodePolicy, node_policy::DEFAULT_POLICY_NAME},
+    api::{DecodedPolicy, node_policy::DEFAULT_POLICY_NAME},
     base::field_error::FieldError,
     settings::ClusterType,
 };
@@ -247,9 +247,9 @@ impl Cluster {
 
     /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its
     /// older version.
-    pub fn insert_policy(&mut self, policy: &SriovNetworkNodePolicy) -> Result<(), IgnoredObject> {
+    pub(crate) fn add_policy(&mut self, policy: &DecodedPolicy) -> Result<(), IgnoredObject> {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
-        let parsed = ParsedPolicy::new(policy).map(Arc::new);
+        let parsed = ParsedPolicy::of(policy).map(Arc::new);
         let result = parsed.as_ref().map(|_| ()).map_err(|error| IgnoredObject {
             kind: "SriovNetworkNodePolicy",
             name: name.into(),

@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use crate::{
     api::{
-        Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
+        Condition, DecodedPolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
         condition::{DRAINING, MatchedNodesStatus, NODES_STALLED, READY},
         condition_reason::{
@@ -208,7 +208,7 @@ impl RolloutReport {
         }
     }
 
-    pub(crate) fn add_policy(&mut self, policy: &SriovNetworkNodePolicy) {
+    pub(crate) fn add_policy(&mut self, policy: &DecodedPolicy) {
         let name = policy.name_any();
         if name != DEFAULT_POLICY_NAME {
             // Neither a policy without VFs nor one for an empty node pool is `Ready`.
@@ -284,7 +284,7 @@ impl RolloutReport {
         &mut self,
         node: &NodeSummary,
         listed: &ListedNodeState,
-        policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
+        policies: &BTreeMap<String, &DecodedPolicy>,
         now: Timestamp,
     ) {
         let Some(read) =
@@ -354,7 +354,7 @@ impl RolloutReport {
 fn find_unfinished(
     read: &NodeWithVerdict,
     state: &SriovNetworkNodeState,
-    policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
+    policies: &BTreeMap<String, &DecodedPolicy>,
 ) -> Option<(RolloutPhase, String, String)> {
     let node = &read.node;
     let verdict = &read.verdict;
@@ -382,7 +382,7 @@ fn find_unfinished(
             hold.text.to_string(),
         ));
     }
-    let selects_node = |policy: &&SriovNetworkNodePolicy| {
+    let selects_node = |policy: &&DecodedPolicy| {
         let mut labels = policy.spec.iter().flat_map(|spec| &spec.node_selector);
         labels.all(|(key, value)| node.labels.get(key) == Some(value))
     };
@@ -407,8 +407,6 @@ fn find_unfinished(
 }
 
 /// Returns the policies by name, for [`RolloutReport::add_node`].
-pub(crate) fn by_name(
-    policies: &[SriovNetworkNodePolicy],
-) -> BTreeMap<String, &SriovNetworkNodePolicy> {
+pub(crate) fn by_name(policies: &[DecodedPolicy]) -> BTreeMap<String, &DecodedPolicy> {
     policies.iter().map(|it| (it.name_any(), it)).collect()
 }

@@ -21,7 +21,7 @@ fn readiness(report: &DaemonReport) -> NodeReadiness {
 }
 
 /// Returns generation 2 of a policy, with the status that the operator writes for these nodes.
-fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> SriovNetworkNodePolicy {
+fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> DecodedPolicy {
     let conditions = nodes.conditions(invalid).into_iter().map(|it| {
         let status = if it.status { "True" } else { "False" };
         let kind = it.kind.name();
@@ -45,7 +45,7 @@ fn one_node(report: &DaemonReport, hold: Option<HoldReason>) -> SelectedNodes {
     nodes
 }
 
-fn judge(policy: &SriovNetworkNodePolicy) -> (RolloutPhase, String) {
+fn judge(policy: &DecodedPolicy) -> (RolloutPhase, String) {
     let mut report = RolloutReport::default();
     report.add_policy(policy);
     (report.state, report.objects.remove(0).reason)
@@ -96,7 +96,7 @@ fn a_policy_without_an_effect_fails_unless_this_is_intended() {
     assert_eq!(judge(&refused), (Failed, "PolicyDoesNotFit".to_owned()));
     let mut without_vfs = policy(&one_node(&DaemonReport::Applied, None), Some("no VF"));
     assert_eq!(judge(&without_vfs).0, Failed);
-    without_vfs.spec.as_mut().unwrap().num_vfs = 0;
+    without_vfs.spec.as_mut().unwrap().released.num_vfs = 0;
     assert_eq!(judge(&without_vfs).0, Complete);
 
     let mut report = RolloutReport::default();

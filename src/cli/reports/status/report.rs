@@ -23,8 +23,7 @@ use super::{
 };
 use crate::{
     api::{
-        SriovNetworkNodePolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING,
-        features::Feature,
+        DecodedPolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING, features::Feature,
     },
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{
@@ -351,7 +350,7 @@ pub(crate) struct PolicyStatus {
 
 impl PolicyStatus {
     /// Policies apply from the highest number to the lowest, and by name if the numbers are equal.
-    fn all(policies: &[SriovNetworkNodePolicy]) -> Vec<Self> {
+    fn all(policies: &[DecodedPolicy]) -> Vec<Self> {
         let mut policies: Vec<Self> = policies.iter().map(Self::new).collect();
         policies.sort_by(|a, b| {
             b.priority
@@ -361,7 +360,7 @@ impl PolicyStatus {
         policies
     }
 
-    fn new(policy: &SriovNetworkNodePolicy) -> Self {
+    fn new(policy: &DecodedPolicy) -> Self {
         let spec = policy.spec.clone().unwrap_or_default();
         let selector = &spec.nic_selector;
         let list = |list: &Option<Vec<String>>| list.clone().unwrap_or_default().join(",");
@@ -409,11 +408,11 @@ impl PolicyStatus {
             reason: ready.map(|ready| ready.reason.clone()).unwrap_or_default(),
             name: policy.metadata.name.clone().unwrap_or_default(),
             priority: spec.priority.unwrap_or_default(),
-            resource_name: spec.resource_name,
+            resource_name: spec.resource_name.clone(),
             num_vfs: spec.num_vfs,
             nics: nics.join(" "),
             nodes: nodes.collect::<Vec<_>>().join(","),
-            error: ParsedPolicy::new(policy)
+            error: ParsedPolicy::of(policy)
                 .err()
                 .map(|error| error.to_string()),
         }

@@ -18,8 +18,6 @@ mod pci_addresses;
 mod shared_resource;
 mod without_nodes;
 
-use serde::Deserialize;
-
 pub use self::claims::{NicClaim, claims};
 pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
 use super::{
@@ -29,7 +27,7 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::{SriovNetworkNodePolicySpec, node_policy::DEFAULT_POLICY_NAME},
+    api::{PolicySpec, node_policy::DEFAULT_POLICY_NAME},
     rules::model::{ClusterView, ParsedPolicy, node_policy::WAIT_FOR_NODES},
 };
 
@@ -59,10 +57,10 @@ pub(crate) fn validate(
         return;
     }
     subject.warn_outside_operator_namespace("policies", settings, validation);
-    let Some(spec) = subject.decode::<SriovNetworkNodePolicySpec>(&REQUIRED, validation) else {
+    let Some(spec) = subject.decode_with(&REQUIRED, validation, PolicySpec::decode) else {
         return;
     };
-    let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
+    let (policy, errors) = ParsedPolicy::of_spec(subject.name, &spec);
     let policy = policy.with_wait_for_nodes(subject.annotations[WAIT_FOR_NODES].as_str());
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
     pci_addresses::warn(&spec.nic_selector, validation);
@@ -99,8 +97,8 @@ pub(crate) fn warn_about_deletion(
 }
 
 fn stored_policy(subject: &ValidationSubject<'_>) -> Option<ParsedPolicy> {
-    let spec = SriovNetworkNodePolicySpec::deserialize(subject.old_spec?).ok()?;
-    Some(ParsedPolicy::parse(subject.name, &spec).0)
+    let spec = PolicySpec::decode(subject.old_spec?).ok()?;
+    Some(ParsedPolicy::of_spec(subject.name, &spec).0)
 }
 
 #[cfg(test)]
