@@ -152,18 +152,6 @@ impl PublishedWebhooks {
         }
     }
 
-    /// Returns the certificates that the bundles of all these configurations contain. Returns
-    /// nothing if none of the configurations exists, or if one has no bundle. Only the main entries
-    /// count, so the operator itself uses `bundles`.
-    pub fn common_bundle(&self, configurations: &[WebhookConfiguration]) -> Option<Bundle> {
-        let mut bundles = configurations
-            .iter()
-            .filter_map(|configuration| self.get(*configuration))
-            .map(|registered| registered.ca_bundle.as_deref().map(Bundle::from_live));
-        let first = bundles.next()??;
-        bundles.try_fold(first, |common, bundle| Some(common.intersection(&bundle?)))
-    }
-
     /// Calls `on_change` when the API server has shown a configuration, and after each change,
     /// until dropped.
     pub async fn follow(&self, on_change: impl Fn()) {

@@ -232,6 +232,11 @@ async fn reconcile<C: Controller>(
 
 #[cfg(test)]
 mod tests {
+    #![allow(
+        clippy::disallowed_methods,
+        reason = "these tests call a released function"
+    )]
+
     use std::{
         sync::atomic::{AtomicBool, Ordering},
         time::Duration,

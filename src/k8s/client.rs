@@ -16,9 +16,11 @@ use super::{
     responses::clean_response,
     transport::{connector::http_client, exec::ExecLogin, oidc::OidcLogin},
 };
+#[doc(hidden)]
+pub use crate::compat::k8s::create_client;
 
 /// A source of tokens that expire.
-pub(super) enum Login {
+pub(crate) enum Login {
     Oidc(OidcLogin),
     Exec(Box<ExecLogin>),
 }
@@ -33,14 +35,8 @@ impl Login {
 }
 
 /// Creates a client whose requests and responses are decodable, whatever text a user has put into
-/// an object.
-#[allow(clippy::needless_pass_by_value, reason = "the signature is released")]
-pub fn create_client(config: Config) -> Result<Client, kube::Error> {
-    create_client_with_login(&config, None).map_err(|error| kube::Error::Service(error.into()))
-}
-
-/// Creates a client like [`create_client`] that can send the token of a login.
-pub(super) fn create_client_with_login(config: &Config, login: Option<Login>) -> Result<Client> {
+/// an object. It can send the token of a login.
+pub(crate) fn create_client_with_login(config: &Config, login: Option<Login>) -> Result<Client> {
     let retry = RetryLayer::new(RetryPolicy::server_retry());
     let login = login.map(Arc::new).map(|login| {
         AsyncFilterLayer::new(move |mut request: Request<Body>| {

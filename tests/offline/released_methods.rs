@@ -4,6 +4,11 @@
 //! The names are those in the JSON of rustdoc with `--document-hidden-items`. Generic methods and
 //! the methods of generic types are missing, because their paths need type arguments.
 
+#![allow(
+    clippy::disallowed_methods,
+    reason = "the list has the functions of `compat` too"
+)]
+
 /// Names each member of each type. The compiler is the only check.
 macro_rules! name_members {
     ($($($segment:ident)::+ { $($member:ident),* })*) => {

@@ -1,5 +1,5 @@
 //! Every public path of release 0.8.0, which include those of all earlier releases. If one
-//! disappears, this file does not compile. Add a re-export to `src/compat.rs` then.
+//! disappears, this file does not compile. Add a hidden re-export then.
 //!
 //! The paths are those in the JSON of rustdoc with `--document-hidden-items`.
 

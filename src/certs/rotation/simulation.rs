@@ -130,7 +130,7 @@ impl World {
                 .filter_map(|(_, live)| live.clone())
                 .reduce(|one, other| one.intersection(&other));
             if index < 2 || !self.second_is_blind {
-                slot.set_live(live);
+                slot.set_live_bundles(Vec::from_iter(live));
             }
             slot.choose_again(self.now);
         }

@@ -69,12 +69,6 @@ impl ServingStore {
         });
     }
 
-    /// Sets the CAs that every live configuration of `service` contains. `None` means that there is
-    /// no configuration, or that one has no `caBundle`.
-    pub fn update_live_bundle(&self, service: &ServiceName, live: Option<&Bundle>, now: Timestamp) {
-        self.update_live_bundles(service, live.cloned().as_slice(), now);
-    }
-
     /// Sets the bundles that must each verify the certificate of `service`.
     pub(crate) fn update_live_bundles(
         &self,

@@ -123,13 +123,8 @@ impl CertificateSlot {
         self.of_secret = cas_of_secret(data);
     }
 
-    /// Sets the CAs that every live configuration contains. An empty bundle counts as no bundle.
-    pub fn set_live(&mut self, live: Option<Bundle>) {
-        self.set_live_bundles(Vec::from_iter(live));
-    }
-
     /// Sets the bundles that must each verify the certificate. An empty one does not count.
-    pub(super) fn set_live_bundles(&mut self, mut live: Vec<Bundle>) {
+    pub(crate) fn set_live_bundles(&mut self, mut live: Vec<Bundle>) {
         live.retain(|bundle| !bundle.is_empty());
         self.live = live;
     }

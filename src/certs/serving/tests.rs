@@ -27,7 +27,7 @@ fn store() -> ServingStore {
 
 fn publish(store: &ServingStore, cas: &[&CertificateWithKey]) {
     let bundle = bundle_of(cas.iter().copied());
-    store.update_live_bundle(&operator_service(), Some(&bundle), now());
+    store.update_live_bundles(&operator_service(), &[bundle], now());
 }
 
 const OPERATOR: &str = "operator-webhook-cert";
@@ -279,7 +279,7 @@ fn a_certificate_that_outlasts_its_ca_ends_with_it_also_if_the_bundle_lacks_it()
     let end = ca.certificates()[0].validity();
     for live in [Some(&ca), None, Some(&unrelated)] {
         let store = store();
-        store.update_live_bundle(&operator_service(), live, now());
+        store.update_live_bundles(&operator_service(), live.cloned().as_slice(), now());
         store.update_secret(OPERATOR, Some(&certificate.to_secret(&ca)), now());
         assert_eq!(store.status()[0].validity, Some(end));
         assert!(!store.is_broken(&operator_service()));

@@ -148,7 +148,8 @@ impl Applier {
         ObjectRef::of(rendering).is_ok_and(|object| self.known.is_current(&object, rendering))
     }
 
-    /// Applies a rendered object, unless it is as rendered.
+    /// Applies a rendered object, unless it is as rendered. With a `version`, fails with a conflict
+    /// if the live object does not have this `resourceVersion`.
     ///
     /// # Errors
     /// - [`Error::OfOthers`] and [`Error::OtherInstallation`]: the object belongs to others
@@ -156,12 +157,6 @@ impl Applier {
     /// - [`Error::Conflict`]: another field manager keeps breaking the object
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
-    pub async fn apply(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
-        self.apply_to(rendering, None).await
-    }
-
-    /// Like [`Self::apply`], but fails with a conflict if the live object does not have this
-    /// `resourceVersion`.
     pub async fn apply_to(
         &self,
         rendering: &Value,

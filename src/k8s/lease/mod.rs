@@ -16,7 +16,6 @@ mod tests;
 use std::{convert::Infallible, time::Duration};
 
 use futures::future::BoxFuture;
-use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::{
     api::{authentication::v1::SelfSubjectReview, coordination::v1::Lease},
     apimachinery::pkg::apis::meta::v1::OwnerReference,
@@ -42,6 +41,8 @@ use super::{
     call::{CallError, call, call_within, found},
     collection::Collection,
 };
+#[doc(hidden)]
+pub use crate::compat::k8s::current_holder;
 use crate::{base::time, settings::LeaderElection};
 
 /// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner
@@ -376,19 +377,6 @@ impl LeaseCandidate {
         }
         Ok(())
     }
-}
-
-/// Returns the holder of a Lease that has not expired. This compares the clock of the holder with
-/// `now`.
-pub fn current_holder(lease: &Lease, now: Timestamp) -> Option<String> {
-    let spec = lease.spec.as_ref()?;
-    let holder = spec
-        .holder_identity
-        .clone()
-        .filter(|holder| !holder.is_empty())?;
-    let renewed = spec.renew_time.as_ref()?.0;
-    let lasts = SignedDuration::from_secs(spec.lease_duration_seconds?.into());
-    (now.duration_since(renewed) < lasts).then_some(holder)
 }
 
 /// Returns the ServiceAccount of this process, if it has one in the namespace.

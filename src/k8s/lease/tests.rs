@@ -248,24 +248,6 @@ async fn without_election_a_replica_leads_until_it_stops() {
     assert_eq!(*leadership.borrow(), Leadership::Following);
 }
 
-#[test]
-fn a_lease_is_held_until_it_expires() {
-    let lease = |holder: &str, renewed: &str| -> Lease {
-        let spec = serde_json::json!({"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": renewed});
-        serde_json::from_value(serde_json::json!({"metadata": {}, "spec": spec})).unwrap()
-    };
-    let now: Timestamp = "2026-01-01T00:00:20Z".parse().unwrap();
-    for (holder, renewed, expected) in [
-        ("a", "2026-01-01T00:00:06.000000Z", Some("a")),
-        ("a", "2026-01-01T00:00:05.000000Z", None),
-        ("", "2026-01-01T00:00:19.000000Z", None),
-    ] {
-        let found = current_holder(&lease(holder, renewed), now);
-        assert_eq!(found.as_deref(), expected, "{holder} {renewed}");
-    }
-    assert_eq!(current_holder(&Lease::default(), now), None);
-}
-
 fn transitions(api: &FakeApi) -> serde_json::Value {
     api.get(LEASES, LEASE_NAME).expect("a Lease")["spec"]["leaseTransitions"].clone()
 }

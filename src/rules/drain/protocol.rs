@@ -1,6 +1,9 @@
 //! The protocol between the config daemon and the operator: returns the next step for a node from
 //! its annotations.
 
+#[doc(hidden)]
+pub use crate::compat::node_progress::is_daemon_next;
+
 use super::{DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, REBOOT_REQUIRED};
 
 /// The request of a config daemon.
@@ -90,16 +93,6 @@ pub fn is_draining_or_drained(current: Option<&str>) -> bool {
 /// Returns whether the config daemon has a request.
 pub fn has_drain_request(wanted: Option<&str>) -> bool {
     wanted.is_some_and(|wanted| wanted != IDLE)
-}
-
-/// Returns whether the config daemon has to do the next step. Otherwise, it waits until the node is
-/// drained, or the drain has ended.
-pub fn is_daemon_next(wanted: Option<&str>, current: Option<&str>) -> bool {
-    if has_drain_request(wanted) {
-        current == Some(DRAIN_COMPLETE)
-    } else {
-        !is_draining_or_drained(current)
-    }
 }
 
 /// Returns the next step for a node. An unknown `current-state` counts as Idle.
@@ -297,24 +290,6 @@ mod tests {
                 find_next_step(node, Some(state(current))),
                 expected,
                 "{node:?} {current}"
-            );
-        }
-    }
-
-    #[test]
-    fn the_config_daemon_works_before_it_requests_a_drain_and_after_the_node_is_drained() {
-        for (wanted, current, expected) in [
-            (None, None, true),
-            (Some(IDLE), Some(IDLE), true),
-            (Some(DRAIN_REQUIRED), Some(IDLE), false),
-            (Some(DRAIN_REQUIRED), Some(DRAINING), false),
-            (Some(REBOOT_REQUIRED), Some(DRAIN_COMPLETE), true),
-            (Some(IDLE), Some(DRAIN_COMPLETE), false),
-        ] {
-            assert_eq!(
-                is_daemon_next(wanted, current),
-                expected,
-                "{wanted:?} {current:?}"
             );
         }
     }

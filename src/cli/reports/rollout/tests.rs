@@ -1,5 +1,10 @@
 //! Tests the state of a rollout.
 
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests call a released function"
+)]
+
 use serde_json::json;
 
 use super::{RolloutPhase::*, *};

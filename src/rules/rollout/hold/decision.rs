@@ -8,7 +8,6 @@ use super::{
     canary_mark::{CanaryMark, MarkChange},
     reason::Hold,
 };
-use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
 
 /// A change that is not in the node state yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +34,7 @@ pub enum CanaryProgress {
     #[default]
     Ready,
     /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide
-    /// again. Only the released function in `compat.rs` sets it, because the judge has its own
+    /// again. Only the released function in `compat` sets it, because the judge has its own
     /// timer.
     Working { fails_at: Option<Timestamp> },
     /// The config daemon reports an error, or makes no progress.
@@ -84,16 +83,4 @@ pub struct RolloutDecisions<'a> {
     pub unclear: Vec<&'a str>,
     /// The next time at which the decision can change without a change in the cluster.
     pub next: Option<Timestamp>,
-}
-
-/// The input of [`decide`](super::decide).
-#[derive(Clone, Copy, Debug)]
-pub struct RolloutState<'a> {
-    pub pools: &'a [Pool],
-    pub config: &'a RolloutSettings,
-    /// Sorted by name.
-    pub nodes: &'a [RolloutNode<'a>],
-    /// False if some nodes were not compared with their node state yet.
-    pub is_complete: bool,
-    pub now: Timestamp,
 }

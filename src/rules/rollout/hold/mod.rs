@@ -35,25 +35,23 @@ mod effect;
 mod member;
 mod proofs;
 mod reason;
-mod released;
 mod rollout;
 mod trials;
 mod used_policies;
 
 pub use canary_mark::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark, MarkChange};
 pub use current::CurrentHolds;
-pub use decision::{
-    CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode, RolloutState,
-};
+pub use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode};
 pub use effect::is_drain_needed;
 pub(crate) use member::RolloutMember;
 pub use reason::{Hold, HoldReason};
 pub(crate) use reason::{NodeWait, WaitReason};
-pub use released::decide;
 pub(crate) use rollout::{RolloutInput, decide_rollout, hold_new_canaries};
 pub(crate) use trials::{TRIALS, Trials};
 pub use used_policies::UsedPolicies;
 
+#[doc(hidden)]
+pub use crate::compat::holds::{RolloutState, decide};
 use crate::{api::SriovOperatorConfig, rules::model::rollout_settings::RolloutSettings};
 
 /// Returns the annotations of the config that hold all nodes.

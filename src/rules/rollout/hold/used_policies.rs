@@ -1,13 +1,9 @@
 //! The policies that have VFs in a stored spec, with the facts that decide if a hold keeps them.
 
-use super::reason::Hold;
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::VfGroup},
     base::fingerprint::fingerprint,
-    rules::{
-        model::Cluster,
-        node::device_plugin::{device_settings, max_name_length, rdma_error, rejects_group},
-    },
+    rules::node::device_plugin::{device_settings, max_name_length, rdma_error, rejects_group},
 };
 
 /// The policies that have virtual functions in the spec of a node state.
@@ -96,12 +92,5 @@ impl UsedPolicies {
     pub(crate) fn has_resource(&self, policy: &str, resource: &str) -> bool {
         let resource = fingerprint(resource);
         self.vfs_of(policy).any(|it| it.resource == resource)
-    }
-
-    /// Returns the hold of the node if one of its policies is invalid.
-    pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
-        let mut invalid = cluster.invalid_policies();
-        let (name, error) = invalid.find(|(name, _)| self.contains(name))?;
-        Some(Hold::of_policy(name, error))
     }
 }

@@ -21,28 +21,31 @@
 //! - A condition that another field manager applies belongs to that field manager.
 
 mod awaited_nodes;
+mod changed_at;
 mod condition;
 mod health;
 mod node;
 mod offer_record;
 mod phase;
-mod progress_timeout;
 mod selected_nodes;
 mod stored;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
+pub(crate) use changed_at::changed_at;
+pub use changed_at::last_change;
 pub use condition::{ConditionKind, WantedCondition};
 pub(crate) use health::{ObjectHealth, ObjectProblem};
 pub(crate) use node::NodeMotion;
-pub use node::{DaemonReport, DrainPhase, NodeHold, NodeProgress, NodeReadiness};
+pub use node::{DaemonReport, DrainPhase, NodeHold, NodeReadiness};
 pub(crate) use offer_record::{OFFERED, Offer, OfferRecord};
 pub(crate) use phase::{NodePhase, PHASE};
-pub(crate) use progress_timeout::changed_at;
-pub use progress_timeout::{ProgressTimeout, last_change};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
+
+#[doc(hidden)]
+pub use crate::compat::node_progress::{NodeProgress, ProgressTimeout};
 
 /// The field manager of the conditions and counts. It is not the field manager of the specs,
 /// because an apply removes the fields that it leaves out.

@@ -86,17 +86,6 @@ pub struct NodeHold<'a> {
     pub text: &'a str,
 }
 
-/// The input of the released functions in `compat.rs`.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug)]
-pub struct NodeProgress<'a> {
-    pub name: &'a str,
-    pub report: &'a DaemonReport,
-    pub drain: DrainPhase,
-    /// The time of the last change of the node state, if the progress timeout has expired.
-    pub stalled_since: Option<Timestamp>,
-}
-
 /// The part of the progress that policies and pools need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeReadiness {

@@ -185,6 +185,11 @@ impl SelectedNodes {
 
 #[cfg(test)]
 mod tests {
+    #![allow(
+        clippy::disallowed_methods,
+        reason = "these tests call a released function"
+    )]
+
     use super::*;
     use crate::rules::rollout::status::{DaemonReport, DrainPhase, NodeProgress};
 

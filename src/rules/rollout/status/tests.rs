@@ -1,6 +1,11 @@
 //! Compares the programs that read the reasons of waits with all of these reasons. The compiler
 //! sees neither Lua nor the queries of alerts.
 
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests call a released function"
+)]
+
 use mlua::{Lua, LuaSerdeExt as _, Table};
 use serde_json::{Value, json};
 

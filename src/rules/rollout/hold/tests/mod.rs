@@ -1,3 +1,8 @@
+#![allow(
+    clippy::disallowed_methods,
+    reason = "these tests call a released function"
+)]
+
 mod trials;
 
 use std::collections::BTreeMap;

@@ -1,13 +1,29 @@
 //! The released way to decide about a rollout, whose input knows neither trials nor versions.
 
-use super::{
-    canary_mark::MarkChange,
-    decision::{CanaryProgress, RolloutDecisions, RolloutState},
-    member::RolloutMember,
-    rollout::{RolloutInput, decide_rollout},
-    trials::Trials,
+use jiff::Timestamp;
+
+use crate::rules::{
+    model::{Cluster, pool::Pool, rollout_settings::RolloutSettings},
+    rollout::{
+        change::versions::Change,
+        hold::{
+            CanaryProgress, Hold, MarkChange, RolloutDecisions, RolloutInput, RolloutMember,
+            RolloutNode, Trials, UsedPolicies, decide_rollout,
+        },
+    },
 };
-use crate::rules::rollout::change::versions::Change;
+
+/// The input of [`decide`].
+#[derive(Clone, Copy, Debug)]
+pub struct RolloutState<'a> {
+    pub pools: &'a [Pool],
+    pub config: &'a RolloutSettings,
+    /// Sorted by name.
+    pub nodes: &'a [RolloutNode<'a>],
+    /// False if some nodes were not compared with their node state yet.
+    pub is_complete: bool,
+    pub now: Timestamp,
+}
 
 /// Decides which nodes may change now, without a memory of earlier decisions. All new specs count
 /// as one change, which each canary without a pending change has.
@@ -43,4 +59,14 @@ pub fn decide<'a>(state: &RolloutState<'a>) -> RolloutDecisions<'a> {
     let mut decisions = decide_rollout(&input, &mut Trials::default());
     decisions.marks.extend(removed_marks);
     decisions
+}
+
+#[doc(hidden)]
+impl UsedPolicies {
+    /// Returns the hold of the node if one of its policies is invalid.
+    pub fn find_hold(&self, cluster: &Cluster) -> Option<Hold> {
+        let mut invalid = cluster.invalid_policies();
+        let (name, error) = invalid.find(|(name, _)| self.contains(name))?;
+        Some(Hold::of_policy(name, error))
+    }
 }
