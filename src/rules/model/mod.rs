@@ -40,6 +40,7 @@ pub(crate) mod taint;
 pub mod vf_range;
 pub(crate) mod vf_totals;
 pub(crate) mod vf_use;
+pub(crate) mod virtual_nic;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::resources::resources_by_address;
 pub(crate) use crate::api::annotations::NETWORK_STATUS;
 use crate::{
-    api::{SriovNetworkNodeState, node_state::InterfaceStatus},
+    api::SriovNetworkNodeState,
     base::{text::non_empty, time::span},
     rules::model::vf_use::DeviceCounts,
 };
@@ -83,7 +83,7 @@ pub(crate) fn find_vf_fault(
         // A device on another bus can belong to another device plugin. In a virtual machine, all
         // devices share a bus.
         let is_pf = nics.clone().any(|nic| nic.pci_address == address);
-        let has_pf = nics.any(|nic| !is_virtual(nic) && bus(&nic.pci_address) == bus(address));
+        let has_pf = nics.any(|nic| !nic.is_own_vf() && bus(&nic.pci_address) == bus(address));
         return (has_pf && !is_pf).then_some(VfFault::Lost);
     };
     // The config daemon sees only the interfaces of the host.
@@ -94,12 +94,6 @@ pub(crate) fn find_vf_fault(
     let mut names = requested.keys().filter_map(|it| it.rsplit('/').next());
     let is_requested = requested.is_empty() || names.any(|name| name == resource);
     (!is_requested).then_some(VfFault::Moved(resource))
-}
-
-/// Returns true for the NIC of a virtual machine, which the report lists as its own VF.
-fn is_virtual(nic: &InterfaceStatus) -> bool {
-    let mut vfs = nic.vfs.iter().flatten();
-    non_empty(nic.net_filter.as_ref()).is_some() || vfs.any(|vf| vf.pci_address == nic.pci_address)
 }
 
 fn bus(address: &str) -> Option<&str> {

@@ -62,13 +62,13 @@ impl ExpectedNic {
         let nic = reported
             .iter()
             .find(|nic| fingerprint(&*nic.pci_address) == self.pci_address)?;
-        (!is_virtual(nic) && !nic.name.is_empty()).then_some(&*nic.name)
+        (!nic.is_virtual() && !nic.name.is_empty()).then_some(&*nic.name)
     }
 
     /// Returns true if a reported NIC has the address and the name of this one.
     pub(crate) fn is_same(&self, nic: &Nic) -> bool {
         fingerprint(&*nic.pci_address) == self.pci_address
-            && (is_virtual(nic) || self.name.as_ref().is_none_or(|name| *nic.name == **name))
+            && (nic.is_virtual() || self.name.as_ref().is_none_or(|name| *nic.name == **name))
     }
 
     fn is_in(&self, reported: &[Nic]) -> bool {
@@ -170,7 +170,7 @@ impl ConfiguredNics {
         for interface in spec.interfaces.iter_mut().flatten() {
             let address = interface.pci_address.as_str();
             let nic = reported.iter().find(|nic| *nic.pci_address == *address);
-            if nic.is_some_and(is_virtual)
+            if nic.is_some_and(Nic::is_virtual)
                 && let Some(stored) = self
                     .0
                     .iter()
@@ -180,10 +180,6 @@ impl ConfiguredNics {
             }
         }
     }
-}
-
-fn is_virtual(nic: &Nic) -> bool {
-    nic.net_filter.is_some()
 }
 
 /// A report that lacks parts of the stored spec.

@@ -244,7 +244,7 @@ impl<'a> ResourceVfs<'a> {
             link_types: self.link_types(),
             ..Selectors::default()
         };
-        if self.nics.iter().all(|(nic, _)| nic.net_filter.is_some()) {
+        if self.nics.iter().all(|(nic, _)| nic.is_virtual()) {
             let address = |(nic, _): &(&Nic, _)| nic.pci_address.clone().into();
             selectors.pci_addresses = self.nics.iter().map(address).collect();
         } else {
@@ -290,7 +290,7 @@ impl<'a> ResourceVfs<'a> {
     /// Returns whether selectors match exactly these virtual functions of the node.
     fn is_exact(&self, selectors: &Selectors, devices: &NodeDevices<'_>) -> bool {
         // The node state of a virtual machine lists the NICs of all its networks.
-        let is_virtual = devices.nics.iter().all(|nic| nic.net_filter.is_some());
+        let is_virtual = devices.nics.iter().all(Nic::is_virtual);
         if !is_virtual && selectors.can_select_unlisted_pfs() {
             return false;
         }

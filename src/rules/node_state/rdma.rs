@@ -1,6 +1,6 @@
 //! The RDMA mode of a node, which comes from the pool that selects the node, or else from the host.
 
-use crate::rules::model::{Cluster, Node, pool::Pool};
+use crate::rules::model::{Cluster, Node, pool::Pool, virtual_nic::is_virtual_machine};
 
 /// The desired RDMA mode of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(crate) fn is_exclusive(cluster: &Cluster, node: &Node) -> Option<bool> {
     let host = cluster.host(node.name());
     let nics = cluster.nics(node.name()).unwrap_or_default();
     // The config daemon of a virtual machine ignores the mode of the pool.
-    if nics.iter().any(|nic| nic.net_filter.is_some()) {
+    if is_virtual_machine(nics) {
         return host?.is_exclusive;
     }
     match find_mode(cluster.pool_candidates(&[node]), |key| node.label(key)) {

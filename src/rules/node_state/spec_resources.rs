@@ -65,7 +65,7 @@ fn is_virtual(interface: &Interface, nics: &[Nic], policy: Option<&ParsedPolicy>
         .iter()
         .find(|nic| *nic.pci_address == *interface.pci_address)
     {
-        Some(nic) => nic.net_filter.is_some(),
+        Some(nic) => nic.is_virtual(),
         None => policy.is_some_and(|policy| policy.nics().net_filter().is_some()),
     }
 }

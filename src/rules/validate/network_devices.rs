@@ -176,7 +176,7 @@ impl ResourceDevices {
         for nic in nics.iter().filter(|nic| policy.nics().is_match(nic)) {
             has_match = true;
             self.add_link_type(policy.link_type().unwrap_or(&nic.link_type));
-            if nic.net_filter.is_some() {
+            if nic.is_virtual() {
                 self.properties.insert(DeviceProperty::InVirtualMachine);
             }
             // Another policy of the NIC can have set the mode.

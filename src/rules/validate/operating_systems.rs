@@ -95,7 +95,7 @@ fn needs_iommu(policy: &ParsedPolicy, nics: &[Nic]) -> bool {
     policy.uses_vfio()
         && nics
             .iter()
-            .any(|nic| nic.net_filter.is_none() && policy.nics().is_match(nic))
+            .any(|nic| !nic.is_virtual() && policy.nics().is_match(nic))
 }
 
 /// Names only the first node, because the API server limits the length of a warning.

@@ -25,6 +25,7 @@ use crate::{
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
             pool::{Pool, common_drain_limit},
+            virtual_nic::is_virtual_machine,
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
         node_state::rdma::{RdmaMode, find_mode},
@@ -120,8 +121,7 @@ fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validat
 }
 
 fn is_virtual(node: &Node, view: ClusterView<'_>) -> bool {
-    let nics = view.cluster.nics(node.name()).unwrap_or_default();
-    nics.iter().any(|nic| nic.net_filter.is_some())
+    is_virtual_machine(view.cluster.nics(node.name()).unwrap_or_default())
 }
 
 /// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool

@@ -236,13 +236,10 @@ fn retain_supported(
     let mut unsupported = ShortList::default();
     nics.retain(|target| {
         let Nic {
-            vendor,
-            device_id,
-            net_filter,
-            ..
+            vendor, device_id, ..
         } = target.nic;
         let is_supported = ids.has_pf(vendor, device_id)
-            || (net_filter.is_some() && ids.has_vf(vendor, device_id));
+            || (target.nic.is_virtual() && ids.has_vf(vendor, device_id));
         if !is_supported {
             unsupported.add(|| format!("{} ({vendor} {device_id})", target.place()));
         }

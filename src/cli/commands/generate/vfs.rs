@@ -175,7 +175,7 @@ fn free_range(
         }
     }
     let limits = targets.nics.iter().map(|it| {
-        if it.nic.net_filter.is_some() {
+        if it.nic.is_virtual() {
             1
         } else {
             it.nic.max_vfs()
@@ -263,7 +263,7 @@ pub(super) fn warn_about_other_uses(
         ));
     }
     let is_foreign = |it: &TargetNic<'_>| {
-        it.nic.num_vfs > 0 && it.nic.net_filter.is_none() && it.taken.is_none() && !has_policy(it)
+        it.nic.num_vfs > 0 && !it.nic.is_virtual() && it.taken.is_none() && !has_policy(it)
     };
     if let Some(places) = targets.places(is_foreign) {
         warnings.push(format!(

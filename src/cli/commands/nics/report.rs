@@ -160,7 +160,7 @@ impl NodeGroups {
             model: models::name(&vendor, &device_id, &self.listed),
             supported: self.supported.as_ref().map(|ids| {
                 ids.has_pf(&vendor, &device_id)
-                    || (net_filter.is_some() && ids.has_vf(&vendor, &device_id))
+                    || (nic.is_virtual() && ids.has_vf(&vendor, &device_id))
             }),
             vendor,
             device_id,

@@ -110,7 +110,7 @@ impl<'a> PfLimits<'a> {
         let mode = Some(&*nic.e_switch_mode).filter(|mode| !mode.is_empty());
         Self {
             is_mellanox: &*nic.vendor == MELLANOX,
-            is_virtual: nic.net_filter.is_some(),
+            is_virtual: nic.is_virtual(),
             has_firmware_plugin: !settings.disables_mellanox_plugin,
             total_vfs: nic.total_vfs,
             mtu: nic.mtu,

@@ -3,9 +3,8 @@
 //!
 //! This file follows `pkg/host/internal/network/network.go`.
 
-use crate::{
-    api::{SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, node_state::InterfaceStatus},
-    base::text::non_empty,
+use crate::api::{
+    SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, node_state::InterfaceStatus,
 };
 
 /// The speeds that Linux shows without a carrier. Older kernels print the number without its sign.
@@ -18,18 +17,14 @@ pub(crate) fn nics_without_link<'a>(
 ) -> impl Iterator<Item = &'a InterfaceStatus> {
     status.interfaces.iter().flatten().filter(|nic| {
         let mut wanted = spec.interfaces.iter().flatten();
-        // The NIC of a virtual machine can work without a speed.
-        let is_virtual = non_empty(nic.net_filter.as_ref()).is_some()
-            || nic
-                .driver
-                .as_deref()
-                .is_some_and(|driver| driver.starts_with("virtio"));
         let is_down = nic.link_admin_state.as_deref() == Some("down")
             || nic
                 .link_speed
                 .as_deref()
                 .is_some_and(|speed| UNKNOWN_SPEEDS.contains(&speed));
-        is_down && !is_virtual && wanted.any(|wanted| wanted.pci_address == nic.pci_address)
+        is_down
+            && !nic.can_lack_speed()
+            && wanted.any(|wanted| wanted.pci_address == nic.pci_address)
     })
 }
 

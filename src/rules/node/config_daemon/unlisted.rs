@@ -18,7 +18,7 @@ pub(crate) fn unlisted_models<'a>(
     for (node, nic) in nics {
         // In a virtual machine, the config daemon ignores the list. A report without the ids does
         // not show if the list has the NIC.
-        let is_compared = nic.net_filter.is_none() && !nic.device_id.is_empty();
+        let is_compared = !nic.is_virtual() && !nic.device_id.is_empty();
         if is_compared && !ids.has_pf(&nic.vendor, &nic.device_id) {
             models
                 .entry(format!("{}:{}", nic.vendor, nic.device_id))

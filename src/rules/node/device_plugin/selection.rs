@@ -120,7 +120,7 @@ impl ConfiguredNic<'_> {
     }
 
     pub(crate) fn is_virtual(&self) -> bool {
-        self.nic.net_filter.is_some()
+        self.nic.is_virtual()
     }
 
     /// Returns the virtual functions that match the selectors, in order.

@@ -29,7 +29,7 @@ pub(crate) fn find_unserved(
     for interface in spec.interfaces.iter().flatten() {
         let is_virtual = nics
             .iter()
-            .any(|nic| *nic.pci_address == *interface.pci_address && nic.net_filter.is_some());
+            .any(|nic| *nic.pci_address == *interface.pci_address && nic.is_virtual());
         for group in interface.groups() {
             let resource = group.resource_name.as_deref().unwrap_or_default();
             let limit = if non_empty(group.vdpa_type.as_ref()).is_some() {

@@ -335,8 +335,8 @@ impl NodeStateSummary {
     pub(crate) fn has_vfs(&self) -> bool {
         self.nics
             .iter()
-            // A NIC with `net_filter` belongs to a virtual machine, and is itself a VF.
-            .any(|nic| nic.num_vfs > 0 || nic.net_filter.is_some())
+            // A virtual NIC is itself a VF.
+            .any(|nic| nic.num_vfs > 0 || nic.is_virtual())
     }
 
     /// Returns true if a resource of the spec has no VF.

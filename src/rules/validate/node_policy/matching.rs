@@ -106,7 +106,7 @@ pub(crate) fn check<'a>(
             }
             let ids = cluster.nic_ids();
             let is_listed = settings.dev_mode || ids.has_pf(&nic.vendor, &nic.device_id);
-            has_unlisted_nic |= !is_listed && nic.net_filter.is_some();
+            has_unlisted_nic |= !is_listed && nic.is_virtual();
             if is_listed || selector.is_nic_supported(nic, node.provider_id(), ids) {
                 has_match = true;
                 limits.check(policy, &place, cluster.daemon_settings());
@@ -181,7 +181,7 @@ impl NicLimits {
             self.vdpa_type
                 .add(|| format!("{place} has vendor {}", nic.vendor));
         }
-        if nic.net_filter.is_some() && policy.mtu().is_some_and(|mtu| mtu != nic.mtu) {
+        if nic.is_virtual() && policy.mtu().is_some_and(|mtu| mtu != nic.mtu) {
             self.ignored_mtu.add(|| format!("{place} has {}", nic.mtu));
         }
         if policy.is_externally_managed() && spec.num_vfs > nic.num_vfs {
