@@ -30,7 +30,8 @@ use crate::{
     cli::{
         output::{self, ObjectFormat, print_error, print_warning},
         snapshot::cluster::{
-            client::ClusterArgs, installation::DEFAULT_NAMESPACE, misplaced, operator_settings,
+            client::ClusterArgs, misplaced, operator_namespace::DEFAULT_NAMESPACE,
+            operator_settings,
         },
     },
     process,

@@ -10,7 +10,7 @@ use crate::{
     base::{field_error::decode_spec, text::quote},
     cli::snapshot::{
         api_server::{checker::Checker, file_findings::describe_denial},
-        cluster::source::guess_namespace,
+        cluster::operator_namespace,
         files::{
             file::{self, FileLimit},
             input,
@@ -44,7 +44,7 @@ impl ConfigFile {
             input::add_documents(&self.text, &self.source, FileLimit::Config, &mut documents);
         // The command has its own warning about the namespace of the config.
         let mut settings = settings.clone();
-        guess_namespace(&documents).clone_into(&mut settings.process.namespace);
+        operator_namespace::of_files(&documents).clone_into(&mut settings.process.namespace);
         let mut verdicts = Checker::review_offline(settings, &documents);
         let is_named = |field: &str| {
             warnings

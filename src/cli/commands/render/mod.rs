@@ -19,7 +19,7 @@ use crate::{
     certs::bundle::Bundle,
     cli::{
         output::{self, ObjectFormat},
-        snapshot::{cluster::installation::DEFAULT_NAMESPACE, files::images::default_images},
+        snapshot::{cluster::operator_namespace::DEFAULT_NAMESPACE, files::images::default_images},
     },
     process::{default_control_switches, load_renderer},
     rules::{

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::cluster_state::ClusterState;
 use crate::{
-    cli::snapshot::cluster::installation::DEFAULT_NAMESPACE,
+    cli::snapshot::cluster::operator_namespace::DEFAULT_NAMESPACE,
     rules::{
         inject::{self, Injection, KnownNads, PodReview},
         render::skipped_namespaces,

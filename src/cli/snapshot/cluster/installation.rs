@@ -4,19 +4,20 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use k8s_openapi::api::{apps::v1::Deployment, coordination::v1::Lease, core::v1::Pod};
-use kube::api::{ObjectMeta, PartialObjectMeta};
+use kube::api::PartialObjectMeta;
 use serde::de::IgnoredAny;
 
 use super::{
     cleanup_job::CLEANUP_POD_NAME,
+    operator_namespace::{ClusterSigns, DEFAULT_NAMESPACE, is_reconciled},
     part::Part,
     readable::Readable,
     reader::{ConnectedCluster, FactReader},
 };
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER, OPERATOR_LABEL, OPERATOR_NAME,
-        SriovNetworkNodeState, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodeState,
+        SriovOperatorConfig,
     },
     base::text::ShortList,
     cli::output::print_warning,
@@ -26,8 +27,6 @@ use crate::{
     },
 };
 
-/// The namespace of the operator if nothing else is known.
-pub(crate) const DEFAULT_NAMESPACE: &str = "sriov-network-operator";
 /// The finding about an operator that has stopped.
 pub(crate) const STOPPED: &str = "no replica of the operator runs, so no change reaches the nodes";
 
@@ -50,7 +49,7 @@ pub(super) async fn check_namespace(reader: &FactReader<'_>, source: &str) -> Re
     let namespace = reader.cluster.namespace.as_str();
     let config = reader.one::<PartialObjectMeta>(Part::Config).await;
     let config = config.read().and_then(Option::as_ref);
-    if config.is_some_and(|config| has_finalizer(&config.metadata))
+    if config.is_some_and(|config| is_reconciled(config.metadata.finalizers.as_ref()))
         || has_any(reader, operators(Some(namespace))).await == Readable::Read(true)
     {
         return Ok(());
@@ -186,43 +185,26 @@ pub(crate) async fn read_lease(reader: &FactReader<'_>) -> Readable<Option<Obser
         .or_absent()
 }
 
-/// Returns true for the metadata of a config that an operator has reconciled.
-pub(super) fn has_finalizer(metadata: &ObjectMeta) -> bool {
-    let mut finalizers = metadata.finalizers.iter().flatten();
-    finalizers.any(|it| it == OPERATOR_CONFIG_FINALIZER)
-}
-
-/// Returns the namespaces with the best sign of an installation:
-///
-/// 1. a config that has the finalizer, or a Deployment of the operator beside it
-/// 2. a Deployment of the operator
-/// 3. any config, which a user can also have applied to the wrong namespace
+/// Returns the namespaces with the best sign of an installation.
 async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
-    let mut with_config = BTreeSet::new();
-    let mut in_use = BTreeSet::new();
-    let add = |config: PartialObjectMeta| {
-        if has_finalizer(&config.metadata) {
-            in_use.extend(config.metadata.namespace.clone());
+    let mut signs = ClusterSigns::default();
+    let add = |PartialObjectMeta { metadata, .. }: PartialObjectMeta| {
+        if is_reconciled(metadata.finalizers.as_ref()) {
+            signs.reconciled.extend(metadata.namespace.clone());
         }
-        with_config.extend(config.metadata.namespace);
+        signs.with_config.extend(metadata.namespace);
     };
     let all = configs().in_small_pages().metadata_only();
     let listed = reader.for_each(&all, add).await.or_absent();
-    if in_use.is_empty() || in_use != with_config {
+    if signs.reconciled.is_empty() || signs.reconciled != signs.with_config {
         let running = namespaces(reader, operators(None).in_small_pages()).await;
-        let running = running.read().cloned().unwrap_or_default();
-        in_use.extend(with_config.intersection(&running).cloned());
-        if in_use.is_empty() && !running.is_empty() {
-            return Readable::Read(running);
-        }
+        signs.with_deployment = running.required().unwrap_or_default();
     }
-    listed.map(|()| {
-        if in_use.is_empty() {
-            with_config
-        } else {
-            in_use
-        }
-    })
+    // A Deployment is enough for a user who may not list the configs.
+    if signs.in_use().is_empty() && !signs.with_deployment.is_empty() {
+        return Readable::Read(signs.best());
+    }
+    listed.map(|()| signs.best())
 }
 
 async fn namespaces(reader: &FactReader<'_>, all: Collection) -> Readable<BTreeSet<String>> {
@@ -261,7 +243,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{api::API_VERSION, k8s::fake_api::FakeApi};
+    use crate::{
+        api::{API_VERSION, OPERATOR_CONFIG_FINALIZER},
+        k8s::fake_api::FakeApi,
+    };
 
     #[tokio::test]
     async fn the_best_sign_of_an_installation_decides() {

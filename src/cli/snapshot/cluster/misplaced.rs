@@ -8,7 +8,7 @@ use kube::api::{ObjectMeta, PartialObjectMeta};
 use serde::Deserialize;
 
 use super::{
-    installation::has_finalizer,
+    operator_namespace::is_reconciled,
     part::Part,
     reader::{ConnectedCluster, FactReader},
 };
@@ -75,7 +75,7 @@ pub(crate) async fn read(
     let candidates = join_all(lists).await.concat();
     let in_use = candidates
         .iter()
-        .filter(|(_, metadata)| has_finalizer(metadata))
+        .filter(|(_, metadata)| is_reconciled(metadata.finalizers.as_ref()))
         .filter_map(|(_, metadata)| metadata.namespace.as_deref())
         .collect();
     candidates

@@ -12,6 +12,7 @@ pub(crate) mod misplaced;
 pub(crate) mod node;
 pub(crate) mod operator_deployment;
 pub(crate) mod operator_image;
+pub(crate) mod operator_namespace;
 pub(crate) mod operator_settings;
 pub(crate) mod part;
 pub(crate) mod pause_owners;

@@ -4,17 +4,13 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use anyhow::{Result, bail};
-use serde_json::Value;
 
 use super::{
     client::ClusterArgs,
-    installation::{self, DEFAULT_NAMESPACE},
-    misplaced,
+    installation, misplaced, operator_namespace,
     operator_settings::{self, FoundSettings},
 };
 use crate::{
-    api::{API_VERSION, OPERATOR_CONFIG_FINALIZER, OPERATOR_LABEL, OPERATOR_NAME},
-    base::names::check_dns_label,
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
         files::{
@@ -67,24 +63,9 @@ impl SourceArgs {
     /// Returns the settings of the operator if the command reads no cluster. Without `--namespace`,
     /// the documents show its namespace.
     pub(crate) fn offline_settings(&self, documents: &[Document]) -> Result<Settings> {
-        operator_settings::assume(self.namespace(documents), &self.given_settings())
-    }
-
-    fn namespace<'a>(&'a self, documents: &'a [Document]) -> &'a str {
         let given = self.cluster.namespace.as_deref();
-        given.unwrap_or_else(|| guess_namespace(documents))
-    }
-
-    /// Returns the namespace of the operator in a dump. Before the operator has run, its
-    /// Deployment is a better sign than a config, which can be misplaced.
-    fn dump_namespace<'a>(&'a self, dump: &'a [Document]) -> &'a str {
-        let guess = self.namespace(dump);
-        if self.cluster.namespace.is_some() || namespaces(dump, is_in_use).next().is_some() {
-            return guess;
-        }
-        namespaces(dump, is_operator)
-            .min_by_key(|it| *it != guess)
-            .unwrap_or(guess)
+        let namespace = given.unwrap_or_else(|| operator_namespace::of_files(documents));
+        operator_settings::assume(namespace, &self.given_settings())
     }
 
     /// Returns the state of the cluster in the dump, for applying these documents. `None` if no
@@ -95,15 +76,15 @@ impl SourceArgs {
         }
         let dump = input::read(&self.cluster_state, FileLimit::Dump)?;
         if let Some(given) = &self.cluster.namespace {
-            let found = namespaces(&dump, |it| is_of_installation(it) || is_operator(it))
-                .map(str::to_owned);
-            installation::check_among(&found.collect(), given, self.cluster.namespace_source())?;
+            let found = operator_namespace::possible_in_dump(&dump);
+            installation::check_among(&found, given, self.cluster.namespace_source())?;
         }
-        let found =
-            FoundSettings::of_dump(&dump, self.dump_namespace(&dump), &self.given_settings())?;
+        let given = self.cluster.namespace.as_deref();
+        let namespace = given.unwrap_or_else(|| operator_namespace::of_dump(&dump));
+        let found = FoundSettings::of_dump(&dump, namespace, &self.given_settings())?;
         let has_deployment = found.deployment.is_some();
         let mut state = found.into_state(documents);
-        let in_use = namespaces(&dump, is_in_use).collect();
+        let in_use = operator_namespace::used_in_dump(&dump);
         misplaced::warn_about_dump(&dump, &state.namespace, &in_use);
         for document in dump {
             state.insert(&document.object);
@@ -141,59 +122,6 @@ pub(crate) fn check_dump_has_nodes(state: &mut ClusterState) -> Result<()> {
         ));
     }
     Ok(())
-}
-
-/// Returns the namespace of the objects that work only in the namespace of the operator, so that a
-/// wrong default denies none of them.
-pub(crate) fn guess_namespace(documents: &[Document]) -> &str {
-    let signs: [fn(&Value) -> bool; 6] = [
-        is_node_state,
-        is_in_use,
-        is_of_installation,
-        |it| {
-            it["kind"] == ResourceKind::NodePolicy.as_str()
-                || it["kind"] == ResourceKind::PoolConfig.as_str()
-        },
-        |it| {
-            let own = &it["metadata"]["namespace"];
-            let target = &it["spec"]["networkNamespace"];
-            own == DEFAULT_NAMESPACE
-                || (target.as_str().is_some_and(|it| !it.is_empty()) && own != target)
-        },
-        |it| it["apiVersion"] == API_VERSION,
-    ];
-    let best = |is_sign| namespaces(documents, is_sign).min_by_key(|it| *it != DEFAULT_NAMESPACE);
-    signs
-        .into_iter()
-        .find_map(best)
-        .unwrap_or(DEFAULT_NAMESPACE)
-}
-
-fn is_of_installation(object: &Value) -> bool {
-    is_node_state(object) || object["kind"] == ResourceKind::OperatorConfig.as_str()
-}
-
-/// Returns true for an object that an operator in its namespace has written.
-fn is_in_use(object: &Value) -> bool {
-    let mut finalizers = object["metadata"]["finalizers"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    is_node_state(object) || finalizers.any(|it| it == OPERATOR_CONFIG_FINALIZER)
-}
-
-fn is_node_state(object: &Value) -> bool {
-    object["kind"] == "SriovNetworkNodeState"
-}
-
-fn is_operator(object: &Value) -> bool {
-    object["kind"] == "Deployment" && object["metadata"]["labels"][OPERATOR_LABEL] == OPERATOR_NAME
-}
-
-fn namespaces(documents: &[Document], is_sign: fn(&Value) -> bool) -> impl Iterator<Item = &str> {
-    let signs = documents.iter().filter(move |it| is_sign(&it.object));
-    let namespaces = signs.filter_map(|it| it.object["metadata"]["namespace"].as_str());
-    namespaces.filter(|namespace| check_dns_label(namespace).is_ok())
 }
 
 /// Returns the kinds of these objects.
