@@ -1,5 +1,7 @@
 //! The NICs that the next config daemon drops. It reads the list of supported NICs when it starts,
 //! and reports only the listed NICs, unless it is in development mode.
+//!
+//! This file follows `pkg/host/internal/sriov/sriov.go`.
 
 use std::collections::BTreeMap;
 
