@@ -55,10 +55,11 @@ find_release() {
   [[ -z $chart || $chart == sriov-operator-[0-9]* ]] || fail "the release $release has another chart, $chart. Follow $1"
 }
 
-# Prints how to keep the operator after an uninstallation that has not finished. Without the
-# revision, Helm would return to the one before.
+# Prints how to keep the operator after an uninstallation that has not finished. A rollback to an
+# older chart does not stop the Job. Without the revision, Helm would return to the one before.
 way_back() {
-  echo "To keep the operator, run helm -n $namespace rollback $release $revision, and then make deploy"
+  local delete="kubectl -n $namespace delete jobs --selector app.kubernetes.io/name=sriov-operator"
+  echo "To keep the operator, run $delete, then helm -n $namespace rollback $release $revision, and then make deploy"
 }
 
 # Fails with the way out if Helm refuses to upgrade a release in this state.

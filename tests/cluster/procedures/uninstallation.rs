@@ -54,16 +54,7 @@ async fn press_ctrl_c(release: &mut Release) -> Result<()> {
 
 /// Interrupts an uninstallation while the image of its Job is being pulled.
 async fn abandon_uninstallation(release: &mut Release) -> Result<JobPod> {
-    let old = release.admin().get(JOB, HOOK).await?;
     begin_uninstallation(release).await?;
-    release
-        .until("a new Job", async |admin| {
-            let job = admin.must_get(JOB, HOOK).await?;
-            let is_old = |old: &Value| old["metadata"]["uid"] == job["metadata"]["uid"];
-            ensure!(!old.as_ref().is_some_and(is_old), "the old Job exists");
-            Ok(())
-        })
-        .await?;
     let pod = JobPod::of(release, HOOK).await?;
     press_ctrl_c(release).await?;
     Ok(pod)
@@ -80,18 +71,28 @@ async fn changes_nothing(release: &mut Release, old: &JobPod) -> Result<()> {
 async fn an_abandoned_job_removes_nothing(helm: Helm) -> Result<()> {
     let mut release = Release::installed(helm).await?;
     let before = uids(release.admin()).await?;
+    let value = "--reset-then-reuse-values --set sriovOperatorConfig.logLevel=1";
+    let upgrade = format!("{HELM} upgrade {RELEASE} deploy/chart {value}");
+    release.run(&upgrade).await?;
     let old = abandon_uninstallation(&mut release).await?;
     let deploy = release.run("IMAGE=example.com/op:1 deploy/deploy.sh install");
     let error = deploy.await.err().context("it has deployed")?.to_string();
-    let rollback = commands("test:keep-release")?;
-    ensure!(error.contains(rollback.trim()), "{error}");
-    release.run(&rollback).await?;
+    let page = commands("test:keep-release")?;
+    let (delete_job, rollback) = page.split_once('\n').context("the page has one command")?;
+    let names_both = error.contains(delete_job) && error.contains(&format!("{RELEASE} 2,"));
+    ensure!(names_both, "{error}");
+    // The user skips the deletion of the Job.
+    release.run(rollback).await?;
+    let config = release.admin().must_get(CONFIG, "default").await?;
+    ensure!(config["spec"]["logLevel"] == 1, "{config}");
     changes_nothing(&mut release, &old).await?;
     ensure!(uids(release.admin()).await? == before);
     for command in ["status", "preflight || true"] {
         let said = release.output(&format!("kubectl sriov {command}")).await?;
         ensure!(said.contains(&format!("delete job {HOOK}")), "{said}");
     }
+    release.run(delete_job).await?;
+    ensure!(release.admin().get(JOB, HOOK).await?.is_none());
 
     // The user follows the page, but may not delete Jobs. The new release has no Job itself.
     let old = abandon_uninstallation(&mut release).await?;
