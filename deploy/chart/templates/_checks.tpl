@@ -64,18 +64,22 @@ The upstream operator lacks ADMISSION_SERVING, and always has another backend.
 {{/*
 Fails if an upgrade would delete the config of the release only because it lacks the earlier values.
 
-A forbidden lookup fails the upgrade, so the chart reads the config only if the release can own it.
-The Deployment says that. That of an older chart does not, and then a subchart assumes that the
-config belongs to its parent.
+A forbidden lookup fails the upgrade, so the chart does not read the config if the Deployment says
+that the release has none. The Deployment of an older chart says nothing. A subchart then tells its
+own config from that of its parent by the labels.
 */}}
 {{- define "sriov-operator.checkDroppedConfig" -}}
 {{- if and .Release.IsUpgrade .OmitsDeploy (not (include "sriov-operator.hasConfig" .)) (.Capabilities.APIVersions.Has "sriovnetwork.openshift.io/v1/SriovOperatorConfig") -}}
 {{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "sriov-operator.fullname" .) -}}
-{{- $hadConfig := dig "metadata" "annotations" "sriovnetwork.openshift.io/release-has-config" (toString .Chart.IsRoot) $deployment -}}
-{{- if eq $hadConfig "true" -}}
-{{- $annotations := lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" | dig "metadata" "annotations" dict -}}
-{{- if and (eq (get $annotations "meta.helm.sh/release-name") .Release.Name) (ne (get $annotations "helm.sh/resource-policy") "keep") -}}
-{{- fail (printf "this upgrade would delete the SriovOperatorConfig, because its values do not set %s. New pods would then get no VFs. To keep your earlier values, add --reset-then-reuse-values. To delete the config, set that value to false" (include "sriov-operator.valuePath" (list . "sriovOperatorConfig.deploy"))) -}}
+{{- $hadConfig := dig "metadata" "annotations" "sriovnetwork.openshift.io/release-has-config" "" $deployment -}}
+{{- if ne $hadConfig "false" -}}
+{{- $config := lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" -}}
+{{- $annotations := dig "metadata" "annotations" dict $config -}}
+{{- $labels := dig "metadata" "labels" dict $config -}}
+{{- $hasOwnLabels := and (eq (get $labels "app.kubernetes.io/name") "sriov-operator") (not (hasKey $labels "helm.sh/chart")) -}}
+{{- $isOfRelease := eq (get $annotations "meta.helm.sh/release-name") .Release.Name -}}
+{{- if and $isOfRelease (or .Chart.IsRoot $hadConfig $hasOwnLabels) (ne (get $annotations "helm.sh/resource-policy") "keep") -}}
+{{- fail (printf "this upgrade would delete the SriovOperatorConfig, because its values do not set %s. New pods would then get no VFs. To keep your earlier values, add --reset-then-reuse-values. If you have that flag already, also set the value to true. To delete the config, set it to false" (include "sriov-operator.valuePath" (list . "sriovOperatorConfig.deploy"))) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -153,7 +153,17 @@ imagePullSecrets:
 
 {{/* Not empty if the release has a SriovOperatorConfig, from its own template or from extraDeploy. */}}
 {{- define "sriov-operator.hasConfig" -}}
-{{- if or .Values.sriovOperatorConfig.deploy (regexMatch "kind\\W+SriovOperatorConfig\\b" (toJson .Values.extraDeploy)) -}}true{{- end -}}
+{{- $hasConfig := .Values.sriovOperatorConfig.deploy -}}
+{{- range .Values.extraDeploy -}}
+{{- if kindIs "map" . -}}
+{{- range append (ternary .items list (eq (toString .kind) "List") | default list) . -}}
+{{- $hasConfig = or $hasConfig (eq (toString .kind) "SriovOperatorConfig") -}}
+{{- end -}}
+{{- else -}}
+{{- $hasConfig = or $hasConfig (regexMatch "kind\\W+SriovOperatorConfig\\b" (toString .)) -}}
+{{- end -}}
+{{- end -}}
+{{- if $hasConfig -}}true{{- end -}}
 {{- end -}}
 
 {{/* The path of a value as the user sets it. Takes the context and the path in this chart. */}}

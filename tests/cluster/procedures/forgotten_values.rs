@@ -77,6 +77,12 @@ async fn only_an_explicit_value_deletes_the_config(helm: Helm) -> Result<()> {
     release.upgrade(WITH_CONFIG).await?;
     release.refuses(FORGETFUL).await?;
     release.refuses("--reset-values").await?;
+    let mention = json!([{
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "text" },
+        "data": { "text": "kind: SriovOperatorConfig" },
+    }]);
+    let mention = format!("--set-json 'extraDeploy={mention}'");
+    release.refuses(&mention).await?;
     release.act_like_an_older_chart().await?;
     release.refuses(FORGETFUL).await?;
     for flags in ["", "--reuse-values", "--reset-then-reuse-values"] {
@@ -154,7 +160,8 @@ async fn a_subchart_protects_its_own_config_and_ignores_that_of_its_parent() -> 
     release.keeps_config(&format!("--set {value}=true")).await?;
     let error = release.refuses("--set other=3").await?;
     ensure!(error.contains(value), "{error}");
-    Ok(())
+    release.act_like_an_older_chart().await?;
+    release.refuses("--set other=3").await.map(drop)
 }
 
 #[tokio::test]
