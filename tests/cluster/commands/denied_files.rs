@@ -55,3 +55,33 @@ async fn each_command_names_the_fields_of_each_denied_manifest() -> Result<()> {
     ensure!(denied >= 30 && rendered >= 4, "{denied}, {rendered}");
     Ok(())
 }
+
+#[tokio::test]
+async fn the_previews_name_a_denied_file_among_the_dumps() -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    // A preview with a dump reads no cluster.
+    let kubeconfig = directory.path().join("missing");
+    let write = |name: &str, kind: &str, spec: &str| -> Result<String> {
+        let path = directory.path().join(name);
+        let text = format!(
+            "apiVersion: sriovnetwork.openshift.io/v1\nkind: {kind}\n\
+             metadata: {{name: {name}, namespace: sriov-network-operator}}\nspec: {spec}\n"
+        );
+        std::fs::write(&path, text)?;
+        Ok(path.display().to_string())
+    };
+    let config = write("default", "SriovOperatorConfig", "{disabledrain: true}")?;
+    let network = write("net", "SriovNetwork", "{resourceName: fast}")?;
+    for command in ["check", "plan"] {
+        let quiet = cli::run(&kubeconfig, &[command, DUMP, &network]).await?;
+        ensure!(!quiet.err.contains("is invalid"), "{}", quiet.err);
+        let line = [command, DUMP, "--cluster-state", &config, &network];
+        let warned = cli::run(&kubeconfig, &line).await?;
+        ensure!(
+            warned.success && warned.err.contains("spec.disabledrain: "),
+            "{command}: {}",
+            warned.err
+        );
+    }
+    Ok(())
+}

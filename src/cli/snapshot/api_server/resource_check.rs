@@ -41,14 +41,8 @@ impl ResourceCheck<'_> {
             return checked.errors.push((&error).into());
         }
         let schema = Schema::of(kind);
-        schema.complete(object);
-        let errors = schema.errors(object);
+        let errors = schema_errors(schema, object);
         checked.errors.extend(errors.iter().map(ObjectError::from));
-        for field in schema.unknown_fields(object) {
-            checked
-                .errors
-                .push((&metadata::unknown_field(field)).into());
-        }
         let stored = self.stored(kind, object);
         for field in stored.iter().flat_map(|it| schema.unknown_fields(it)) {
             checked.warnings.push(format!(
@@ -156,6 +150,15 @@ impl ResourceCheck<'_> {
             }
         }
     }
+}
+
+/// Adds the defaults of a schema to an object. Returns the invalid fields and the unknown ones.
+pub(crate) fn schema_errors(schema: &Schema, object: &mut Value) -> Vec<FieldError> {
+    schema.complete(object);
+    let mut errors = schema.errors(object);
+    let unknown = schema.unknown_fields(object);
+    errors.extend(unknown.into_iter().map(metadata::unknown_field));
+    errors
 }
 
 /// Returns true if a field is `parent` or a part of it. The schema writes the key of a map in

@@ -5,6 +5,7 @@ pub(crate) mod cleanup_job;
 pub(crate) mod client;
 pub(crate) mod daemon_log;
 pub(crate) mod installation;
+mod invalid_objects;
 pub(crate) mod judged_node;
 pub(crate) mod listed_state;
 pub(crate) mod live;

@@ -7,15 +7,20 @@ use anyhow::{Result, bail};
 
 use super::{
     client::ClusterArgs,
-    installation, misplaced, operator_namespace,
+    installation,
+    invalid_objects::InvalidObjects,
+    misplaced, operator_namespace,
     operator_settings::{self, FoundSettings},
 };
 use crate::{
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState,
-        files::{
-            file::FileLimit,
-            input::{self, Document},
+    cli::{
+        output::print_warning,
+        snapshot::{
+            api_server::cluster_state::ClusterState,
+            files::{
+                file::FileLimit,
+                input::{self, Document},
+            },
         },
     },
     rules::validate::ResourceKind,
@@ -86,9 +91,13 @@ impl SourceArgs {
         let mut state = found.into_state(documents);
         let in_use = operator_namespace::used_in_dump(&dump);
         misplaced::warn_about_dump(&dump, &state.namespace, &in_use);
+        let mut invalid = InvalidObjects::default();
         for document in dump {
+            let known = state.ignored.len();
             state.insert(&document.object);
+            invalid.add(document, &state.ignored[known..]);
         }
+        invalid.into_warnings().into_iter().for_each(print_warning);
         if !has_deployment {
             state.assumptions.push(NO_DEPLOYMENT.to_owned());
         }
