@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{
     checked_object::{CheckedObject, ObjectError},
     cluster_state::ClusterState,
-    empty_selectors,
+    empty_selectors, field_path,
     file_findings::{FileFindings, describe_denial},
     final_warnings::AppliedFiles,
     kept_fields::{self, KeptField},
@@ -41,7 +41,7 @@ use crate::{
     settings::Settings,
 };
 
-const STORED_MISTAKE: &str = "the stored object has this mistake too";
+const STORED_MISTAKE: &str = "the stored object has this mistake";
 
 /// Checks objects against a cluster state, and adds the valid objects to that state.
 pub(crate) struct Checker {
@@ -192,7 +192,7 @@ impl Checker {
     }
 
     /// Warns about the invalid objects that admission allows only because their spec is stored
-    /// already. `check --offline` denies their files.
+    /// already. The mistake can be in a stored field that the file lacks.
     fn warn_about_unchanged(&self, documents: &[&Document], checked: &mut [CheckedObject]) {
         let (unchanged, copies): (Vec<_>, Vec<_>) = documents
             .iter()
@@ -215,8 +215,13 @@ impl Checker {
                     .iter()
                     .any(|it| it.ends_with(&error.message))
                 {
-                    error.line = document.line(&error.field);
-                    checked.warnings.push(format!("{STORED_MISTAKE}: {error}"));
+                    let warning = if field_path::exists(&document.object, &error.field) {
+                        error.line = document.line(&error.field);
+                        format!("{STORED_MISTAKE} too: {error}")
+                    } else {
+                        format!("{STORED_MISTAKE}: {error}")
+                    };
+                    checked.warnings.push(warning);
                 }
             }
         }

@@ -6,6 +6,7 @@ pub(crate) mod cluster_state;
 pub(crate) mod definitions;
 pub(crate) mod deletions;
 mod empty_selectors;
+mod field_path;
 pub(crate) mod file_findings;
 mod final_warnings;
 pub(crate) mod kept_fields;

@@ -140,6 +140,47 @@ fn a_mistake_that_is_stored_already_gets_a_warning() {
 }
 
 #[test]
+fn a_stored_mistake_has_a_line_only_if_the_file_has_the_field() {
+    let key = crate::api::annotations::DRAIN_TIMEOUT_ACTION;
+    let mistake = json!({key: "giveup"});
+    let spec = json!({"maxUnavailable": 1});
+    let pool = custom_resource_in(NAMESPACE, "SriovNetworkPoolConfig", "a", spec);
+    let annotate = |pool: &Value, annotations: &Value| {
+        merged(
+            pool.clone(),
+            &json!({"metadata": {"annotations": annotations}}),
+        )
+    };
+    for (file, said) in [
+        (pool.clone(), "mistake: metadata.annotations["),
+        (
+            annotate(&pool, &json!({"team": "a"})),
+            "mistake: metadata.annotations[",
+        ),
+        (
+            annotate(&pool, &mistake),
+            "mistake too: line 1: metadata.annotations[",
+        ),
+    ] {
+        // kubectl records an empty map for a file without annotations.
+        let last = format!("{}\n", annotate(&file, &json!({})));
+        let last = json!({"kubectl.kubernetes.io/last-applied-configuration": last});
+        let mut checker = checker();
+        checker
+            .state
+            .insert(&annotate(&annotate(&file, &mistake), &last));
+        let mut documents = Vec::new();
+        input::add_documents(&file.to_string(), "f", FileLimit::Objects, &mut documents).unwrap();
+        let checked = checker.check_all(&documents).remove(0);
+        let said = format!("the stored object has this {said}{key}]");
+        assert!(
+            checked.allowed && checked.warnings.iter().any(|it| it.starts_with(&said)),
+            "{checked:?}"
+        );
+    }
+}
+
+#[test]
 fn a_partial_file_of_a_valid_object_gets_no_warning() {
     let mut checker = checker();
     let spec = policy_spec("ens1f0", &json!({"numVfs": 8}));
