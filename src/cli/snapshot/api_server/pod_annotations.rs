@@ -69,7 +69,14 @@ pub(super) fn warnings(templates: &[PodTemplate<'_>]) -> Vec<String> {
                 } else {
                     effective.contains(&(meant, value))
                 };
-                if value.is_null() || is_copy {
+                // Such a key has its own purpose if a pod has the annotation already.
+                let is_weak = !is_close(key, meant) || path != template.path && place == LABELS;
+                let has_meant = if path == template.path {
+                    is_set(&template.value["metadata"]["annotations"][meant])
+                } else {
+                    effective.iter().any(|it| it.0 == meant && is_set(it.1))
+                };
+                if value.is_null() || is_copy || is_weak && has_meant {
                     continue;
                 }
                 let advice = match (is_in_place, key == meant) {
@@ -114,6 +121,15 @@ fn find_meant(key: &str, is_in_place: bool) -> Option<&'static str> {
         let has_its_name = key == known_name || has_own_prefix && is_similar(name, known_name);
         is_similar(&key, known) || is_in_place && has_its_name
     })
+}
+
+/// Returns true if a whole key differs from an annotation only by a few characters.
+fn is_close(key: &str, known: &str) -> bool {
+    is_similar(&key.trim().to_ascii_lowercase(), known)
+}
+
+fn is_set(value: &Value) -> bool {
+    !value.is_null() && value != ""
 }
 
 fn is_similar(text: &str, known: &str) -> bool {

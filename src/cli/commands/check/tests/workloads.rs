@@ -159,6 +159,41 @@ fn a_pod_and_each_workload_get_a_warning_about_an_annotation_without_effect() {
     assert_eq!(report.objects[0].warnings, [""; 0]);
 }
 
+/// Returns the warnings about the keys of a changed Deployment with these annotations of its pods.
+fn key_warnings(annotations: &Value, change: &Value) -> Vec<String> {
+    let spec = json!({"containers": [{"name": "c"}]});
+    let template = json!({"metadata": {"annotations": annotations}, "spec": spec});
+    let object = merged(workload("apps/v1", "Deployment", &template), change);
+    let checked = check_offline(&[object]).into_iter();
+    let warnings = checked.flat_map(|it| it.warnings);
+    warnings.filter(|it| it.contains("has no effect")).collect()
+}
+
+fn in_template(field: &str, key: &str) -> Value {
+    json!({"spec": {"template": {"metadata": {field: {key: "other"}}}}})
+}
+
+#[test]
+fn a_similar_key_is_no_mistake_beside_the_right_annotation() {
+    let attached = json!({NETWORKS: "fast"});
+    for change in [
+        in_template("annotations", "sriov.example.com/network"),
+        in_template("annotations", "networks"),
+        json!({"metadata": {"labels": {NETWORKS: "true"}}}),
+    ] {
+        assert_eq!(key_warnings(&attached, &change), [""; 0]);
+        for without in [json!({}), json!({NETWORKS: ""})] {
+            assert_eq!(key_warnings(&without, &change).len(), 1, "{change}");
+        }
+    }
+    for change in [
+        in_template("annotations", "k8s.v1.cni.cncf.io/network"),
+        json!({"metadata": {"annotations": {NETWORKS: "other"}}}),
+    ] {
+        assert_eq!(key_warnings(&attached, &change).len(), 1, "{change}");
+    }
+}
+
 #[test]
 fn a_workload_without_networks_is_skipped() {
     let plain = json!({"spec": {"containers": [{"name": "c"}]}});
