@@ -1,5 +1,6 @@
 //! Imitates `kubectl apply`, the API server and the webhooks on a copy of the cluster.
 
+mod annotation_keys;
 pub(crate) mod checked_object;
 pub(crate) mod checker;
 pub(crate) mod cluster_state;

@@ -4,45 +4,57 @@
 use std::collections::HashSet;
 
 use serde_json::Value;
-use strsim::osa_distance;
 
-use super::schema::child;
+use super::{
+    annotation_keys::{POD_ANNOTATIONS, addresses_multus, find_meant, is_close},
+    schema::child,
+};
 use crate::{
-    api::annotations::{DEFAULT_NETWORK, NETWORKS, RESOURCES_CONTAINER, RESTART_AFTER_DRAIN},
+    api::annotations::{DEFAULT_NETWORK, NETWORKS, RESTART_AFTER_DRAIN},
     base::{field_error::entry_path, text::quote},
-    cli::snapshot::files::workload::PodTemplate,
+    cli::snapshot::files::workload::{self, PodTemplate},
 };
 
-/// The annotations that have an effect only on a pod.
-const POD_ANNOTATIONS: [&str; 4] = [
-    NETWORKS,
-    DEFAULT_NETWORK,
-    RESOURCES_CONTAINER,
-    RESTART_AFTER_DRAIN,
-];
 const ANNOTATIONS: &str = "metadata.annotations";
 const LABELS: &str = "metadata.labels";
-/// The maps of a pod or a template that can get a key by mistake, for example by its indentation.
-const PLACES: [&str; 6] = [
-    ANNOTATIONS,
-    LABELS,
-    "metadata",
-    "metadata.annotation",
-    "annotations",
-    "spec.annotations",
-];
-/// A prefix with one of these texts is meant for Multus or for the operator.
-const OWN_PREFIXES: [&str; 5] = ["cncf", "cnfc", "v1.cni", "multus", "sriov"];
-/// The most wrong characters in a key.
-const MAX_TYPOS: usize = 2;
+/// The most bytes of the path of a searched map, because each warning repeats the path.
+const MAX_PATH: usize = 1024;
 
-/// Returns a warning for each such key of these templates, and of the objects around them. Charts
-/// often put an annotation on all objects, so a copy of the value in a template is no mistake.
+/// The annotations that some templates have in the right place.
+struct EffectiveAnnotations<'a> {
+    keys: HashSet<&'static str>,
+    entries: HashSet<(&'static str, &'a Value)>,
+}
+
+impl<'a> EffectiveAnnotations<'a> {
+    fn of(templates: &[PodTemplate<'a>]) -> Self {
+        let entries: HashSet<(&'static str, &'a Value)> = templates
+            .iter()
+            .map(|it| &it.value["metadata"]["annotations"])
+            .flat_map(|annotations| POD_ANNOTATIONS.map(|key| (key, &annotations[key])))
+            .collect();
+        let set = entries.iter().filter(|it| !it.1.is_null() && it.1 != "");
+        Self {
+            keys: set.map(|it| it.0).collect(),
+            entries,
+        }
+    }
+}
+
+/// A search for the keys that are meant for the pods of one template.
+struct KeySearch<'a> {
+    /// The path of the template.
+    template: &'a str,
+    /// The path of the annotations of the template.
+    target: &'a str,
+    effective: &'a EffectiveAnnotations<'a>,
+    /// True if the search covers an object around the template.
+    is_outside: bool,
+}
+
+/// Returns a warning for each such key of these templates, and of the objects around them.
 pub(super) fn warnings(templates: &[PodTemplate<'_>]) -> Vec<String> {
-    let effective: HashSet<(&str, &Value)> = templates
-        .iter()
-        .flat_map(|it| POD_ANNOTATIONS.map(|key| (key, &it.value["metadata"]["annotations"][key])))
-        .collect();
+    let of_all = EffectiveAnnotations::of(templates);
     let mut seen = HashSet::new();
     let mut warnings = Vec::new();
     for template in templates {
@@ -51,50 +63,95 @@ pub(super) fn warnings(templates: &[PodTemplate<'_>]) -> Vec<String> {
             &template.value["metadata"]["annotations"],
             &target,
         ));
-        let parents = template.parents().filter(|(path, _)| seen.insert(*path));
-        let places = parents
-            .flat_map(|(path, parent)| [ANNOTATIONS, LABELS].map(|place| (path, parent, place)))
-            .chain(PLACES.map(|place| (template.path.as_str(), template.value, place)));
-        for (path, owner, place) in places {
-            let map = place.split('.').fold(owner, |part, field| &part[field]);
-            let field = child(path, place);
-            let is_in_place = field == target;
-            for (key, value) in map.as_object().into_iter().flatten() {
-                let Some(meant) = find_meant(key, is_in_place) else {
-                    continue;
-                };
-                // Another template can have the copy, but its annotation does not help this pod.
-                let is_copy = if path == template.path {
-                    template.value["metadata"]["annotations"][meant] == *value
-                } else {
-                    effective.contains(&(meant, value))
-                };
-                // Such a key has its own purpose if a pod has the annotation already.
-                let is_weak = !is_close(key, meant) || path != template.path && place == LABELS;
-                let has_meant = if path == template.path {
-                    is_set(&template.value["metadata"]["annotations"][meant])
-                } else {
-                    effective.iter().any(|it| it.0 == meant && is_set(it.1))
-                };
-                if value.is_null() || is_copy || is_weak && has_meant {
-                    continue;
+        let own = EffectiveAnnotations::of(std::slice::from_ref(template));
+        let search = |effective, is_outside| KeySearch {
+            template: &template.path,
+            target: &target,
+            effective,
+            is_outside,
+        };
+        for (path, parent) in template.parents() {
+            let is_new = seen.insert(path);
+            if workload::is_built_in(parent) {
+                if is_new {
+                    search(&own, true).visit(path, parent, &mut warnings);
                 }
-                let advice = match (is_in_place, key == meant) {
-                    (true, _) => format!("did you mean {meant}?"),
-                    (false, true) => format!("move it to {target}"),
-                    (false, false) => format!("set {meant} in {target}"),
-                };
-                let pods = if template.path.is_empty() {
-                    "pod"
-                } else {
-                    "pods"
-                };
-                let field = entry_path(&field, key);
-                warnings.push(format!("{field}: has no effect on the {pods}; {advice}"));
+                // That search has covered the other parents.
+                break;
+            }
+            // The controller of another kind can pass each field of its spec on to the pods.
+            if is_new {
+                let path = child(path, "metadata");
+                search(&of_all, true).visit(&path, &parent["metadata"], &mut warnings);
             }
         }
+        search(&own, false).visit(&template.path, template.value, &mut warnings);
     }
     warnings
+}
+
+impl KeySearch<'_> {
+    /// Adds the warnings about the keys at any depth of a value, because a wrong indentation can
+    /// move a key anywhere.
+    fn visit(&self, path: &str, value: &Value, warnings: &mut Vec<String>) {
+        let can_contain = |value: &Value| value.is_object() || value.is_array();
+        match value {
+            _ if path.len() > MAX_PATH || self.is_outside && path == self.template => {}
+            Value::Object(fields) => {
+                for (key, value) in fields {
+                    if let Some(advice) = self.advise(path, key, value) {
+                        let pods = if self.template.is_empty() {
+                            "pod"
+                        } else {
+                            "pods"
+                        };
+                        let field = entry_path(path, key);
+                        warnings.push(format!("{field}: has no effect on the {pods}; {advice}"));
+                    } else if can_contain(value) && !repeats_keys(key) {
+                        self.visit(&child(path, key), value, warnings);
+                    }
+                }
+            }
+            Value::Array(items) => {
+                for (index, item) in items.iter().enumerate().filter(|it| can_contain(it.1)) {
+                    self.visit(&format!("{path}[{index}]"), item, warnings);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the correction for an entry of the map at this path, if the entry is a mistake.
+    fn advise(&self, path: &str, key: &str, value: &Value) -> Option<String> {
+        if value.is_null() {
+            return None;
+        }
+        let target = self.target;
+        let is_in_place = path == target;
+        let has = |key: &str| self.effective.keys.contains(key);
+        let Some(meant) = find_meant(key, is_in_place) else {
+            // The value can be the name of a resource, so a new key alone may not help.
+            return (addresses_multus(key) && !has(NETWORKS) && !has(DEFAULT_NETWORK))
+                .then(|| format!("name the networks in {}", entry_path(target, NETWORKS)));
+        };
+        // Charts often put an annotation on all objects, so a copy of the value is no mistake.
+        let is_copy = self.effective.entries.contains(&(meant, value));
+        // Such a key has its own purpose if a pod has the annotation already.
+        let is_weak = !is_close(key, meant) || self.is_outside && path.ends_with(LABELS);
+        if is_copy || is_weak && has(meant) {
+            return None;
+        }
+        Some(match (is_in_place, key == meant) {
+            (true, _) => format!("did you mean {meant}?"),
+            (false, true) => format!("move it to {target}"),
+            (false, false) => format!("set {meant} in {target}"),
+        })
+    }
+}
+
+/// Returns true for a field that only refers to keys in other places.
+fn repeats_keys(field: &str) -> bool {
+    matches!(field, "managedFields" | "selector" | "status") || field.ends_with("Selector")
 }
 
 /// Returns a warning if the operator ignores the value that asks for a restart. The injector checks
@@ -108,84 +165,4 @@ fn invalid_restart(annotations: &Value, path: &str) -> Option<String> {
             quote(value)
         )
     })
-}
-
-/// Returns the annotation that a key is or resembles. Other programs have keys such as `networks`,
-/// above all as labels. So a key needs the right prefix, unless it is an annotation of the pod.
-fn find_meant(key: &str, is_in_place: bool) -> Option<&'static str> {
-    let key = key.trim().to_ascii_lowercase();
-    let (prefix, name) = key.rsplit_once('/').unwrap_or(("", &key));
-    let has_own_prefix = OWN_PREFIXES.iter().any(|it| prefix.contains(it));
-    POD_ANNOTATIONS.into_iter().find(|known| {
-        let known_name = known.rsplit('/').next().unwrap_or_default();
-        let has_its_name = key == known_name || has_own_prefix && is_similar(name, known_name);
-        is_similar(&key, known) || is_in_place && has_its_name
-    })
-}
-
-/// Returns true if a whole key differs from an annotation only by a few characters.
-fn is_close(key: &str, known: &str) -> bool {
-    is_similar(&key.trim().to_ascii_lowercase(), known)
-}
-
-fn is_set(value: &Value) -> bool {
-    !value.is_null() && value != ""
-}
-
-fn is_similar(text: &str, known: &str) -> bool {
-    // The lengths come first, because a file can have a key of any size.
-    text.len().abs_diff(known.len()) <= MAX_TYPOS && osa_distance(text, known) <= MAX_TYPOS
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_near_miss_finds_its_annotation() {
-        for (key, meant) in [
-            ("k8s.v1.cni.cncf.io/network", NETWORKS),
-            ("k8s.v1.cni.cncf.io/Networks", NETWORKS),
-            ("k8s.v1.cni.cncf.io/netwroks", NETWORKS),
-            ("k8s.v1.cni.cncf.io/networks ", NETWORKS),
-            ("k8s.v1.cni.cncf.io.networks", NETWORKS),
-            ("k8s.v1.cni.cnfc.io/networks", NETWORKS),
-            ("k8s.v1.cni.io/networks", NETWORKS),
-            ("k8s.cni.cncf.io/networks", NETWORKS),
-            ("k8s.cni.cncf.io/v1/network", NETWORKS),
-            ("kubernetes.v1.cni.cncf.io/networks", NETWORKS),
-            ("v1.multus-cni.io/networks", NETWORKS),
-            ("sriovnetwork.openshift.io/networks", NETWORKS),
-            ("networks", NETWORKS),
-            ("v1.multus-cni.io/default-networks", DEFAULT_NETWORK),
-            ("v1.multus-cni.io/defaultNetwork", DEFAULT_NETWORK),
-            ("k8s.v1.cni.cncf.io/default-network", DEFAULT_NETWORK),
-            (
-                "sriovnetwork.openshift.io/network-resource-container",
-                RESOURCES_CONTAINER,
-            ),
-            ("restart-after-drain", RESTART_AFTER_DRAIN),
-        ] {
-            assert_eq!(find_meant(key, true), Some(meant), "{key}");
-        }
-    }
-
-    #[test]
-    fn the_keys_of_other_programs_are_no_near_miss() {
-        for key in [
-            "k8s.v1.cni.cncf.io/network-status",
-            "k8s.v1.cni.cncf.io/networks-status",
-            "k8s.v1.cni.cncf.io/resourceName",
-            "k8s.ovn.org/pod-networks",
-            "sriovnetwork.openshift.io/injected-resources",
-            "example.com/networks",
-            "network",
-            "",
-        ] {
-            assert_eq!(find_meant(key, true), None, "{key}");
-        }
-        for label in ["networks", "sriov.example.com/network"] {
-            assert_eq!(find_meant(label, false), None, "{label}");
-        }
-    }
 }

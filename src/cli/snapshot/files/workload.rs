@@ -53,17 +53,14 @@ impl<'a> PodTemplate<'a> {
     /// because a patch has none. In other objects, each part with `spec.containers` counts.
     pub(crate) fn all(object: &'a Value) -> Vec<Self> {
         let root = Self::root(object);
-        let is_custom = object["apiVersion"]
-            .as_str()
-            .is_some_and(|it| it.contains('.'));
         let mut templates = Vec::new();
-        match KINDS.iter().find(|(kind, _)| object["kind"] == *kind) {
-            Some((_, path)) if !is_custom => {
+        match built_in_path(object) {
+            Some(path) => {
                 templates.push(path.split('.').fold(root, |part, key| part.field(key)));
             }
             // A revision is a copy of an earlier template.
-            _ if object["kind"] == "ControllerRevision" => {}
-            _ => root.search(&mut templates),
+            None if object["kind"] == "ControllerRevision" => {}
+            None => root.search(&mut templates),
         }
         templates
     }
@@ -126,6 +123,20 @@ impl<'a> PodTemplate<'a> {
         });
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": self.value["spec"]})
     }
+}
+
+/// Returns the path of the template if an object is a built-in workload.
+fn built_in_path(object: &Value) -> Option<&'static str> {
+    let is_custom = object["apiVersion"]
+        .as_str()
+        .is_some_and(|it| it.contains('.'));
+    let (_, path) = KINDS.iter().find(|(kind, _)| object["kind"] == *kind)?;
+    (!is_custom).then_some(*path)
+}
+
+/// Returns true for a workload of Kubernetes itself, such as a Deployment.
+pub(crate) fn is_built_in(object: &Value) -> bool {
+    built_in_path(object).is_some()
 }
 
 /// Returns true for an object with a pod template.

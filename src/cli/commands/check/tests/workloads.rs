@@ -195,6 +195,66 @@ fn a_similar_key_is_no_mistake_beside_the_right_annotation() {
 }
 
 #[test]
+fn each_key_for_multus_is_named_on_a_pod_without_networks() {
+    for (key, said) in [
+        ("k8s.io/networks", "did you mean"),
+        ("cni.k8s.io/networks", "did you mean"),
+        ("k8s.v1.cni.cncf.io/nets", "name the networks in"),
+        ("k8s.v1.cni.cncf.io/resourceName", "name the networks in"),
+        ("k8s.cni.cncf.io/networks", "did you mean"),
+    ] {
+        for (field, said) in [("annotations", said), ("labels", NETWORKS)] {
+            let change = in_template(field, key);
+            let warnings = key_warnings(&json!({}), &change);
+            assert!(
+                matches!(&warnings[..], [only] if only.contains(key) && only.contains(said)),
+                "{change}: {warnings:?}"
+            );
+            assert_eq!(key_warnings(&json!({NETWORKS: "fast"}), &change), [""; 0]);
+        }
+    }
+}
+
+#[test]
+fn the_right_key_is_found_at_any_depth_of_a_built_in_workload() {
+    for path in [
+        "spec",
+        "spec.annotations",
+        "spec.metadata.annotations",
+        "metadata.labels.annotations",
+        "spec.template.spec.metadata.annotations",
+        "spec.template.metadata.labels.annotations",
+    ] {
+        let nest = |inner: Value, field: &str| json!({field: inner});
+        let change = path.rsplit('.').fold(json!({NETWORKS: "fast"}), nest);
+        let said = "has no effect on the pods; move it to spec.template.metadata.annotations";
+        assert_eq!(
+            key_warnings(&json!({}), &change),
+            [format!("{path}[{NETWORKS}]: {said}")]
+        );
+        assert_eq!(key_warnings(&json!({NETWORKS: "fast"}), &change), [""; 0]);
+    }
+}
+
+#[test]
+fn keys_with_another_purpose_get_no_warning() {
+    let managed = json!([{"fieldsV1": {format!("f:{NETWORKS}"): {}}}]);
+    for change in [
+        in_template("annotations", "k8s.v1.cni.cncf.io/network-status"),
+        in_template("annotations", "k8s.v1.cni.cncf.io/networks-status"),
+        in_template("annotations", "cni.projectcalico.org/ipAddrs"),
+        in_template("labels", "multus.example.com/network"),
+        json!({"metadata": {"managedFields": managed}}),
+        json!({"spec": {"selector": {"matchLabels": {NETWORKS: "fast"}}}}),
+    ] {
+        assert_eq!(key_warnings(&json!({}), &change), [""; 0]);
+    }
+    let template = json!({"spec": {"containers": [{"name": "c"}]}});
+    let spec = json!({"podAnnotations": {NETWORKS: "fast"}, "template": template});
+    assert!(check_offline(&[custom("App", &json!({"spec": spec}))]).is_empty());
+}
+
+#[test]
 fn a_workload_without_networks_is_skipped() {
     let plain = json!({"spec": {"containers": [{"name": "c"}]}});
     let mut foreign = workload("example.com/v1", "Job", &json!({}));
