@@ -523,6 +523,23 @@ items:
                 None,
             ),
             ("kind: A\nsummary: Node {{ $labels.node }}\n[a]: b", None),
+            (
+                "a: |\n  summary: {{ $labels.node }}\nb:\n    c: 1\n  d: 2",
+                None,
+            ),
+            ("a: >- # b\n  c\n\n  {{ $labels.node }}\nd: 1\n e: 2", None),
+            ("a:\n- |2\n  summary: {{ $labels.node }}\nb: 1\n c: 2", None),
+            ("a: |\n    b: 1\n  summary: {{ $labels.node }}", None),
+            (
+                "a:\n  b: |\n    c:\n d:\n      summary: {{ $labels.node }}",
+                None,
+            ),
+            (
+                "a: |\n  summary: {{ $labels.node }}\nb: {{ .Values.b }}",
+                Some(3),
+            ),
+            ("a:\n- b: |\n    c\n  d: {{ .Values.d }}", Some(4)),
+            ("a:\n  b: |\n{{ .Values.b | indent 4 }}", Some(3)),
         ] {
             let error = parse(text).unwrap_err().to_string();
             let hint = line.map(|line| format!("; line {line} looks like a part of a template"));

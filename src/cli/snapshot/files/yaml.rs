@@ -1,7 +1,10 @@
 //! Turns YAML into JSON values as kubectl does: the scalars are those of YAML 1.1, and the last of
 //! two equal keys wins.
 
-use std::collections::{HashMap, HashSet};
+use std::{
+    cell::Cell,
+    collections::{HashMap, HashSet},
+};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::{Map, Value};
@@ -73,11 +76,16 @@ pub(super) fn parse(
     let mut repeated = 0;
     for (skipped, text) in split(text, skipped)? {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let reached = Cell::new(0);
+        let reach = |line: usize| {
+            reached.set(reached.get().max(skipped + line));
+            skipped + line
+        };
         let events = Parser::new_from_str(text).map(move |event| match event {
-            Ok((event, span)) => Ok((event, skipped + span.start.line(), span.start.index())),
+            Ok((event, span)) => Ok((event, reach(span.start.line()), span.start.index())),
             Err(error) => Err(anyhow!(
                 "line {}: {}",
-                skipped + error.marker().line(),
+                reach(error.marker().line()),
                 error.info()
             )),
         });
@@ -94,7 +102,7 @@ pub(super) fn parse(
         };
         // The parser can fail at a later line, and its message does not show these causes.
         let document = reader.document().map_err(|error| {
-            match slip.or_else(|| unrendered::describe_first(text, skipped)) {
+            match slip.or_else(|| unrendered::describe_first(text, skipped, reached.get())) {
                 Some(cause) if !error.is::<BudgetError>() => anyhow!("{error}; {cause}"),
                 _ => error,
             }
