@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{
     maps::RESTARTS,
-    writes::{MAX_BYTES, MAX_NODE_BYTES, TERSE_FROM},
+    writes::{MAX_BYTES, MAX_NODE_BYTES, SMALL_BYTES, SPARE_MAPS, TERSE_FROM},
     *,
 };
 use crate::rules::render::plugin_volume::{PLUGIN_MAPS, PluginVolume};
@@ -122,14 +122,56 @@ fn two_resources_on_each_of_five_thousand_nodes_fit() {
     assert!(writes.left_out.is_empty() && !writes.needs_further_maps());
 }
 
-/// Each node here stands for 33 real ones, so this is 10,000 nodes that grow to 12 resources.
+/// Returns the index of the ConfigMap to which a longer key of the node `a` goes. The key is in the
+/// ConfigMap `own`, and `sizes` has the bytes of the other keys in each ConfigMap.
+fn place_of_longer_key(own: usize, sizes: &[usize]) -> usize {
+    let objects = sizes.iter().enumerate().map(|(index, size)| {
+        let (name, other) = (PLUGIN_MAPS[index], "x".repeat(*size));
+        let keys = [(name, &*other), ("a", "")];
+        let mut object = map(&keys[..=usize::from(index == own)], "");
+        object.metadata.name = Some(name.to_owned());
+        object
+    });
+    let objects: Vec<ConfigMap> = objects.collect();
+    let edits = [put_bytes("a", 100)];
+    let writes = PluginWrites::new(&PluginMaps::new(&objects), &edits, PluginVolume::Extended);
+    writes.patches[0].index
+}
+
+#[test]
+fn a_key_that_must_move_prefers_a_small_map_but_takes_no_spare_one() {
+    let (full, large) = (MAX_BYTES, SMALL_BYTES);
+    assert_eq!(place_of_longer_key(0, &[large, 0]), 0);
+    assert_eq!(place_of_longer_key(1, &[full, large, 0]), 1);
+    assert_eq!(place_of_longer_key(0, &[full, large, large / 2]), 2);
+    assert_eq!(place_of_longer_key(2, &[full, 0, full, large]), 4);
+
+    let usual = PLUGIN_MAPS.len() - SPARE_MAPS;
+    let mut sizes = vec![large; usual];
+    sizes[0] = full;
+    assert_eq!(place_of_longer_key(0, &sizes), 1);
+    assert_eq!(place_of_longer_key(0, &vec![full; usual]), usual);
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_growing_cluster_has_each_key_after_each_write() {
-    let nodes: Vec<String> = (0..300).map(|number| format!("node-{number}")).collect();
+    grow(10_000, 12);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn half_as_many_nodes_can_grow_to_twice_the_resources() {
+    grow(5_000, 24);
+}
+
+/// Gives each node one resource after the other. To save time, 250 large keys stand for the real
+/// nodes.
+fn grow(real_nodes: usize, most_resources: usize) {
+    let nodes: Vec<String> = (0..250).map(|number| format!("node-{number}")).collect();
     let mut objects = BTreeMap::new();
-    for resources in 0..=12 {
-        let bytes = 33 * (45 + 100 * resources);
+    for resources in 0..=most_resources {
+        let bytes = real_nodes / nodes.len() * (45 + 100 * resources);
         let edits: Vec<PluginEdit> = nodes.iter().map(|node| put_bytes(node, bytes)).collect();
         for batch in edits.chunks(8) {
             apply(&mut objects, batch);

@@ -4,6 +4,9 @@
 //! prefers the later one, so a move is one write, and the node has a key at each moment. The old
 //! key goes with a later write. In the first ConfigMap it stays, because an old pod mounts no
 //! other.
+//!
+//! Each kubelet receives the whole ConfigMap with each write, so the further ConfigMaps stay small
+//! while enough of them are free.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +19,11 @@ use crate::rules::render::plugin_volume::{PLUGIN_MAPS, PluginVolume};
 
 /// The largest size of the keys and values of one ConfigMap. The limit of the API server is 1 MiB.
 pub(super) const MAX_BYTES: usize = 1_000_000;
+/// A key that moves prefers a ConfigMap below this size.
+pub(super) const SMALL_BYTES: usize = 200_000;
+/// The number of ConfigMaps at the end that get keys only if the others are full. A key cannot
+/// return to an earlier ConfigMap, so the growing keys of the small ones need room after them.
+pub(super) const SPARE_MAPS: usize = 3;
 /// The largest value of a node. The config daemon of a compromised node can report hundreds of NICs
 /// with long names. The limit leaves room for the other nodes.
 pub(super) const MAX_NODE_BYTES: usize = 50_000;
@@ -71,11 +79,13 @@ impl<'a> PluginWrites<'a> {
                     terse,
                     restart,
                 } => {
+                    let own = maps.index_of(node).unwrap_or_default();
                     let with_room = drafts
                         .iter_mut()
-                        .skip(maps.index_of(node).unwrap_or_default())
-                        .find(|draft| draft.has_room(node, draft.choose_text(full, terse)));
-                    if let Some(draft) = with_room {
+                        .skip(own)
+                        .filter(|draft| draft.has_room(node, draft.choose_text(full, terse)));
+                    let best = with_room.min_by_key(|it| it.patch.index != own && !it.is_small());
+                    if let Some(draft) = best {
                         draft.put(node, draft.choose_text(full, terse), *restart);
                     } else {
                         left_out.insert(node);
@@ -171,6 +181,11 @@ impl<'a> MapDraft<'a> {
         } else {
             full
         }
+    }
+
+    /// Returns true if the ConfigMap is cheap to write, and is no spare one.
+    fn is_small(&self) -> bool {
+        self.size < SMALL_BYTES && self.patch.index < PLUGIN_MAPS.len() - SPARE_MAPS
     }
 
     fn has_room(&self, node: &str, text: &str) -> bool {
