@@ -16,7 +16,7 @@ use crate::{
     sizes,
     support::{
         NAMESPACE,
-        kinds::{CONFIG_MAP, text},
+        kinds::{CONFIG_MAP, POLICY, text},
         scene::Scene,
         user::User,
     },
@@ -78,9 +78,19 @@ async fn measure_size(report: &mut Report, nodes: usize) -> Result<[f64; 3]> {
         512.0,
     )
     .await?;
-    let operator = roll_out(report, &scene, written.restart(), &policies, nodes).await?;
-    check_nodes(admin, nodes).await?;
+    let mut written = written.restart();
+    let operator = roll_out(report, &scene, &mut written, &policies, nodes).await?;
+    let entries = check_nodes(admin, nodes).await?;
+    report_traffic(report, "new policies", &written, entries);
     let status = measure_live(report, &scene, &["status"], 192.0).await?;
+
+    written.count(&scene)?;
+    let mut written = written.restart();
+    let renamed = json!({ "spec": { "resourceName": "renamed" } });
+    admin.merge(POLICY, "rail-0", &renamed).await?;
+    written.settled(&scene, Instant::now(), nodes).await?;
+    let entries = check_nodes(admin, nodes).await?;
+    report_traffic(report, "a renamed resource", &written, entries);
     sizes::finish(scene)?;
     Ok([operator, plan, status])
 }
@@ -89,7 +99,7 @@ async fn measure_size(report: &mut Report, nodes: usize) -> Result<[f64; 3]> {
 async fn roll_out(
     report: &mut Report,
     scene: &Scene,
-    mut written: Written,
+    written: &mut Written,
     policies: &[Value],
     nodes: usize,
 ) -> Result<f64> {
@@ -125,15 +135,25 @@ async fn roll_out(
         "writes",
         Limit::AtMost(20.0),
     );
-    let writes = count(written.config_maps.values().sum());
-    report.add_without_limit("writes that each kubelet receives", writes, "writes");
-    let bytes = count(written.config_map_bytes);
-    report.add_without_limit("data in these writes", bytes / 1024.0 / 1024.0, "MiB");
     Ok(used)
 }
 
+/// Reports the writes of ConfigMaps during a change, because each kubelet receives them in full.
+/// `entries` has the bytes of the entries of all nodes.
+fn report_traffic(report: &mut Report, change: &str, written: &Written, entries: usize) {
+    let writes = count(written.config_maps.values().sum());
+    let name = format!("{change}: writes that each kubelet receives");
+    report.add_without_limit(name, writes, "writes");
+    let bytes = count(written.config_map_bytes);
+    let name = format!("{change}: data in these writes");
+    report.add_without_limit(name, bytes / 1024.0 / 1024.0, "MiB");
+    let name = format!("{change}: this data, compared to the entries");
+    report.figure(name, bytes / count(entries), "times", Limit::AtMost(6.0));
+}
+
 /// Fails unless each node has all policies in its spec, and in the file that its kubelet mounts.
-async fn check_nodes(admin: &User, nodes: usize) -> Result<()> {
+/// Returns the bytes of these files and their names.
+async fn check_nodes(admin: &User, nodes: usize) -> Result<usize> {
     let mut maps = admin.list(CONFIG_MAP).await?;
     maps.retain(|map| text(map, "/metadata/name").starts_with(PLUGIN_CONFIG));
     // The list is sorted by name, so this gives the order of the numbers.
@@ -145,6 +165,7 @@ async fn check_nodes(admin: &User, nodes: usize) -> Result<()> {
     let states: Api<SriovNetworkNodeState> = Api::namespaced(admin.client(), NAMESPACE);
     let states = states.list(&ListParams::default()).await?.items;
     ensure!(states.len() == nodes, "{} node states", states.len());
+    let mut bytes = 0;
     for state in states {
         let name = state.name_any();
         let nics = state.spec.interfaces.unwrap_or_default().len();
@@ -152,8 +173,9 @@ async fn check_nodes(admin: &User, nodes: usize) -> Result<()> {
         let file = files.get(&name).and_then(|file| file.as_str());
         let resources = file.unwrap_or_default().matches("resourceName").count();
         ensure!(resources == NICS, "{name} has {resources} resources");
+        bytes += name.len() + file.map_or(0, str::len);
     }
-    Ok(())
+    Ok(bytes)
 }
 
 /// Returns a name of 24 characters.
