@@ -92,7 +92,8 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     let deployment = scene.admin().must_get(DEPLOYMENT, RELEASE).await?;
     let pod = &deployment["spec"]["template"];
     scene.operator.set_environment_of(&deployment)?;
-    let cleanup = Cleanup::prepare(&scene, &kubeconfig).await?;
+    // The objects of the hook belong to Helm, so the cleanup must not need to delete them.
+    Cleanup::prepare(&scene, &kubeconfig).await?;
     let mut before = scene.objects().await?;
     scene.operator.start()?;
     scene.is_ready().await?;
@@ -123,6 +124,8 @@ async fn helm_installs_the_operator_rejects_a_second_one_and_uninstalls() -> Res
     let mut releases = scene.objects().await?;
     releases.retain(|name, _| name.starts_with("Secret sh.helm.release."));
     before.extend(releases);
+    // The upgrade has revoked the account of the hook.
+    let cleanup = Cleanup::prepare(&scene, &kubeconfig).await?;
     let output = cleanup.run().await?;
     ensure!(output.contains("everything is deleted"), "{output}");
     scene.is_as_before(&before).await?;
