@@ -42,18 +42,18 @@ impl SeenDrain {
         }
         let is_due = match std::mem::replace(self, Self::Settled) {
             Self::Request { boot, is_reboot } => !is_reboot && boot == node.boot,
-            // For a new leader, only the return of the Node shows a reboot.
-            Self::Nothing => state
-                .drain_started()
-                .is_none_or(|at| node.ready_changed_at <= Some(at)),
+            Self::Nothing => !has_returned(node, state),
             Self::Settled => false,
         };
         is_due && view.current == Some(DRAIN_COMPLETE)
     }
 
     fn record_request(&mut self, node: &NodeSummary, state: &NodeStateSummary) {
+        let is_raised = state.drain_request(Some(node)) == Some(REBOOT_REQUIRED);
         let boot = match *self {
             Self::Request { boot, .. } => boot,
+            // The drain began under another leader, and during an earlier boot.
+            Self::Nothing if is_raised && has_returned(node, state) => None,
             Self::Nothing | Self::Settled => node.boot,
         };
         // The operator also raises the request for a reboot that is only possible. Then the boot
@@ -65,6 +65,13 @@ impl SeenDrain {
         let is_reboot = request == Some(REBOOT_REQUIRED);
         *self = Self::Request { boot, is_reboot };
     }
+}
+
+/// Returns true if `Ready` of the Node has changed during its drain. For a new leader, only that
+/// shows a reboot.
+fn has_returned(node: &NodeSummary, state: &NodeStateSummary) -> bool {
+    let started = state.drain_started();
+    started.is_some() && node.ready_changed_at > started
 }
 
 #[cfg(test)]
@@ -85,6 +92,7 @@ mod tests {
     const EVICTING: Step = (DRAIN_REQUIRED, DRAIN_REQUIRED, DRAINING, 1);
     const DRAINED: Step = (DRAIN_REQUIRED, DRAIN_REQUIRED, DRAIN_COMPLETE, 1);
     const RAISED: Step = (DRAIN_REQUIRED, REBOOT_REQUIRED, DRAIN_COMPLETE, 1);
+    const RAISED_AFTER_BOOT: Step = (DRAIN_REQUIRED, REBOOT_REQUIRED, DRAIN_COMPLETE, 3);
     const REBOOTING: Step = (REBOOT_REQUIRED, REBOOT_REQUIRED, DRAIN_COMPLETE, 1);
     const ENDED: Step = (IDLE, IDLE, DRAIN_COMPLETE, 1);
     const ENDED_AFTER_BOOT: Step = (IDLE, IDLE, DRAIN_COMPLETE, 3);
@@ -120,6 +128,8 @@ mod tests {
             (&[DRAINED, RAISED, ENDED], 1),
             (&[ENDED, ENDED], 1),
             (&[ENDED_AFTER_BOOT], 0),
+            (&[RAISED_AFTER_BOOT, ENDED_AFTER_BOOT], 0),
+            (&[RAISED, ENDED], 1),
         ] {
             assert_eq!(count_restarts(steps), restarts, "{steps:?}");
         }
