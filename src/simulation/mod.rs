@@ -57,6 +57,13 @@ fn fixed_seeds_pass_all_checks() {
     Summary::of_seeds(FIXED_SEEDS.skip(1), Duration::MAX).assert_passed();
 }
 
+/// In these seeds, the leader changes after the reboot of a drained node, and after its uncordon.
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_new_leader_restarts_only_the_right_pods() {
+    Summary::of_seeds([27_010_437, 27_010_465].into_iter(), Duration::MAX).assert_passed();
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {

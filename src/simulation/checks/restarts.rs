@@ -1,8 +1,9 @@
 //! Checks each deletion of a pod that no drain removes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::{
     Check,
@@ -22,6 +23,8 @@ use crate::{
 pub(crate) struct RestartChecks {
     /// The node, the number of its drain request and the leader of each restart.
     restarts: BTreeSet<(String, u32, u64)>,
+    /// The number of the drain request and the time of the last uncordon of each node.
+    uncordons: BTreeMap<String, (u32, Instant)>,
 }
 
 impl RestartChecks {
@@ -31,6 +34,14 @@ impl RestartChecks {
         activity: &Activity,
         change: &ObjectChange,
     ) {
+        let is_uncordon = change.before.is_cordoned() && !change.after.is_cordoned();
+        if is_uncordon
+            && is_by_operator(change)
+            && let Some(server) = world.server(&change.path.name)
+        {
+            let uncordon = (server.truth().drain_requests, Instant::now());
+            self.uncordons.insert(server.name.clone(), uncordon);
+        }
         if !is_by_operator(change) || change.path.plural() != "pods" || !is_agent(&change.before) {
             return;
         }
@@ -42,13 +53,19 @@ impl RestartChecks {
             world.operator.term(),
         );
         let is_cordoned = activity.nodes[&server.name].node.is_cordoned();
+        // A leader can stop between the uncordon and its record of the end of the drain. The next
+        // one may then restart the successor once more.
+        let uncordon = self.uncordons.get(&server.name);
+        let is_repeated = uncordon.is_some_and(|(request, at)| {
+            *request == truth.drain_requests && !world.operator.is_current_for(at.elapsed())
+        });
         let rule = if !may_restart(&change.before) {
             "the operator deletes a pod that must stay"
         } else if truth.drain_use == DrainUse::Unfinished {
             "a pod restarts before the config daemon has ended a completed drain"
         } else if truth.drain_use == DrainUse::Rebooted {
             "a pod restarts after a reboot"
-        } else if !is_cordoned && !truth.is_uncordoned_early {
+        } else if !is_cordoned && !truth.is_uncordoned_early && !is_repeated {
             "a pod restarts after the uncordon"
         } else if !self.restarts.insert(restart) {
             "one leader restarts a pod twice for one drain"
