@@ -78,6 +78,11 @@ impl NicIds {
             .is_some_and(|d| d.vfs.contains_key(device))
     }
 
+    /// Returns true if the list contains a NIC. The NIC of a virtual machine can be listed as a VF.
+    pub(crate) fn has_nic(&self, vendor: &str, device: &str, is_virtual: bool) -> bool {
+        self.has_pf(vendor, device) || (is_virtual && self.has_vf(vendor, device))
+    }
+
     /// Returns the device ids of the physical functions of one vendor, or of all vendors.
     pub fn devices<'a>(&'a self, vendor: Option<&'a str>) -> BTreeSet<&'a str> {
         self.devices_of(vendor)

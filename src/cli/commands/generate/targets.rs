@@ -238,8 +238,7 @@ fn retain_supported(
         let Nic {
             vendor, device_id, ..
         } = target.nic;
-        let is_supported = ids.has_pf(vendor, device_id)
-            || (target.nic.is_virtual() && ids.has_vf(vendor, device_id));
+        let is_supported = ids.has_nic(vendor, device_id, target.nic.is_virtual());
         if !is_supported {
             unsupported.add(|| format!("{} ({vendor} {device_id})", target.place()));
         }

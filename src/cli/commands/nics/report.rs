@@ -158,10 +158,10 @@ impl NodeGroups {
             pci_address: nic.pci_address.clone(),
             name: text(&nic.name),
             model: models::name(&vendor, &device_id, &self.listed),
-            supported: self.supported.as_ref().map(|ids| {
-                ids.has_pf(&vendor, &device_id)
-                    || (nic.is_virtual() && ids.has_vf(&vendor, &device_id))
-            }),
+            supported: self
+                .supported
+                .as_ref()
+                .map(|ids| ids.has_nic(&vendor, &device_id, nic.is_virtual())),
             vendor,
             device_id,
             driver: text(&nic.driver),
