@@ -163,8 +163,10 @@ impl DrainController {
 
     /// Stops the evictions of a node that does not drain, and lets another node drain instead.
     pub(super) fn stop(&self, name: &str) {
-        self.records.with(name, |it| it.evictions = None);
-        self.records.with(name, |it| it.move_step = None);
+        self.records.with(name, |it| {
+            it.evictions = None;
+            it.move_step = None;
+        });
         self.events.unblock(name);
         self.caches.held.lock().remove(name);
         self.caches.reconfigured.lock().remove(name);
