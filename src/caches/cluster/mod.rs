@@ -117,6 +117,9 @@ impl ClusterStores {
     /// on a policy that this replica has just admitted, the review waits for a new list. An
     /// admitted policy alone never changes a decision, because everybody who reaches the webhook
     /// can send a review of a policy that is never stored.
+    ///
+    /// The watch can also still show a policy that was deleted a moment ago, so a conflict needs a
+    /// new list too. After the denial of a renamed policy, the nodes would lose their VFs.
     pub fn validate(
         &self,
         subject: &ValidationSubject<'_>,
@@ -152,10 +155,11 @@ impl ClusterStores {
         let admitted = self.recent.at(Instant::now());
         let cluster = self.cluster.snapshot();
         let validation = compare(&cluster, &[]);
-        let is_certain = is_listed
-            || admitted.iter().all(|other| other.name() == subject.name)
-            || compare(&cluster, &admitted).is_allowed() == validation.is_allowed();
-        if !is_certain {
+        let depends_on_admitted = || {
+            admitted.iter().any(|other| other.name() != subject.name)
+                && compare(&cluster, &admitted).is_allowed() != validation.is_allowed()
+        };
+        if !is_listed && (validation.has_conflict() || depends_on_admitted()) {
             return Ok(None);
         }
         if !dry_run && let Some(policy) = validation.admitted() {

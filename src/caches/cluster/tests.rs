@@ -120,14 +120,19 @@ impl World {
 }
 
 #[tokio::test(start_paused = true)]
-async fn decisions_follow_the_watches_and_send_no_request() {
+async fn decisions_follow_the_watches_and_only_a_conflict_sends_a_request() {
     let world = World::start(world()).await;
     let before = world.api.requests("").len();
     assert!(world.is_allowed(&policy("a", "ens1f0#0-3")).await);
     world.api.put(&policies(), policy("a", "ens1f0#0-3"));
     sleep(Duration::from_millis(10)).await;
+    assert!(!world.is_allowed(&policy("b", "missing")).await);
+    assert_eq!(world.api.requests("").len(), before);
     let denied = world.decision(&policy("b", "ens1f0#3-5")).await;
     assert!(!denied.is_allowed());
+    sleep(Duration::from_secs(2)).await;
+    assert!(world.api.requests("").len() > before);
+    let before = world.api.requests("").len();
     assert!(world.is_allowed(&policy("c", "ens1f0#4-5")).await);
     world.api.delete(&policies(), "a");
     sleep(Duration::from_millis(10)).await;
@@ -219,6 +224,16 @@ async fn a_deleted_policy_conflicts_with_no_other() {
     world.api.put(&policies(), policy("a", "ens1f0"));
     world.api.delete(&policies(), "a");
     sleep(Duration::from_millis(10)).await;
+    assert!(world.is_allowed(&policy("b", "ens1f0")).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_renamed_policy_is_allowed_before_the_watch_shows_the_deletion_of_the_old_one() {
+    let api = world();
+    api.put(&policies(), policy("a", "ens1f0"));
+    let world = World::start(api).await;
+    world.api.delete(&policies(), "a");
+    assert!(world.stores.policies.get(NS, "a").is_some());
     assert!(world.is_allowed(&policy("b", "ens1f0")).await);
 }
 

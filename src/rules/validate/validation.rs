@@ -23,6 +23,8 @@ pub struct Validation {
     errors: Vec<FieldError>,
     more_errors: usize,
     temporary: bool,
+    /// True if an error would end with a change or the deletion of another policy.
+    has_conflict: bool,
     warnings: Vec<(WarningKind, String)>,
     admitted: Option<Arc<ParsedPolicy>>,
 }
@@ -95,6 +97,16 @@ impl Validation {
         for error in errors {
             self.add_error(error);
         }
+    }
+
+    /// Adds an error that another policy causes.
+    pub(crate) fn add_conflict(&mut self, error: impl FnOnce() -> FieldError) {
+        self.has_conflict = true;
+        self.add_error_with(error);
+    }
+
+    pub(crate) fn has_conflict(&self) -> bool {
+        self.has_conflict
     }
 
     /// Adds a temporary error. The response uses 403, because `kubectl apply --force` deletes and

@@ -19,6 +19,7 @@ use crate::support::wait::{PATIENCE, eventually};
 
 /// The number of its address, which no replica of the operator has.
 const ADDRESS: u8 = 200;
+const CONTROLLER: &str = "argocd-application-controller";
 
 /// The application controller, the repo server and their cache.
 pub(super) struct ArgoCd {
@@ -66,7 +67,7 @@ impl ArgoCd {
         for (name, program, arguments, port) in [
             ("redis-server", "redis-server", redis, Some(16_379)),
             ("argocd-repo-server", "argocd", repo_server, Some(18_081)),
-            ("argocd-application-controller", "argocd", controller, None),
+            (CONTROLLER, "argocd", controller, None),
         ] {
             let role = ("ARGOCD_BINARY_NAME".to_owned(), name.to_owned());
             let mut arguments: Vec<String> = arguments.split(' ').map(str::to_owned).collect();
@@ -155,6 +156,14 @@ impl ArgoCd {
         let url = format!("file://{}", self.repository().display());
         application["spec"]["source"]["repoURL"] = url.into();
         self.admin.create(&application).await.map(drop)
+    }
+
+    /// Returns the controller's log lines about failed syncs. A retry overwrites their cause in
+    /// the Application.
+    pub(super) fn failed_syncs(&self) -> Result<String> {
+        let log = std::fs::read_to_string(self.directory.path().join(CONTROLLER))?;
+        let failures = log.lines().filter(|line| line.contains("SyncFailed"));
+        Ok(failures.collect::<Vec<_>>().join("\n"))
     }
 
     fn git(&self, arguments: &[&str]) -> Result<String> {

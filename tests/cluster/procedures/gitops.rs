@@ -176,7 +176,11 @@ impl GitCluster {
             }
             let application = self.push(&name, 4).await?;
             let operation = &application["status"]["operationState"];
-            ensure!(operation["retryCount"].is_null(), "{operation}");
+            ensure!(
+                operation["retryCount"].is_null(),
+                "rename {round} needed a retry: {}",
+                self.argocd.failed_syncs()?
+            );
             let applied = Instant::now();
             self.release
                 .until("the new name", async |admin| {

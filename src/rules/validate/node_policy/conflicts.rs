@@ -226,22 +226,21 @@ impl<'a> Conflicts<'a> {
             });
         }
         for ((entry, other), places) in &self.overlaps {
-            validation.add_error_with(|| {
+            validation.add_conflict(|| {
                 let detail = overlap_detail(other, &places.join("; "));
                 FieldError::invalid(entry.path(), entry_text(spec, *entry), detail)
             });
         }
         for (other, places) in &self.externally_managed {
             let shared = format!("the same NIC: {}", places.join("; "));
-            validation.add_error(AgreedSetting::ExternallyManaged.error(
-                self.policy,
-                other,
-                &shared,
-            ));
+            validation.add_conflict(|| {
+                AgreedSetting::ExternallyManaged.error(self.policy, other, &shared)
+            });
         }
         for (other, places) in &self.exclude_topology {
             let shared = format!("the same resourceName: {}", places.join("; "));
-            validation.add_error(AgreedSetting::ExcludeTopology.error(self.policy, other, &shared));
+            validation
+                .add_conflict(|| AgreedSetting::ExcludeTopology.error(self.policy, other, &shared));
         }
         for ((other, wins), places) in &self.overruled {
             let kind = WarningKind::pair_with(other);

@@ -74,7 +74,7 @@ impl<'a> SharedResource<'a> {
             let nodes = nodes.join("; ");
             if let Some((field, cause)) = filter_conflict(own, other) {
                 let detail = format!("{cause}: {nodes}");
-                validation.add_error(FieldError::forbidden(field, detail));
+                validation.add_conflict(|| FieldError::forbidden(field, detail));
                 continue;
             }
             for field in differing_fields(own, other) {
