@@ -150,6 +150,8 @@ fn a_key_that_must_move_prefers_a_small_map_but_takes_no_spare_one() {
     let mut sizes = vec![large; usual];
     sizes[0] = full;
     assert_eq!(place_of_longer_key(0, &sizes), 1);
+    sizes[1] = 2 * large;
+    assert_eq!(place_of_longer_key(0, &sizes), 2);
     assert_eq!(place_of_longer_key(0, &vec![full; usual]), usual);
 }
 

@@ -19,7 +19,8 @@ use crate::rules::render::plugin_volume::{PLUGIN_MAPS, PluginVolume};
 
 /// The largest size of the keys and values of one ConfigMap. The limit of the API server is 1 MiB.
 pub(super) const MAX_BYTES: usize = 1_000_000;
-/// A key that moves prefers a ConfigMap below this size.
+/// A key that moves prefers a ConfigMap below this size, then one below twice the size, and so on.
+/// The smallest ConfigMap would be worse, because each batch of nodes would then write all of them.
 pub(super) const SMALL_BYTES: usize = 200_000;
 /// The number of ConfigMaps at the end that get keys only if the others are full. A key cannot
 /// return to an earlier ConfigMap, so the growing keys of the small ones need room after them.
@@ -84,7 +85,7 @@ impl<'a> PluginWrites<'a> {
                         .iter_mut()
                         .skip(own)
                         .filter(|draft| draft.has_room(node, draft.choose_text(full, terse)));
-                    let best = with_room.min_by_key(|it| it.patch.index != own && !it.is_small());
+                    let best = with_room.min_by_key(|it| (it.patch.index != own, it.rank()));
                     if let Some(draft) = best {
                         draft.put(node, draft.choose_text(full, terse), *restart);
                     } else {
@@ -183,9 +184,14 @@ impl<'a> MapDraft<'a> {
         }
     }
 
-    /// Returns true if the ConfigMap is cheap to write, and is no spare one.
-    fn is_small(&self) -> bool {
-        self.size < SMALL_BYTES && self.patch.index < PLUGIN_MAPS.len() - SPARE_MAPS
+    /// Returns a value that is low if the ConfigMap is cheap to write, and is no spare one.
+    fn rank(&self) -> usize {
+        let is_spare = self.patch.index >= PLUGIN_MAPS.len() - SPARE_MAPS;
+        if is_spare {
+            usize::MAX
+        } else {
+            self.size / SMALL_BYTES
+        }
     }
 
     fn has_room(&self, node: &str, text: &str) -> bool {
