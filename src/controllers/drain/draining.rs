@@ -186,12 +186,7 @@ impl DrainController {
         node: &NodeSummary,
         state: &NodeStateSummary,
     ) -> VfResources {
-        let stored: Vec<&str> = state
-            .written
-            .resources
-            .with_former(node.former_resources())
-            .chain(state.origin.former_resources.split_terminator(','))
-            .collect();
+        let stored: Vec<&str> = state.resource_names(node).collect();
         self.cluster
             .read(|cluster| VfResources::of_node(&self.resource_prefix, cluster, name, &stored))
     }

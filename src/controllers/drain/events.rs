@@ -58,6 +58,7 @@ impl DrainEvents {
                 Reason::DrainBlocked,
                 Reason::DrainWaiting,
                 Reason::PodsNotDrained,
+                Reason::PodsNotRestarted,
             ] {
                 self.events.publish_current(&about, cause, &[""; 0]);
             }

@@ -215,6 +215,7 @@ impl Controller for DrainController {
         match key {
             DrainKey::Node(name) => {
                 let outcome = self.reconcile_node(name).await?;
+                let outcome = outcome.requeue_within(self.restart_vfio_pods(name).await);
                 Ok(outcome.requeue_within(self.follow_cause(name).await?))
             }
             DrainKey::Pool(name) => {

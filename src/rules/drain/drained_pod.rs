@@ -1,8 +1,10 @@
 //! The pods of a draining node, cut down to the parts that decide about an eviction.
 
+use std::collections::BTreeMap;
+
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
-    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME, annotations::RESTART_AFTER_DRAIN},
+    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME, WAIT_FOR_CONFIG, annotations::RESTART_AFTER_DRAIN},
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
     rules::{
         model::{
@@ -32,6 +34,12 @@ pub(crate) struct DrainedPod {
     pub(crate) claims: Box<[Box<str>]>,
     /// True if the pod has the label of the device plugin, as the pods of the DRA driver do.
     pub(crate) is_device_plugin: bool,
+    /// True if the pod waits for the config daemon, as a new pod of the device plugin does.
+    pub(crate) waits_for_daemon: bool,
+    /// A requested resource whose VFs can have the driver `vfio-pci`, with its prefix.
+    pub(crate) vfio_resource: Option<Box<str>>,
+    /// True if a claim of the pod can have a VF with that driver.
+    has_vfio_claim: bool,
     /// True if the pod has the label of the operator. Each user can set this label.
     pub(crate) has_operator_label: bool,
     /// True if the scheduler can put the successor of the pod on the cordoned node.
@@ -107,9 +115,10 @@ impl DrainedPod {
         }
         let init_containers = spec.init_containers.into_iter().flatten();
         let containers = spec.containers.into_iter().chain(init_containers);
-        let mut requests = containers
+        let requests: Vec<String> = containers
             .filter_map(|container| container.resources?.requests)
-            .flatten();
+            .flat_map(BTreeMap::into_keys)
+            .collect();
         let annotations = metadata.annotations.unwrap_or_default();
         let networks = annotations.get(NETWORK_STATUS);
         // Search the text, because a parser would miss the device if another entry of the
@@ -117,7 +126,10 @@ impl DrainedPod {
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
         // A needless eviction does less harm than a pod that loses its VF.
         let has_virtual_functions = claims.len() > MAX_POD_CLAIMS
-            || requests.any(|(resource, _)| resources.is_vf(&resource, has_pci_nic));
+            || requests.iter().any(|it| resources.is_vf(it, has_pci_nic));
+        let has_vfio_claim = resources.has_vfio() && !claims.is_empty();
+        let is_vfio = |resource: &String| resources.is_vfio(resource, has_pci_nic);
+        let vfio_resource = requests.into_iter().find(is_vfio).map(Box::from);
         if has_virtual_functions {
             claims.clear();
         }
@@ -143,6 +155,9 @@ impl DrainedPod {
                 .is_some_and(|app| app == DEVICE_PLUGIN_APP),
             tolerates_cordon: NodeTaint::of_cordon().allows(&spec.tolerations.unwrap_or_default()),
             has_late_successor,
+            waits_for_daemon: annotations.contains_key(WAIT_FOR_CONFIG),
+            vfio_resource,
+            has_vfio_claim,
             asks_for_restart: has_annotation && has_controller && !is_mirror,
             has_started: has_pci_nic || status.phase.as_deref() == Some("Running"),
             is_mirror,
@@ -157,6 +172,11 @@ impl DrainedPod {
             && self.has_started
             && !self.is_finished
             && self.deletion == PodDeletion::None
+    }
+
+    /// Returns true if the pod can have a VF open through `vfio-pci`, provided that it has a VF.
+    pub(crate) fn can_block_change(&self) -> bool {
+        (self.vfio_resource.is_some() || self.has_vfio_claim) && !self.is_finished
     }
 
     /// Returns the pod as the rules for evictions see it. `has_daemon_set` says if the DaemonSet of

@@ -39,6 +39,7 @@ pub(crate) mod replicas;
 mod simulation;
 mod time_limit;
 mod vf_resources;
+pub(crate) mod vfio;
 
 pub use crate::rules::model::pool::Pool;
 pub(crate) use budget::NodeResult;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::vfio::VfioResources;
 use crate::rules::model::Cluster;
 
 /// The resources with which the pods of one node get VFs.
@@ -10,6 +11,7 @@ use crate::rules::model::Cluster;
 pub(crate) struct VfResources {
     prefix: Box<str>,
     names: BTreeSet<Box<str>>,
+    vfio: Option<VfioResources>,
 }
 
 impl VfResources {
@@ -18,7 +20,24 @@ impl VfResources {
         Self {
             prefix: prefix.into(),
             names: names.into_iter().map(Box::from).collect(),
+            vfio: None,
         }
+    }
+
+    /// Adds the resources of `vfio-pci`, if the node reports such a VF. Evictions do not need them.
+    pub(crate) fn with_vfio(self, vfio: Option<&VfioResources>) -> Self {
+        let vfio = vfio.cloned();
+        Self { vfio, ..self }
+    }
+
+    pub(crate) fn has_vfio(&self) -> bool {
+        self.vfio.is_some()
+    }
+
+    /// Returns true if [`Self::is_vf`] is true, and the VF can have the driver `vfio-pci`.
+    pub(crate) fn is_vfio(&self, resource: &str, has_pci_nic: bool) -> bool {
+        let name = resource.rsplit('/').next().unwrap_or_default();
+        self.is_vf(resource, has_pci_nic) && self.vfio.as_ref().is_some_and(|it| it.contains(name))
     }
 
     /// Returns the `stored` resources that the node has or had, and those of the policies that

@@ -1,5 +1,6 @@
 //! Decides when the operator deletes the pods that have the annotation `restart-after-drain`: once,
-//! when the config daemon ends a completed drain without a reboot.
+//! when the config daemon ends a completed drain without a reboot. A pod with a VF of `vfio-pci`
+//! would prevent this end, so the operator deletes it as soon as no successor can get a VF.
 //!
 //! The config daemon ends a drain by removing its request, so the leader remembers that request.
 
@@ -7,6 +8,7 @@ use super::stored::NodeStateSummary;
 use crate::rules::{
     drain::{
         DRAIN_COMPLETE, IDLE, REBOOT_REQUIRED,
+        drained_pod::DrainedPod,
         protocol::{has_drain_request, is_draining_or_drained},
     },
     model::NodeSummary,
@@ -48,6 +50,15 @@ impl SeenDrain {
         is_due && view.current == Some(DRAIN_COMPLETE)
     }
 
+    /// Returns true if the config daemon may change the NICs now, and has asked for no reboot.
+    pub(crate) fn allows_change(self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        let unbooted = Self::Request {
+            boot: node.boot,
+            is_reboot: false,
+        };
+        self == unbooted && state.drain_progress() == Some(DRAIN_COMPLETE)
+    }
+
     fn record_request(&mut self, node: &NodeSummary, state: &NodeStateSummary) {
         let is_raised = state.drain_request(Some(node)) == Some(REBOOT_REQUIRED);
         let boot = match *self {
@@ -65,6 +76,21 @@ impl SeenDrain {
         let is_reboot = request == Some(REBOOT_REQUIRED);
         *self = Self::Request { boot, is_reboot };
     }
+}
+
+/// Returns true if no new pod can get a VF before the config daemon has finished. `pods` are all
+/// pods of a node, and `namespace` is that of the operator.
+pub(crate) fn is_plugin_stopped(pods: &[DrainedPod], namespace: &str) -> bool {
+    let is_plugin = |pod: &&DrainedPod| pod.is_device_plugin && *pod.namespace == *namespace;
+    pods.iter().filter(is_plugin).all(|it| it.waits_for_daemon)
+}
+
+/// Returns true if the operator deletes a pod while the device plugin is stopped. As long as the
+/// Node offers the resource, the scheduler would send successors that the kubelet rejects.
+pub(crate) fn is_due_early(pod: &DrainedPod, node: &NodeSummary) -> bool {
+    let resource = pod.vfio_resource.as_ref().and_then(|it| it.split_once('/'));
+    let is_gone = |(prefix, name)| node.offered(Some(prefix), name).unwrap_or(0) == 0;
+    pod.is_due_for_restart() && resource.is_some_and(is_gone)
 }
 
 /// Returns true if `Ready` of the Node has changed during its drain. For a new leader, only that

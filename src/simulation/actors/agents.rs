@@ -1,6 +1,8 @@
 //! Agents are pods of users that no drain removes: the pods of DaemonSets, and a static pod. One
 //! agent of each node must restart after a drain. Each other agent lacks one of the conditions.
 
+use std::sync::Arc;
+
 use serde_json::{Value, json};
 
 use super::server::Server;
@@ -62,6 +64,16 @@ pub(super) fn pod(world: &World, server: &Server, app: &str, resource: &str) -> 
         "spec": { "nodeName": server.name, "tolerations": [{ "operator": "Exists" }], "containers": [container] },
         "status": { "phase": "Pending" },
     })
+}
+
+/// Returns the pod that has a VF of a NIC open through `vfio-pci`. Only [`ASKING`] opens its VF,
+/// because each other agent would block its node for good.
+pub(super) fn find_holder(world: &World, server: &Server, nic: usize) -> Option<Arc<Value>> {
+    let truth = server.truth();
+    let nic = &truth.nics[nic];
+    let is_vfio = nic.vfs.first().is_some_and(|vf| vf.is_vfio);
+    let mut pods = world.pods_on(&server.name).into_iter();
+    pods.find(|pod| is_vfio && pod.label("app") == ASKING && nic.users.contains(pod.name()))
 }
 
 pub(crate) fn is_agent(pod: &Value) -> bool {

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use super::{
+    agents,
+    kubelet::key,
     nic::{Nic, NicGlitch, is_vfio},
     operator::DaemonVersion,
     server::{BootService, DrainUse, Server, ServerFault, ServerTruth, SpecWork},
@@ -332,6 +334,7 @@ impl ConfigDaemon {
             }
             harm::check_nic_change(&self.world, server, index);
             sleep(server.pace.per_nic).await;
+            self.wait_for_release(index).await;
             // A pod can have started during the work.
             harm::check_nic_change(&self.world, server, index);
             let has_succeeded = server.change(|truth| {
@@ -349,6 +352,23 @@ impl ConfigDaemon {
             }
         }
         true
+    }
+
+    /// Waits like Linux, which removes no VF that a process has open through `vfio-pci`.
+    async fn wait_for_release(&self, nic: usize) {
+        let holder = || agents::find_holder(&self.world, &self.server, nic);
+        let Some(pod) = holder() else {
+            return;
+        };
+        self.note("waits for a pod with an open VF");
+        // The operator does not help here, so the administrator follows `explain node`.
+        if self.world.platform.has_old_daemons() || !self.state().is_in_drain() {
+            self.world
+                .api
+                .writer("kubectl")
+                .delete(PODS, &key(&pod), None);
+        }
+        self.server.wait_until(|| holder().is_none()).await;
     }
 
     async fn reboot(&self, spec: &Value) {

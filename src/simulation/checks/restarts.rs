@@ -14,7 +14,7 @@ use crate::{
     simulation::{
         actors::{agents::is_agent, kubelet::requested_resource, server::DrainUse},
         journal::describe,
-        objects::{ObjectFields, RESTART_AFTER_DRAIN, owner},
+        objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESTART_AFTER_DRAIN, owner},
         world::World,
     },
 };
@@ -59,10 +59,14 @@ impl RestartChecks {
         let is_repeated = uncordon.is_some_and(|(request, at)| {
             *request == truth.drain_requests && !world.operator.is_current_for(at.elapsed())
         });
+        let is_early = truth.drain_use == DrainUse::Unfinished;
+        let resource = requested_resource(&change.before).unwrap_or_default();
         let rule = if !may_restart(&change.before) {
             "the operator deletes a pod that must stay"
-        } else if truth.drain_use == DrainUse::Unfinished {
+        } else if is_early && !is_drained_with_vfio(&world.state(server)) {
             "a pod restarts before the config daemon has ended a completed drain"
+        } else if is_early && truth.offered.contains_key(resource) {
+            "a pod restarts while its successor can get an old VF"
         } else if truth.drain_use == DrainUse::Rebooted {
             "a pod restarts after a reboot"
         } else if !is_cordoned && !truth.is_uncordoned_early && !is_repeated {
@@ -74,6 +78,13 @@ impl RestartChecks {
         };
         world.journal.fail(Check::Restarts, rule, describe(change));
     }
+}
+
+/// Returns true if a node is drained, and reports a VF that a pod can have open.
+fn is_drained_with_vfio(state: &Value) -> bool {
+    let nics = state["status"]["interfaces"].items();
+    let mut vfs = nics.iter().flat_map(|nic| nic["Vfs"].items());
+    state.annotation(CURRENT_STATE) == DRAIN_COMPLETE && vfs.any(|vf| vf["driver"] == "vfio-pci")
 }
 
 /// Returns true if a pod asks for a restart, runs, and has a VF and a DaemonSet.

@@ -104,3 +104,41 @@ fn failed_uncordons_do_not_restart_the_successor_of_a_pod() {
         assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
     });
 }
+
+/// Returns a cluster in which one agent of each node has its VF open through `vfio-pci`.
+async fn cluster_with_open_vfs() -> Rc<World> {
+    let world = cluster_with_agents().await;
+    edit_policy(&world, |settings| settings.is_vfio = true);
+    replaced_agents(&world, &[]).await;
+    world
+}
+
+#[test]
+fn a_pod_with_an_open_vf_restarts_once_and_does_not_block_its_node() {
+    in_virtual_time(async {
+        let world = cluster_with_open_vfs().await;
+        let changes: [fn(&mut NicSettings); 2] = [|it| it.num_vfs = 8, |it| it.is_vfio = false];
+        for change in changes {
+            let before = agent_pods(&world);
+            edit_policy(&world, change);
+            assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+        }
+    });
+}
+
+#[test]
+fn a_failed_deletion_of_a_pod_with_an_open_vf_is_repeated() {
+    in_virtual_time(async {
+        let world = cluster_with_open_vfs().await;
+        let before = agent_pods(&world);
+        edit_policy(&world, |settings| settings.num_vfs = 8);
+        let is_any_drained = || world.servers.iter().any(|it| is_drained(&world, it));
+        wait_for(&world, "a drain", is_any_drained).await;
+        world.operator.fail_writes(u64::MAX);
+        sleep(minutes(2)).await;
+        assert!(is_any_drained());
+        assert_eq!(agent_pods(&world), before);
+        world.operator.cancel_faults();
+        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+    });
+}

@@ -77,3 +77,58 @@ async fn the_end_of_a_drain_deletes_the_pods_that_ask_for_it_and_a_denial_keeps_
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_pod_with_a_vfio_vf_restarts_when_the_node_offers_no_vf_and_its_successor_stays()
+-> Result<()> {
+    let scene = scene().await?;
+    let admin = scene.admin();
+    scene
+        .configure(&json!({ "enableInjector": false, "enableOperatorWebhook": false }))
+        .await?;
+    join(admin, "one", &json!({})).await?;
+    let vf = json!({ "vfID": 0, "pciAddress": "0000:18:02.0", "driver": "vfio-pci" });
+    let nic = json!({ "pciAddress": "0000:18:00.0", "numVfs": 1, "Vfs": [vf] });
+    let report = json!({ "syncStatus": "InProgress", "interfaces": [nic] });
+    admin.merge_status(NODE_STATE, "one", &report).await?;
+    let offer = async |count: &str| {
+        let devices = json!({ "capacity": { RESOURCE: "1" }, "allocatable": { RESOURCE: count } });
+        admin.merge_status(NODE, "one", &devices).await
+    };
+    offer("1").await?;
+    let agent = create_daemon_set(admin).await?;
+    let start = async |name: &str, value: &str| {
+        let mut pod = of_daemon_set(pod(name, "one"), "agent", text(&agent, "/metadata/uid"));
+        pod["metadata"]["annotations"] = json!({ RESTART: value });
+        admin.create(&pod).await?;
+        let running = json!({ "phase": "Running" });
+        admin
+            .merge_status(POD, &format!("default/{name}"), &running)
+            .await
+    };
+    start("asks", "true").await?;
+    start("silent", "false").await?;
+    let are_left = async |wanted: &[&str]| {
+        let left = remaining(admin, &["asks", "silent", "successor"]).await?;
+        ensure!(left == wanted, "{left:?}");
+        Ok(())
+    };
+
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
+    let both_stay = async || are_left(&["asks", "silent"]).await;
+    throughout(A_WHILE, "the wait for the kubelet", both_stay).await?;
+    offer("0").await?;
+    eventually(PATIENCE, "the deletion", async || {
+        are_left(&["silent"]).await
+    })
+    .await?;
+
+    offer("1").await?;
+    // The operator must have seen the offer, because this node has no pod of the device plugin.
+    throughout(A_WHILE, "the rest", async || are_left(&["silent"]).await).await?;
+    start("successor", "true").await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
+    are_left(&["silent", "successor"]).await
+}

@@ -56,6 +56,7 @@ pub use applied::{READ_WITHIN, first_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::firmware_writes;
+pub(crate) use node::VFIO;
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
 pub(crate) use timing::settle_time;

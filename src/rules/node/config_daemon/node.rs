@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The driver and device type of virtual functions for user space.
-const VFIO: &str = "vfio-pci";
+pub(crate) const VFIO: &str = "vfio-pci";
 
 /// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual
 /// machines ignores the mode.

@@ -109,7 +109,7 @@ impl ReportedNode {
     }
 
     /// Returns the physical function to which these settings apply.
-    pub(super) fn pf_of(&self, settings: &Interface) -> Option<&ReportedPf> {
+    pub(crate) fn pf_of(&self, settings: &Interface) -> Option<&ReportedPf> {
         self.pfs
             .iter()
             .find(|pf| *pf.pci_address == *settings.pci_address)

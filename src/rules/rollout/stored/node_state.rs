@@ -331,6 +331,15 @@ impl NodeStateSummary {
         }
     }
 
+    /// Returns the resources that the node has or had, without their prefix.
+    pub(crate) fn resource_names<'a>(
+        &'a self,
+        node: &'a NodeSummary,
+    ) -> impl Iterator<Item = &'a str> {
+        let stored = self.written.resources.with_former(node.former_resources());
+        stored.chain(self.origin.former_resources.split_terminator(','))
+    }
+
     /// Returns true if the node reports a VF.
     pub(crate) fn has_vfs(&self) -> bool {
         self.nics

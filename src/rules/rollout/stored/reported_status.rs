@@ -14,9 +14,10 @@ use crate::{
         text::{ShortList, one_line, shorten},
     },
     rules::{
+        drain::vfio::VfioResources,
         model::{host_report::HostReport, nic_selector::Nic},
         node::config_daemon::{
-            PendingReboot, RebootCauses, ReportedNode, all_differences, first_difference,
+            PendingReboot, RebootCauses, ReportedNode, VFIO, all_differences, first_difference,
             guid::nics_without_guids, link::nics_without_link,
         },
         rollout::status::{ConditionKind, DaemonReport},
@@ -42,6 +43,8 @@ pub(crate) struct NodeDetails {
     pub(crate) reboot_causes: RebootCauses,
     pub(crate) pending_reboot: PendingReboot,
     pub(crate) host: HostReport,
+    /// `None` if the node reports no VF with the driver `vfio-pci`.
+    pub(crate) vfio: Option<VfioResources>,
 }
 
 /// The parts of the status that are used.
@@ -99,6 +102,11 @@ impl ReportedStatus {
             details.differences = all_differences(reported, spec).map(short);
             details.pending_reboot = PendingReboot::new(reported, spec);
             details.reboot_causes = RebootCauses::new(reported, spec);
+        }
+        // Search the text, because the VFs are not decoded if the spec is empty.
+        if nics.is_some_and(|nics| nics.contains(VFIO)) {
+            let known = reported.as_ref().map(|it| VfioResources::new(spec, it));
+            details.vfio = Some(known.unwrap_or_default());
         }
         let reported = reported.map(ReportedNode::without_unbound_vfs);
         let is_compared = reported.as_ref().is_some_and(|it| !it.pfs.is_empty());
