@@ -35,6 +35,9 @@ pub(crate) struct DaemonSetPod {
     pub(crate) can_return: bool,
     /// True if the pod asks for a restart after the drain, and the operator restarts it.
     pub(crate) restarts_after_drain: bool,
+    /// True if the pod can have a VF of `vfio-pci` open, so that the config daemon waits until the
+    /// user deletes the pod.
+    pub(crate) can_block_node: bool,
 }
 
 /// Returns the pods on `nodes`, sorted by node. The operator can restart those on `restarting`.
@@ -65,6 +68,7 @@ pub(crate) async fn find(
                 let claims = claims_of(&pod);
                 let restarts_after_drain = pod.asks_for_restart && restarting.contains(&*pod.node);
                 let pod = DaemonSetPod {
+                    can_block_node: pod.can_block_change(),
                     node: pod.node.into(),
                     namespace: pod.namespace.into(),
                     name: pod.name.into(),
@@ -80,6 +84,14 @@ pub(crate) async fn find(
     drop_pods_without_vfs(reader, &mut pods).await;
     pods.sort_unstable();
     pods.into_iter().map(|(pod, _)| pod).collect()
+}
+
+/// Explains why a pod blocks its node, if one of these pods can.
+pub(super) fn blocking_advice(pods: &[DaemonSetPod]) -> Option<&'static str> {
+    pods.iter().any(|pod| pod.can_block_node).then_some(
+        "Linux removes no VF that a pod has open through vfio-pci, so the change of its node waits. \
+         Delete such a pod when kubectl sriov explain node names it.",
+    )
 }
 
 /// Names the annotation, if it would save the user from deleting one of these pods.

@@ -168,13 +168,14 @@ impl PlanCommand {
         let reader = FactReader::new(cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
-        report.daemon_set_pods = daemon_set_pods::find(
+        let staying = daemon_set_pods::find(
             &reader,
             &report.disturbed_nodes(),
             &resources,
             &report.restarting_nodes(),
         )
         .await;
+        report.set_daemon_set_pods(staying);
         report.moved_vf_pods =
             moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
         let unknown = reader.unreadable().into_iter();

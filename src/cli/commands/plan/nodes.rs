@@ -10,14 +10,14 @@ use super::{
     requests::{cancellation, is_canceled, requested_change},
 };
 use crate::{
-    api::SriovNetworkNodeStateSpec,
+    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::{fingerprint::fingerprint, time},
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
         preview::cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
     },
     rules::{
-        drain::DrainRequest,
+        drain::{DrainRequest, vfio::can_restart_early},
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
@@ -131,6 +131,9 @@ pub(super) struct PlannedNode {
     /// True if the node moves to DRA or back.
     #[serde(skip)]
     pub(super) is_moving: bool,
+    /// True if the operator can restart a pod before the config daemon changes the NICs.
+    #[serde(skip)]
+    pub(super) can_restart_early: bool,
     /// The pods that a drain evicts.
     #[serde(skip)]
     pub(super) eviction: Option<DrainRequest>,
@@ -164,6 +167,7 @@ pub(super) struct NodeEffects<'a> {
     /// True if a node drains only because the deletions come before the files.
     pub(super) needs_pause: bool,
     plugins: PluginMaps<'a>,
+    config: SriovOperatorConfig,
 }
 
 impl<'a> NodeEffects<'a> {
@@ -174,6 +178,7 @@ impl<'a> NodeEffects<'a> {
             notes: Vec::new(),
             needs_pause: false,
             plugins: PluginMaps::new(&state.plugins),
+            config: state.config(),
         }
     }
 
@@ -260,7 +265,9 @@ impl<'a> NodeEffects<'a> {
         let moved_plugin = self.add_move(name, planned, &mut changes);
         let settings = self.state.cluster.daemon_settings();
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
+        let is_early = node.is_some_and(|node| can_restart_early(&self.config.spec, node));
         let mut node = self.planned(name, changes, moved_plugin.or(plugin));
+        node.can_restart_early = is_early;
         node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {

@@ -198,6 +198,18 @@ impl PlanReport {
         nodes.map(|node| node.name.as_str()).collect()
     }
 
+    /// Adds the pods that stay. Neither a reboot nor an early restart lets a pod block its node.
+    pub(crate) fn set_daemon_set_pods(&mut self, mut pods: Vec<DaemonSetPod>) {
+        for pod in &mut pods {
+            let index = self.nodes.binary_search_by(|it| it.name.cmp(&pod.node));
+            pod.can_block_node &= index.map(|it| &self.nodes[it]).is_ok_and(|node| {
+                let is_deleted = pod.restarts_after_drain && node.can_restart_early;
+                node.effect != NodeEffect::Restart && !is_deleted
+            });
+        }
+        self.daemon_set_pods = pods;
+    }
+
     /// Returns the nodes on which the operator restarts the pods that ask for it. A move to DRA or
     /// back waits until the user has removed them.
     pub(crate) fn restarting_nodes(&self) -> BTreeSet<&str> {

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use serde::Serialize;
 
 use super::{
-    daemon_set_pods::{DaemonSetPod, restart_advice},
+    daemon_set_pods::{DaemonSetPod, blocking_advice, restart_advice},
     moved_vf_pods::MovedVfPod,
     nodes::PlannedNode,
     pace::PlannedDrains,
@@ -35,6 +35,7 @@ struct PlanScreen<'a> {
     waits: Vec<String>,
     protected_pods: Shortened<&'a ProtectedPod>,
     daemon_set_pods: Shortened<&'a DaemonSetPod>,
+    blocking_advice: Option<&'static str>,
     restart_advice: Option<String>,
     moved_vf_pods: Shortened<&'a MovedVfPod>,
     notes: Shortened<&'a String>,
@@ -106,6 +107,7 @@ impl Report for PlanReport {
                 .collect(),
             protected_pods: Shortened::new(&self.protected_pods, MAX_ITEMS, is_wide),
             daemon_set_pods: Shortened::new(&self.daemon_set_pods, MAX_ITEMS, is_wide),
+            blocking_advice: blocking_advice(&self.daemon_set_pods),
             restart_advice: restart_advice(&self.daemon_set_pods, &self.restarting_nodes()),
             moved_vf_pods: Shortened::new(&self.moved_vf_pods, MAX_ITEMS, is_wide),
             notes: Shortened::new(&self.notes, MAX_ITEMS, is_wide),

@@ -343,10 +343,11 @@ impl ClusterState {
                 .into_iter()
                 .flat_map(|state| state.written.resources.with_former(former))
                 .collect();
-            (
-                node.to_owned(),
-                VfResources::of_node(prefix, &self.cluster, node, &stored),
-            )
+            let resources = VfResources::of_node(prefix, &self.cluster, node, &stored);
+            let vfio = self
+                .node_state(node)
+                .and_then(|it| it.details.vfio.as_ref());
+            (node.to_owned(), resources.with_vfio(vfio))
         };
         self.cluster.nodes().names().map(of_node).collect()
     }

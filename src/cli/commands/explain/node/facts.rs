@@ -22,6 +22,7 @@ use crate::{
     },
     k8s::pod::find_pod,
     rules::{
+        drain::drained_pod::DrainedPod,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{hold::NodeWait, status::changed_at},
     },
@@ -54,6 +55,8 @@ pub(crate) struct NodeFacts {
     pub(super) is_operator_stopped: bool,
     /// The pods that have lost their VFs, or keep those of another resource.
     pub(super) pod_problems: Vec<Explanation>,
+    /// The pods that can block the current change with a VF of `vfio-pci`.
+    pub(super) vfio_pods: Vec<DrainedPod>,
 }
 
 impl NodeFacts {

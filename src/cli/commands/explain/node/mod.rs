@@ -21,6 +21,7 @@ mod read;
 mod ready;
 #[cfg(test)]
 mod tests;
+mod vfio_pods;
 
 pub(crate) use self::facts::NodeFacts;
 use super::explanation::Explanation;
@@ -38,6 +39,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     progress::explain,
     allocation::explain,
     drain::explain,
+    vfio_pods::explain,
     applied::explain,
     allocatable::explain,
     link::explain,

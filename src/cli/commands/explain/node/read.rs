@@ -3,7 +3,10 @@
 use anyhow::{Result, bail};
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 
-use super::facts::{NodeFacts, name_of};
+use super::{
+    facts::{NodeFacts, name_of},
+    vfio_pods,
+};
 use crate::{
     base::time,
     cli::{
@@ -73,11 +76,13 @@ impl NodeFacts {
             held: None,
             is_operator_stopped,
             pod_problems: Vec::new(),
+            vfio_pods: Vec::new(),
         };
         facts.judge();
         if let Some(state) = facts.state() {
             facts.pod_problems = pod_vfs::read(reader, state, facts.now).await;
         }
+        facts.vfio_pods = vfio_pods::read(reader, &facts).await;
         facts.held = match facts.judged() {
             Some(node) if node.shows_hold() => node.hold.clone(),
             // Ignore an error, because the reader has recorded its reason for the report.

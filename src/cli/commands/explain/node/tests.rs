@@ -45,6 +45,7 @@ pub(super) fn facts() -> NodeFacts {
         is_operator_stopped: false,
         pools: Readable::Read(Vec::new()),
         pod_problems: Vec::new(),
+        vfio_pods: Vec::new(),
         now,
         name: "worker-1".to_owned(),
         namespace: "sriov".to_owned(),

@@ -293,6 +293,55 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
     }
 }
 
+#[tokio::test]
+async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_early() {
+    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
+    for (driver, value, gate, mode, blocks) in [
+        ("vfio-pci", "false", true, "daemon", true),
+        ("vfio-pci", "true", true, "daemon", false),
+        ("vfio-pci", "true", false, "daemon", true),
+        ("vfio-pci", "false", true, "systemd", false),
+        ("iavf", "false", true, "daemon", false),
+    ] {
+        let change = |items: &mut Vec<Value>| {
+            let gates = json!({"blockDevicePluginUntilConfigured": gate});
+            let config = json!({"spec": {"featureGates": gates, "configurationMode": mode}});
+            each(items, "SriovOperatorConfig", &config);
+            let nics = items
+                .iter_mut()
+                .filter_map(|it| it.pointer_mut("/status/interfaces/0"));
+            for nic in nics {
+                nic["Vfs"] = json!([{"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver}]);
+            }
+        };
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
+        let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
+        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+        let spec = json!({"nodeName": "worker-1", "containers": [container]});
+        let api = FakeApi::default();
+        api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+        let cluster = ConnectedCluster::fake(&api);
+        let resources = dump_with(change).unwrap().1.vf_resources();
+        let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
+        let (nodes, restarting) = (report.disturbed_nodes(), report.restarting_nodes());
+        let pods =
+            daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources, &restarting)
+                .await;
+        report.set_daemon_set_pods(pods);
+        let text = words(&report);
+        assert_eq!(
+            json!(report)["daemonSetPods"][0]["canBlockNode"],
+            blocks,
+            "{text}"
+        );
+        assert_eq!(
+            text.contains("apps/p worker-1 router can block the node"),
+            blocks
+        );
+        assert_eq!(text.contains("open through vfio-pci"), blocks);
+    }
+}
+
 #[test]
 fn a_possible_reboot_has_its_pace() {
     let vfio = policy(&json!({"deviceType": "vfio-pci"}));

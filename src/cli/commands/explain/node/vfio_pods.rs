@@ -1,0 +1,204 @@
+//! Names the pods for which the config daemon can wait, because they have a VF open through
+//! `vfio-pci`.
+
+use k8s_openapi::api::core::v1::Pod;
+
+use super::facts::NodeFacts;
+use crate::{
+    api::annotations::RESTART_AFTER_DRAIN,
+    cli::{
+        commands::explain::explanation::{Evidence, Explanation},
+        snapshot::cluster::{
+            claims::{claims_of, drop_pods_without_vfs},
+            reader::FactReader,
+        },
+    },
+    k8s::collection::Collection,
+    rules::{
+        drain::{VfResources, drained_pod::DrainedPod, vfio::can_restart_early},
+        model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
+        node::config_daemon::VFIO,
+        rollout::status::DrainPhase,
+    },
+    settings::DEFAULT_RESOURCE_PREFIX,
+};
+
+/// Returns the pods that can block the config daemon. Sends no request unless it changes the NICs
+/// of a node that has such VFs.
+pub(super) async fn read(reader: &FactReader<'_>, facts: &NodeFacts) -> Vec<DrainedPod> {
+    let Some(resources) = changing_resources(facts) else {
+        return Vec::new();
+    };
+    let fields = format!("spec.nodeName={},{HOLDING_PODS}", facts.name);
+    let all = Collection::of::<Pod>(None).with_fields(fields);
+    let mut pods = Vec::new();
+    let add = |_: &_, pod: PodFields| {
+        let pod = DrainedPod::new(pod, &resources);
+        if pod.can_block_change() {
+            let claims = claims_of(&pod);
+            pods.push((pod, claims));
+        }
+    };
+    reader.scan(&all.in_small_pages(), |_| true, add).await;
+    drop_pods_without_vfs(reader, &mut pods).await;
+    pods.into_iter().map(|(pod, _)| pod).collect()
+}
+
+/// Returns the resources of the node, if it has VFs of `vfio-pci` and the config daemon may remove
+/// them now.
+fn changing_resources(facts: &NodeFacts) -> Option<VfResources> {
+    let judged = facts.judged()?;
+    let state = &judged.state;
+    let vfio = state.details.vfio.as_ref()?;
+    let config = facts.config.read().and_then(Option::as_ref);
+    let settings = config.map(|it| DaemonSettings::from(&it.spec));
+    let settings = settings.unwrap_or_default();
+    let may_change = judged.verdict.drain == DrainPhase::Drained || settings.disables_drain;
+    if !state.is_in_progress || !may_change || state.details.pending_reboot.is_expected(settings) {
+        return None;
+    }
+    let prefix = facts.prefix().unwrap_or(DEFAULT_RESOURCE_PREFIX);
+    let resources = VfResources::new(prefix, state.resource_names(&judged.node));
+    Some(resources.with_vfio(Some(vfio)))
+}
+
+pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let pods = facts.vfio_pods.iter();
+    pods.filter_map(|pod| explain_pod(facts, pod)).collect()
+}
+
+fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
+    let judged = facts.judged()?;
+    let is_drained = judged.verdict.drain == DrainPhase::Drained;
+    let config = facts.config.read().and_then(Option::as_ref);
+    let operator_helps = is_drained
+        && !judged.state.view().external
+        && config.is_some_and(|it| can_restart_early(&it.spec, &judged.node));
+    let is_automatic = operator_helps && pod.asks_for_restart;
+    let (namespace, name) = (&pod.namespace, &pod.name);
+    let mut next = format!("kubectl -n {namespace} delete pod {name}");
+    let way_out = if pod.view(false).is_mirror {
+        next = format!("kubectl -n {namespace} get pod {name} -o yaml");
+        "Remove the manifest of this static pod from the node until the change has ended.".into()
+    } else if is_automatic {
+        "The operator deletes the pod when the device plugin has stopped. If the pod stays, delete \
+         it yourself."
+            .into()
+    } else if operator_helps {
+        format!(
+            "Delete the pod. With the annotation {RESTART_AFTER_DRAIN}=true in its template, the \
+             operator does that in later drains."
+        )
+    } else {
+        "Delete the pod.".to_owned()
+    };
+    let text = format!(
+        "The pod {namespace}/{name} can block the change, because Linux removes no VF that a \
+         process has open through {VFIO}. {way_out}"
+    );
+    let device = pod.vfio_resource.as_deref().unwrap_or("a claim");
+    let evidence = vec![
+        Evidence::new(&format!("Pod {namespace}/{name}"), "spec", device),
+        Evidence::new(
+            &facts.state_name(),
+            "status.interfaces[*].Vfs[*].driver",
+            VFIO,
+        ),
+    ];
+    // Without a drain, most changes leave these VFs alone.
+    let is_problem = judged.verdict.phase.is_failure() || is_drained && !is_automatic;
+    Some(Explanation::new(is_problem, &text, evidence, next))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{
+        cli::{
+            commands::explain::node::tests::{change_state, facts, problem},
+            snapshot::cluster::{readable::Readable, reader::ConnectedCluster},
+        },
+        k8s::fake_api::FakeApi,
+        rules::drain::{CURRENT_STATE, DESIRED_STATE},
+        testing::object,
+    };
+
+    /// Returns the answers for a node that gets more VFs, and has one pod with this metadata.
+    async fn answers(
+        driver: &str,
+        drain: &str,
+        config: Value,
+        metadata: Value,
+    ) -> Vec<Explanation> {
+        let mut facts = facts();
+        facts.config = Readable::Read(Some(object(json!({"metadata": {}, "spec": config}))));
+        change_state(&mut facts, |state| {
+            let request = if drain == "Idle" {
+                drain
+            } else {
+                "Drain_Required"
+            };
+            state["metadata"]["annotations"] =
+                json!({DESIRED_STATE: request, CURRENT_STATE: drain});
+            state["metadata"]["creationTimestamp"] = "2027-01-15T07:59:00Z".into();
+            state["spec"]["interfaces"][0]["numVfs"] = 8.into();
+            state["status"]["syncStatus"] = "InProgress".into();
+            state["status"]["interfaces"][0]["Vfs"] =
+                json!([{"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver}]);
+        });
+        let container = json!({"resources": {"requests": {"example.com/fast": "1"}}});
+        let spec = json!({"nodeName": "worker-1", "containers": [container]});
+        let mut pod = json!({"metadata": metadata, "spec": spec, "status": {"phase": "Running"}});
+        pod["metadata"]["namespace"] = "apps".into();
+        pod["metadata"]["name"] = "router".into();
+        let api = FakeApi::default();
+        api.put("/api/v1/pods", pod);
+        let cluster = ConnectedCluster::fake(&api);
+        facts.vfio_pods = read(&FactReader::new(&cluster), &facts).await;
+        explain(&facts)
+    }
+
+    #[tokio::test]
+    async fn a_pod_that_can_block_a_drained_node_is_named_with_the_way_out() {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
+        let with = |key: &str| json!({"ownerReferences": [owner], "annotations": {key: "true"}});
+        let drained = async |config, key| answers(VFIO, "DrainComplete", config, with(key)).await;
+        let delete = "kubectl -n apps delete pod router";
+        problem(
+            &drained(json!({}), "a").await,
+            &[delete, RESTART_AFTER_DRAIN],
+        );
+        let mirror = drained(json!({}), "kubernetes.io/config.mirror").await;
+        problem(&mirror, &["Remove the manifest"]);
+        let no_gate = json!({"featureGates": {"blockDevicePluginUntilConfigured": false}});
+        problem(&drained(no_gate, RESTART_AFTER_DRAIN).await, &[delete]);
+
+        let automatic = drained(json!({}), RESTART_AFTER_DRAIN).await;
+        let undrained = answers(VFIO, "Idle", json!({"disableDrain": true}), with("a")).await;
+        for (answers, says) in [
+            (automatic, "The operator deletes"),
+            (undrained, "Delete the"),
+        ] {
+            let [answer] = &answers[..] else {
+                panic!("{answers:?}")
+            };
+            assert!(
+                !answer.is_problem && answer.text.contains(says),
+                "{answer:?}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn no_pod_is_named_before_the_end_of_the_drain_or_with_another_driver() {
+        for (driver, drain) in [
+            (VFIO, "Idle"),
+            (VFIO, "Draining"),
+            ("iavf", "DrainComplete"),
+        ] {
+            assert_eq!(answers(driver, drain, json!({}), json!({})).await, []);
+        }
+    }
+}
