@@ -57,6 +57,8 @@ operator:
   resourcePrefix: openshift.io
   # -- The directory on the nodes where CNI plugins are installed.
   cniBinPath: /opt/cni/bin
+  # -- The directory of the kubelet on the nodes, such as `/var/lib/k0s/kubelet`. Empty: `/var/lib/kubelet`.
+  kubeletRootDir: ""
   # -- The platform: `kubernetes` or `openshift`.
   clusterType: kubernetes
   # -- Minutes for which the operator keeps the node state of a deleted node.

@@ -7,10 +7,12 @@ use std::time::Duration;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use serde::Serialize;
 
-use super::values::{List, boolean, duration, list, named_nic, port};
+use super::values::{List, boolean, directory, duration, list, named_nic, port};
 
 /// The default of `--missing-label-delay`.
 pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
+/// The default of `--kubelet-root-dir`, and of the kubelet's flag `--root-dir`.
+pub(crate) const KUBELET_ROOT_DIR: &str = "/var/lib/kubelet";
 /// The port of the Services of the webhooks in each installation, and in the templates.
 pub(crate) const SERVICE_PORT: u16 = 443;
 
@@ -28,6 +30,10 @@ pub(crate) struct AddedSettings {
     #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
     #[arg(help_heading = "Rollouts")]
     pub(crate) missing_label_delay: Duration,
+    /// Directory of the kubelet on the nodes, which is the value of its flag --root-dir.
+    #[arg(long, env, value_name = "PATH", default_value = KUBELET_ROOT_DIR)]
+    #[arg(value_parser = directory, help_heading = "Components")]
+    pub(crate) kubelet_root_dir: String,
     /// NICs that the operator adds once to the ConfigMap supported-nic-ids, separated by commas,
     /// such as "X520=8086 154d 10ed". The OLM bundle sets this list, and has the permissions for
     /// it.
@@ -48,6 +54,7 @@ impl Default for AddedSettings {
         Self {
             require_injector: false,
             missing_label_delay: MISSING_LABEL_DELAY,
+            kubelet_root_dir: KUBELET_ROOT_DIR.to_owned(),
             bundled_nics: List::new(),
             port_of_webhook_services: SERVICE_PORT,
         }

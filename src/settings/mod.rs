@@ -29,7 +29,9 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
-pub(crate) use added::{AddedSettings, AddedValues, MISSING_LABEL_DELAY, SERVICE_PORT};
+pub(crate) use added::{
+    AddedSettings, AddedValues, KUBELET_ROOT_DIR, MISSING_LABEL_DELAY, SERVICE_PORT,
+};
 pub use admission::{
     AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
     SecretNames,

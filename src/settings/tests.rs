@@ -180,6 +180,7 @@ fn an_error_names_the_setting_the_value_and_the_allowed_values() {
         ("SRIOV_CNI_IMAGE", "a b"),
         ("SRIOV_CNI_BIN_PATH", "opt/cni"),
         ("SRIOV_CNI_BIN_PATH", "/opt/../etc"),
+        ("KUBELET_ROOT_DIR", "data/kubelet"),
         ("STALE_NODE_STATE_CLEANUP_DELAY_MINUTES", "-1"),
         ("OPERATOR_WEBHOOK_NETWORK_POLICY_PORT", "0"),
         ("OPERATOR_WEBHOOK_NETWORK_POLICY_PORT", "a--b"),

@@ -4,6 +4,7 @@ use std::{
     convert::Infallible,
     fmt,
     net::{IpAddr, SocketAddr},
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -182,6 +183,13 @@ pub(super) fn absolute_path(text: &str) -> Result<String, &'static str> {
     } else {
         Err("must be an absolute path without ..")
     }
+}
+
+/// Parses an absolute path, and drops needless slashes and dots, so that equal directories have
+/// equal texts.
+pub(super) fn directory(text: &str) -> Result<String, &'static str> {
+    let path: PathBuf = Path::new(&absolute_path(text)?).components().collect();
+    Ok(path.display().to_string())
 }
 
 /// Parses an image reference. Denies white space, because the API server accepts it but the pod

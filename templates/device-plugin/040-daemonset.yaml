@@ -1,4 +1,7 @@
 {% set pods = settings.daemon_sets.devicePlugin %}
+# The device plugin reports a fixed path in plugins_registry, which a kubelet with another directory cannot open.
+# Without that mount, it registers in /var/lib/kubelet/device-plugins, which each kubelet has.
+{% set has_registry = settings.kubelet_root_dir == "/var/lib/kubelet" %}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -75,9 +78,11 @@ spec:
             - name: devicesock
               mountPath: /var/lib/kubelet/device-plugins
               readOnly: false
+            {% if has_registry %}
             - name: plugins-registry
               mountPath: /var/lib/kubelet/plugins_registry
               readOnly: false
+            {% endif %}
             - name: config-volume
               mountPath: /etc/pcidp/
               readOnly: true
@@ -91,9 +96,11 @@ spec:
         - name: devicesock
           hostPath:
             path: /var/lib/kubelet/device-plugins
+        {% if has_registry %}
         - name: plugins-registry
           hostPath:
             path: /var/lib/kubelet/plugins_registry
+        {% endif %}
         - name: config-volume
           configMap:
             name: device-plugin-config

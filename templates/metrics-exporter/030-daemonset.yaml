@@ -33,7 +33,7 @@ spec:
             - --path.sysbuspci=/host/sys/bus/pci/devices/
             - --path.sysclassnet=/host/sys/class/net/
             - --path.cpucheckpoint=/host/cpu_manager_state
-            - --path.kubeletsocket=/host/kubelet.sock
+            - --path.kubeletsocket=/host/pod-resources/kubelet.sock
             - --collector.kubepoddevice=true
             - --collector.vfstatspriority=netlink,sysfs
           securityContext:
@@ -44,7 +44,8 @@ spec:
           resources: {{ pods.resources | default({"requests": {"cpu": "100m", "memory": "100Mi"}}) }}
           volumeMounts:
             - name: kubeletsocket
-              mountPath: /host/kubelet.sock
+              mountPath: /host/pod-resources
+              readOnly: true
             - name: sysbuspcidevices
               mountPath: /host/sys/bus/pci/devices
               readOnly: true
@@ -89,13 +90,15 @@ spec:
               mountPath: /etc/metrics
               readOnly: true
       volumes:
+        # The kubelet creates its socket again at each start, and a mount of the file would keep the old one.
         - name: kubeletsocket
           hostPath:
-            path: /var/lib/kubelet/pod-resources/kubelet.sock
-            type: Socket
+            path: {{ settings.kubelet_root_dir ~ "/pod-resources" }}
+            type: Directory
+        # The exporter does not start without this file, but only a collector that is off reads it.
         - name: cpucheckpoint
           hostPath:
-            path: /var/lib/kubelet/cpu_manager_state
+            path: {{ settings.kubelet_root_dir ~ "/cpu_manager_state" }}
             type: File
         - name: sysclassnet
           hostPath:

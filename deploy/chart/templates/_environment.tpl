@@ -29,6 +29,12 @@ IMAGE_PULL_SECRETS: {{ join "," .Values.imagePullSecrets | quote }}
 DAEMON_SETS: {{ toJson . | quote }}
 {{- end }}
 SRIOV_CNI_BIN_PATH: {{ $operator.cniBinPath | quote }}
+{{- with $operator.kubeletRootDir }}
+{{- if or (not (hasPrefix "/" .)) (has ".." (splitList "/" .)) }}
+{{- fail (printf "operator.kubeletRootDir: %q must be an absolute path without .., such as /var/lib/k0s/kubelet" .) }}
+{{- end }}
+KUBELET_ROOT_DIR: {{ quote . }}
+{{- end }}
 SRIOV_NETWORK_CONFIG_DAEMON_IMAGE: {{ $images.sriovConfigDaemon | quote }}
 SRIOV_CNI_IMAGE: {{ $images.sriovCni | quote }}
 SRIOV_INFINIBAND_CNI_IMAGE: {{ $images.ibSriovCni | quote }}

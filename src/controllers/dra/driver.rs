@@ -60,7 +60,7 @@ impl DraController {
     fn wanted_driver(&self) -> Option<Value> {
         let plugin = self.daemon_sets.get(&self.namespace, DEVICE_PLUGIN)?;
         let image = &self.settings.components.dra_driver_image;
-        driver_daemon_set(plugin.as_daemon_set()?, image)
+        driver_daemon_set(plugin.as_daemon_set()?, image, &self.kubelet_root)
     }
 
     fn waits_for_young_pods(&self, config: &SriovOperatorConfig) -> bool {

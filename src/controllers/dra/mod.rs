@@ -60,6 +60,7 @@ type SliceIndex = BTreeSet<(Box<str>, Box<str>)>;
 /// The controller of the DRA driver.
 pub(crate) struct DraController {
     settings: Arc<Settings>,
+    kubelet_root: String,
     namespace: String,
     queue: Queue<DraKey>,
     client: Client,
@@ -174,6 +175,7 @@ impl Controller for DraController {
             driver_wait: context.shared.driver_wait.clone(),
             compared: Mutex::default(),
             settings: Arc::clone(&context.settings),
+            kubelet_root: context.added.kubelet_root_dir.clone(),
             namespace: caches.namespace().to_owned(),
             client: context.client.clone(),
             events: context.events.clone(),

@@ -5,6 +5,7 @@ pub(crate) mod cni;
 pub mod config_daemon;
 pub(crate) mod device_plugin;
 pub(crate) mod dra;
+pub(crate) mod kubelet;
 pub(crate) mod multus;
 pub(crate) mod resources;
 pub(crate) mod roce;

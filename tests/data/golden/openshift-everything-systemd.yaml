@@ -937,7 +937,7 @@ spec:
         - --path.sysbuspci=/host/sys/bus/pci/devices/
         - --path.sysclassnet=/host/sys/class/net/
         - --path.cpucheckpoint=/host/cpu_manager_state
-        - --path.kubeletsocket=/host/kubelet.sock
+        - --path.kubeletsocket=/host/pod-resources/kubelet.sock
         - --collector.kubepoddevice=true
         - --collector.vfstatspriority=netlink,sysfs
         image: example.com/metrics-exporter
@@ -954,8 +954,9 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
         volumeMounts:
-        - mountPath: /host/kubelet.sock
+        - mountPath: /host/pod-resources
           name: kubeletsocket
+          readOnly: true
         - mountPath: /host/sys/bus/pci/devices
           name: sysbuspcidevices
           readOnly: true
@@ -1013,8 +1014,8 @@ spec:
       - operator: Exists
       volumes:
       - hostPath:
-          path: /var/lib/kubelet/pod-resources/kubelet.sock
-          type: Socket
+          path: /var/lib/kubelet/pod-resources
+          type: Directory
         name: kubeletsocket
       - hostPath:
           path: /var/lib/kubelet/cpu_manager_state

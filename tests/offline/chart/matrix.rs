@@ -167,6 +167,10 @@ fn helm_explains_invalid_values() -> Result<()> {
             json!({ "operator": { "metricsBindAddress": "0" }, "monitoring": { "serviceMonitor": { "enabled": true } } }),
             "operator.metricsBindAddress turns the metrics off",
         ),
+        (
+            json!({ "operator": { "kubeletRootDir": "data/kubelet" } }),
+            "operator.kubeletRootDir: \"data/kubelet\" must be an absolute path",
+        ),
         (json!({ "cleanup": null }), "--reset-then-reuse-values"),
         (json!({ "operator": { "replica": 3 } }), "replica"),
         (json!({ "operator": { "replicas": "two" } }), "replicas"),

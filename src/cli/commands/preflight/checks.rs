@@ -19,7 +19,10 @@ use crate::{
     k8s::apply::Kind,
     rules::{
         model::{Node, daemon_nodes::default_daemon_nodes},
-        node::config_daemon::host,
+        node::{
+            config_daemon::host,
+            kubelet::{K0S_DIRECTORY, is_k0s},
+        },
     },
 };
 
@@ -106,8 +109,20 @@ fn kubernetes(facts: &ClusterFacts) -> Finding {
         Some(_) if facts.api_groups.contains(OPENSHIFT) && !is_installed(facts) => Warning
             .because(format!("{version} of OpenShift, which needs a chart value"))
             .with_fix("Install the chart with --set operator.clusterType=openshift."),
+        Some(_) if is_k0s(version) && !has_kubelet_directory(facts) => Warning
+            .because(format!(
+                "{version} of k0s, whose kubelet has its own directory"
+            ))
+            .with_fix(format!(
+                "Set the chart value operator.kubeletRootDir to {K0S_DIRECTORY}, or to the \
+                 directory that you have given the kubelet."
+            )),
         Some(_) => Passed.because(version),
     }
+}
+
+fn has_kubelet_directory(facts: &ClusterFacts) -> bool {
+    installed_operator(facts).is_some_and(|it| it.has_kubelet_directory)
 }
 
 fn nodes(facts: &ClusterFacts) -> Finding {

@@ -81,6 +81,8 @@ pub(super) struct FoundOperator {
     pub(super) is_own: bool,
     /// The directory into which the operator installs the CNI plugins.
     pub(super) cni_directory: Option<String>,
+    /// True if the operator has a value for the directory of the kubelet.
+    pub(super) has_kubelet_directory: bool,
 }
 
 pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
@@ -278,6 +280,7 @@ impl FoundOperator {
             namespace: deployment.namespace().unwrap_or_default(),
             name: deployment.name_any(),
             is_own: is_operator(deployment),
+            has_kubelet_directory: variable("KUBELET_ROOT_DIR").is_some(),
             cni_directory: variable("SRIOV_CNI_BIN_PATH")
                 .and_then(|variable| variable.value.as_deref())
                 .map(|path| path.trim_end_matches('/').to_owned()),

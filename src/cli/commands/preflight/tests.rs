@@ -234,6 +234,23 @@ fn the_limits_of_operating_systems_are_warnings() {
 }
 
 #[test]
+fn k0s_needs_the_directory_of_its_kubelet() {
+    let says = "operator.kubeletRootDir to /var/lib/k0s/kubelet";
+    finds("kubernetes", Warning, says, |facts| {
+        facts.version = "v1.34.3+k0s".into();
+    });
+    for (is_set, result) in [(false, Warning), (true, Passed)] {
+        finds("kubernetes", result, "v1.34.3+k0s", |facts| {
+            facts.version = "v1.34.3+k0s".into();
+            facts.operators = operator("sriov", "sriov-operator").map(|mut found| {
+                found[0].has_kubelet_directory = is_set;
+                found
+            });
+        });
+    }
+}
+
+#[test]
 fn settings_that_disable_multus_or_hide_the_plugins_are_warnings() {
     finds("multus", Warning, "cni.exclusive=false", |facts| {
         facts.has_exclusive_cilium = Readable::Read(true);

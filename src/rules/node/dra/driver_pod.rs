@@ -9,20 +9,19 @@
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::{Value, json};
 
-use crate::api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, RESERVED_CPUS, labels::DRA_DRIVER_LABEL};
+use crate::{
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, RESERVED_CPUS, labels::DRA_DRIVER_LABEL},
+    settings::KUBELET_ROOT_DIR,
+};
 
 pub(crate) const DRIVER_DAEMON_SET: &str = "sriov-dra-driver";
 
-/// The directories of the host that the driver uses if Multus attaches the VFs.
-const HOST_PATHS: [(&str, &str); 4] = [
-    ("plugins-registry", "/var/lib/kubelet/plugins_registry"),
-    ("plugins", "/var/lib/kubelet/plugins"),
-    ("cdi", "/var/run/cdi"),
-    ("device-info", "/var/run/k8s.cni.cncf.io/devinfo"),
-];
-
 /// Returns the DaemonSet of the driver for that of the device plugin, or `None` if that has no pod.
-pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value> {
+pub(crate) fn driver_daemon_set(
+    plugin: &DaemonSet,
+    image: &str,
+    kubelet_root: &str,
+) -> Option<Value> {
     let spec = plugin.spec.as_ref()?;
     let pod = spec.template.spec.as_ref()?;
     let with = |labels: Value, key: &str, value: &str| {
@@ -31,18 +30,38 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
         labels
     };
     let field = |name: &str, path: &str| json!({ "name": name, "valueFrom": { "fieldRef": { "fieldPath": path } } });
+    let registry = format!("{kubelet_root}/plugins_registry");
+    let plugins = format!("{kubelet_root}/plugins");
+    // The driver uses these directories of the host if Multus attaches the VFs. It reports its
+    // sockets to the kubelet, so the paths must be the same in the container.
+    let host_paths = [
+        ("plugins-registry", &*registry),
+        ("plugins", &*plugins),
+        ("cdi", "/var/run/cdi"),
+        ("device-info", "/var/run/k8s.cni.cncf.io/devinfo"),
+    ];
+    let mut variables = vec![
+        field("NODE_NAME", "spec.nodeName"),
+        field("NAMESPACE", "metadata.namespace"),
+        json!({ "name": "CONFIGURATION_MODE", "value": "MULTUS" }),
+    ];
+    if kubelet_root != KUBELET_ROOT_DIR {
+        let directories = [
+            ("KUBELET_REGISTRAR_DIRECTORY_PATH", &registry),
+            ("KUBELET_PLUGINS_DIRECTORY_PATH", &plugins),
+        ];
+        // The kubelet would replace `$(NAME)` in a value.
+        let text = |(name, path): (&str, &String)| json!({ "name": name, "value": path.replace('$', "$$") });
+        variables.extend(directories.map(text));
+    }
     let container = json!({
         "name": DRIVER_DAEMON_SET,
         "image": image,
         "command": ["/usr/bin/dra-driver-sriov"],
-        "env": [
-            field("NODE_NAME", "spec.nodeName"),
-            field("NAMESPACE", "metadata.namespace"),
-            { "name": "CONFIGURATION_MODE", "value": "MULTUS" },
-        ],
+        "env": variables,
         "securityContext": { "privileged": true },
         "resources": { "requests": { "cpu": "10m", "memory": "50Mi" } },
-        "volumeMounts": HOST_PATHS.map(|(name, path)| json!({ "name": name, "mountPath": path })),
+        "volumeMounts": host_paths.map(|(name, path)| json!({ "name": name, "mountPath": path })),
     });
     let mut driver = json!({
         "hostNetwork": true,
@@ -54,7 +73,7 @@ pub(crate) fn driver_daemon_set(plugin: &DaemonSet, image: &str) -> Option<Value
         "imagePullSecrets": pod.image_pull_secrets,
         "initContainers": pod.init_containers,
         "containers": [container],
-        "volumes": HOST_PATHS.map(|(name, path)| {
+        "volumes": host_paths.map(|(name, path)| {
             json!({ "name": name, "hostPath": { "path": path, "type": "DirectoryOrCreate" } })
         }),
     });
@@ -90,11 +109,37 @@ mod tests {
     use crate::testing::object;
 
     #[test]
+    fn only_another_directory_of_the_kubelet_adds_variables() {
+        let plugin = object(json!({"spec": {"template": {"metadata": {}, "spec": {}}}}));
+        let pod = |root| {
+            driver_daemon_set(&plugin, "driver", root).unwrap()["spec"]["template"]["spec"].take()
+        };
+        let usual = pod(KUBELET_ROOT_DIR);
+        assert!(!usual.to_string().contains("KUBELET_"), "{usual}");
+        let moved = pod("/$(a)");
+        assert!(!moved.to_string().contains(KUBELET_ROOT_DIR), "{moved}");
+        let container = &moved["containers"][0];
+        for (index, variable, directory) in [
+            (0, "KUBELET_REGISTRAR_DIRECTORY_PATH", "plugins_registry"),
+            (1, "KUBELET_PLUGINS_DIRECTORY_PATH", "plugins"),
+        ] {
+            let path = format!("/$(a)/{directory}");
+            assert_eq!(moved["volumes"][index]["hostPath"]["path"], path);
+            assert_eq!(container["volumeMounts"][index]["mountPath"], path);
+            let value = format!("/$$(a)/{directory}");
+            assert_eq!(
+                container["env"][3 + index],
+                json!({"name": variable, "value": value})
+            );
+        }
+    }
+
+    #[test]
     fn the_driver_gets_the_minimum_ready_time_without_a_new_pod_template() {
         let [without, with] = [None, Some(30)].map(|seconds| {
             let template = json!({"metadata": {}, "spec": {}});
             let plugin = json!({"spec": {"minReadySeconds": seconds, "template": template}});
-            driver_daemon_set(&object(plugin), "driver").unwrap()["spec"].take()
+            driver_daemon_set(&object(plugin), "driver", KUBELET_ROOT_DIR).unwrap()["spec"].take()
         });
         assert_eq!(without.get("minReadySeconds"), None);
         assert_eq!(with["minReadySeconds"], 30);

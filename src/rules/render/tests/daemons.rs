@@ -46,6 +46,45 @@ fn a_node_selector_replaces_the_defaults() {
 }
 
 #[test]
+fn another_directory_of_the_kubelet_moves_the_exporter_and_ends_the_use_of_the_registry() {
+    let host_paths = |root: &str, component| {
+        let world = World::new().gate("metricsExporter", true);
+        let daemon_set = world
+            .with("KUBELET_ROOT_DIR", root)
+            .object(component, "DaemonSet");
+        let volumes = pod(&daemon_set)["volumes"].as_array().unwrap();
+        for mount in pod(&daemon_set)["containers"][0]["volumeMounts"]
+            .as_array()
+            .unwrap()
+        {
+            assert!(
+                volumes.iter().any(|it| it["name"] == mount["name"]),
+                "{mount}"
+            );
+        }
+        let paths = volumes
+            .iter()
+            .filter_map(|it| it["hostPath"]["path"].as_str());
+        let paths = paths.filter(|path| path.contains("kubelet"));
+        paths.map(str::to_owned).collect::<Vec<_>>()
+    };
+    let sockets = "/var/lib/kubelet/device-plugins";
+    assert_eq!(
+        host_paths("/var//lib/./kubelet/", Component::DevicePlugin),
+        [sockets, "/var/lib/kubelet/plugins_registry"]
+    );
+    let other = "/a: #b/kubelet/";
+    assert_eq!(host_paths(other, Component::DevicePlugin), [sockets]);
+    assert_eq!(
+        host_paths(other, Component::MetricsExporter),
+        [
+            "/a: #b/kubelet/pod-resources",
+            "/a: #b/kubelet/cpu_manager_state"
+        ]
+    );
+}
+
+#[test]
 fn a_variable_that_the_operator_sets_is_ignored_with_a_warning() {
     let world = World::new().config(
         "configDaemonEnvVars",
@@ -172,7 +211,9 @@ fn pods_ask_for_reserved_cpus_only_if_the_namespace_allows_them() {
             assert_eq!(rendered, expected, "{component} with {allowed:?}");
             if component == Component::DevicePlugin {
                 let plugin = serde_json::from_value(rendered.objects.pop().unwrap()).unwrap();
-                let driver = crate::rules::node::dra::driver_daemon_set(&plugin, "driver").unwrap();
+                let root = crate::settings::KUBELET_ROOT_DIR;
+                let driver =
+                    crate::rules::node::dra::driver_daemon_set(&plugin, "driver", root).unwrap();
                 assert_eq!(
                     driver["spec"]["template"]["metadata"]["annotations"][key].is_string(),
                     asks

@@ -111,7 +111,9 @@ impl World {
     }
 
     fn all(&self) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
-        self.all_with(&Renderer::embedded().unwrap())
+        let flags = crate::settings::flags_of_variables(&self.environment);
+        let (_, added) = Settings::with_added(flags).unwrap();
+        self.all_with(&Renderer::embedded().unwrap().with_settings(&added))
     }
 
     fn all_with(

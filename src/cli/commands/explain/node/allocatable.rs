@@ -1,5 +1,6 @@
 //! Checks that pods can use the virtual functions that exist.
 
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde_json::Value;
 
@@ -17,7 +18,7 @@ use crate::{
     k8s::pod::why_not_running,
     rules::{
         model::allocation::{AllocationMode, DRA_DEVICES},
-        node::dra::DRIVER_DAEMON_SET,
+        node::{dra::DRIVER_DAEMON_SET, kubelet::is_k0s},
         render::DEVICE_PLUGIN,
         rollout::{
             judge::{NodeFinding, short_resources},
@@ -25,7 +26,7 @@ use crate::{
             status::NodePhase,
         },
     },
-    settings::DEFAULT_RESOURCE_PREFIX,
+    settings::{DEFAULT_RESOURCE_PREFIX, KUBELET_ROOT_DIR},
 };
 
 /// The reason why the device plugin does not offer the virtual functions: the reason, the field and
@@ -109,13 +110,42 @@ fn driver_cause(facts: &NodeFacts) -> AllocatableCause {
             Evidence::new(&object, "status", reason),
             facts.kubectl(&format!("describe pod {name}")),
         ),
-        None => (
+        None => k0s_cause(facts, pod).unwrap_or_else(|| (
             "The DRA driver has not published them, or their DeviceClass is missing. The driver \
              finds VFs only at its start.",
             Evidence::new(&object, "status", "running"),
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
-        ),
+        )),
     }
+}
+
+/// Returns a cause if the kubelet is that of k0s, and the pod registers in the default directory.
+fn k0s_cause(facts: &NodeFacts, pod: &Pod) -> Option<AllocatableCause> {
+    let info = facts.node()?.status.as_ref()?.node_info.as_ref()?;
+    let version = &info.kubelet_version;
+    (is_k0s(version) && uses_default_directory(pod)).then(|| {
+        (
+            "The kubelet of k0s has its own directory, where it finds no plugin. Set the chart \
+             value operator.kubeletRootDir to it, which is /var/lib/k0s/kubelet by default.",
+            Evidence::new(
+                &facts.node_name(),
+                "status.nodeInfo.kubeletVersion",
+                version,
+            ),
+            "sriov-operator preflight".to_owned(),
+        )
+    })
+}
+
+fn uses_default_directory(pod: &Pod) -> bool {
+    let registry = format!("{KUBELET_ROOT_DIR}/plugins_registry");
+    let mut volumes = pod.spec.iter().flat_map(|it| it.volumes.iter().flatten());
+    volumes.any(|volume| {
+        volume
+            .host_path
+            .as_ref()
+            .is_some_and(|it| it.path == registry)
+    })
 }
 
 fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
@@ -173,6 +203,11 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             "sriov-operator status".to_owned(),
         );
     }
+    let offers_none = |resource: &String| offered(facts, resource) == Some(0);
+    let is_unregistered = missing.iter().all(offers_none);
+    if is_unregistered && let Some(cause) = k0s_cause(facts, pod) {
+        return cause;
+    }
     if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {
         return (
             "The device plugin drops each VF without an RDMA device if the policy has isRdma. \
@@ -185,11 +220,22 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
         );
     }
+    let reason = if is_unregistered && uses_default_directory(pod) {
+        "The device plugin has not found them. Restart it, so that it searches again. If the \
+         kubelet has another directory than /var/lib/kubelet, set the chart value \
+         operator.kubeletRootDir instead."
+    } else {
+        "The device plugin has not found them. Restart it, so that it searches again."
+    };
     (
-        "The device plugin has not found them. Restart it, so that it searches again.",
+        reason,
         Evidence::new(&object, "status", "running"),
         facts.kubectl(&format!("delete pod {name}")),
     )
+}
+
+fn offered(facts: &NodeFacts, resource: &str) -> Option<u32> {
+    facts.judged()?.node.offered(facts.prefix(), resource)
 }
 
 /// Returns true if a resource needs RDMA devices, and the node offers none of its VFs.
@@ -199,10 +245,7 @@ fn lacks_rdma(facts: &NodeFacts, resource: &str) -> bool {
         .into_iter()
         .flat_map(|it| it.spec.interfaces.iter().flatten());
     let mut groups = nics.flat_map(|nic| nic.vf_groups.iter().flatten());
-    let offered = facts
-        .judged()
-        .and_then(|it| it.node.offered(facts.prefix(), resource));
-    offered == Some(0)
+    offered(facts, resource) == Some(0)
         && groups
             .any(|it| it.is_rdma == Some(true) && it.resource_name.as_deref() == Some(resource))
 }
@@ -265,6 +308,38 @@ mod tests {
             &explain(&facts),
             &["without an RDMA device", "logs plugin-x"],
         );
+    }
+
+    #[test]
+    fn the_directory_of_the_kubelet_is_a_cause_while_the_pod_has_the_default_one() {
+        for (version, path, says, names_value) in [
+            (
+                "v1.34.3+k0s",
+                "plugins_registry",
+                "/var/lib/k0s/kubelet",
+                true,
+            ),
+            ("v1.34.3", "plugins_registry", "Restart it", true),
+            ("v1.34.3+k0s", "device-plugins", "Restart it", false),
+        ] {
+            let mut facts = facts();
+            let mut pod = plugin_pod();
+            let path = format!("/var/lib/kubelet/{path}");
+            pod["spec"]["volumes"] = json!([{"name": "a", "hostPath": {"path": path}}]);
+            facts.pods = Readable::Read(vec![object(pod)]);
+            change_node(&mut facts, |node| {
+                node["status"]["allocatable"]["example.com/fast"] = json!("0");
+                node["status"]["nodeInfo"] = json!({"kubeletVersion": version});
+            });
+            let answers = explain(&facts);
+            problem(&answers, &[says]);
+            let text = json!(answers).to_string();
+            assert_eq!(
+                text.contains("operator.kubeletRootDir"),
+                names_value,
+                "{text}"
+            );
+        }
     }
 
     #[test]
