@@ -941,7 +941,6 @@ metadata:
     app.kubernetes.io/version: "0.9.0"
   annotations:
     sriovnetwork.openshift.io/release-has-config: "false"
-    sriovnetwork.openshift.io/unknown-values: "operator.kubeletRootDir"
 spec:
   replicas: 2
   # An old ReplicaSet keeps its finished pods, and their nodes can still request tokens of the operator.

@@ -74,6 +74,7 @@ shared:
 own:
   - operator.replicas
   - operator.hostNetwork
+  - operator.kubeletRootDir
   - operator.resources
   - operator.priorityClassName
   - operator.admissionControllers.requireInjector
