@@ -18,7 +18,10 @@ use crate::{
     k8s::pod::why_not_running,
     rules::{
         model::allocation::{AllocationMode, DRA_DEVICES},
-        node::{dra::DRIVER_DAEMON_SET, kubelet::is_k0s},
+        node::{
+            dra::DRIVER_DAEMON_SET,
+            kubelet::{K0S_DIRECTORY, is_k0s},
+        },
         render::DEVICE_PLUGIN,
         rollout::{
             judge::{NodeFinding, short_resources},
@@ -86,7 +89,10 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     };
     // The cause comes first, because the number of fields is limited.
     evidence.insert(0, field);
-    let text = format!("Virtual functions exist, but pods cannot use all of them. {reason}");
+    let mut text = format!("Virtual functions exist, but pods cannot use all of them. {reason}");
+    if let Some(hint) = directory_hint(facts) {
+        text = format!("{text} {hint}");
+    }
     vec![explain(&text, evidence, next)]
 }
 
@@ -110,29 +116,36 @@ fn driver_cause(facts: &NodeFacts) -> AllocatableCause {
             Evidence::new(&object, "status", reason),
             facts.kubectl(&format!("describe pod {name}")),
         ),
-        None => k0s_cause(facts, pod).unwrap_or_else(|| (
+        None => (
             "The DRA driver has not published them, or their DeviceClass is missing. The driver \
              finds VFs only at its start.",
             Evidence::new(&object, "status", "running"),
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
-        )),
+        ),
     }
 }
 
-/// Returns a cause if the kubelet is that of k0s, and the pod registers in the default directory.
-fn k0s_cause(facts: &NodeFacts, pod: &Pod) -> Option<AllocatableCause> {
-    let info = facts.node()?.status.as_ref()?.node_info.as_ref()?;
-    let version = &info.kubelet_version;
-    (is_k0s(version) && uses_default_directory(pod)).then(|| {
-        (
-            "The kubelet of k0s has its own directory, where it finds no plugin. Set the chart \
-             value operator.kubeletRootDir to it, which is /var/lib/k0s/kubelet by default.",
-            Evidence::new(
-                &facts.node_name(),
-                "status.nodeInfo.kubeletVersion",
-                version,
-            ),
-            "sriov-operator preflight".to_owned(),
+/// Names the directory of the kubelet, if the kubelet may never have found the plugin.
+fn directory_hint(facts: &NodeFacts) -> Option<String> {
+    let resources = &facts.judged()?.state.vfs;
+    let offers_none = resources
+        .iter()
+        .all(|(it, _)| offered(facts, it) == Some(0));
+    let pod = facts.pod(DEVICE_PLUGIN)?;
+    let runs = why_not_running(pod).is_none() && !pod.annotations().contains_key(WAIT_FOR_CONFIG);
+    if !offers_none || !runs || !uses_default_directory(pod) {
+        return None;
+    }
+    let info = facts.node()?.status.as_ref()?.node_info.as_ref();
+    Some(if info.is_some_and(|it| is_k0s(&it.kubelet_version)) {
+        format!(
+            "On k0s, the kubelet has the directory {K0S_DIRECTORY} by default. In that case, only \
+             the chart value operator.kubeletRootDir={K0S_DIRECTORY} helps."
+        )
+    } else {
+        format!(
+            "If the kubelet has another directory than {KUBELET_ROOT_DIR}, only the chart value \
+             operator.kubeletRootDir helps."
         )
     })
 }
@@ -203,11 +216,6 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             "sriov-operator status".to_owned(),
         );
     }
-    let offers_none = |resource: &String| offered(facts, resource) == Some(0);
-    let is_unregistered = missing.iter().all(offers_none);
-    if is_unregistered && let Some(cause) = k0s_cause(facts, pod) {
-        return cause;
-    }
     if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {
         return (
             "The device plugin drops each VF without an RDMA device if the policy has isRdma. \
@@ -220,15 +228,8 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
         );
     }
-    let reason = if is_unregistered && uses_default_directory(pod) {
-        "The device plugin has not found them. Restart it, so that it searches again. If the \
-         kubelet has another directory than /var/lib/kubelet, set the chart value \
-         operator.kubeletRootDir instead."
-    } else {
-        "The device plugin has not found them. Restart it, so that it searches again."
-    };
     (
-        reason,
+        "The device plugin has not found them. Restart it, so that it searches again.",
         Evidence::new(&object, "status", "running"),
         facts.kubectl(&format!("delete pod {name}")),
     )
