@@ -154,6 +154,7 @@ fn the_server_makes_the_recorded_steps() {
         ("15-vfio", None),
         ("16-vfio-back", None),
         ("17-power-cut", None),
+        ("25-vfio-in-use", None),
     ] {
         let path = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join(format!("tests/data/recordings/{name}.json"));

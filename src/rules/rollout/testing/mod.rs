@@ -50,7 +50,7 @@ impl Recording {
             .filter(|path| path.extension().is_some_and(|it| it == "json"))
             .collect();
         paths.sort();
-        assert_eq!(paths.len(), 24);
+        assert_eq!(paths.len(), 25);
         paths
             .iter()
             .map(|path| {

@@ -175,7 +175,7 @@ fn start(recording: &Value) -> Value {
 #[test]
 fn the_predictions_match_each_recording() {
     let all = recordings();
-    assert_eq!(all.len(), 24);
+    assert_eq!(all.len(), 25);
     for (name, recording) in &all {
         let steps = steps(recording);
         let Prediction { node, warnings } = Prediction::new(&start(recording), &steps);
