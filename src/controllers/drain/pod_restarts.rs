@@ -16,7 +16,7 @@ use crate::{
         drain::{drained_pod::DrainedPod, vfio::can_restart_early},
         model::NodeSummary,
         rollout::{
-            pod_restart::{is_due_early, is_plugin_stopped},
+            pod_restart::{is_plugin_stopped, is_resource_gone},
             stored::NodeStateSummary,
         },
     },
@@ -74,7 +74,9 @@ impl DrainController {
                 let uids = asking.map(|pod| pod.uid.clone()).collect();
                 self.records.with(name, |it| it.older_pods = Some(uids));
             }
-            pods.retain(|pod| is_stopped && is_due_early(pod, &node));
+            pods.retain(|pod| {
+                is_stopped && pod.is_due_for_restart() && is_resource_gone(pod, &node)
+            });
         })
         .await;
         Some(CHECK_AGAIN)

@@ -5,14 +5,15 @@ use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfigSpec, features::Feature},
     rules::{
         model::{NodeSummary, allocation::AllocationMode, vf_range::VfRange},
-        node::config_daemon::{ReportedNode, VFIO},
+        node::config_daemon::{ReportedNode, ReportedPf, VFIO, has_difference},
     },
 };
 
 /// The resources of a node that reports a VF with the driver `vfio-pci`.
 ///
 /// The report does not name the resource of a VF, and the spec can be newer than the pods. So each
-/// resource counts, unless the spec and the report both give its VFs other drivers.
+/// resource counts, unless the spec and the report both give its VFs other drivers, or the change
+/// is for other NICs. If such a change fails, a restarted pod would stay without a VF.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct VfioResources {
     /// The names of the resources that do not count, without their prefix.
@@ -21,10 +22,14 @@ pub(crate) struct VfioResources {
 
 impl VfioResources {
     pub(crate) fn new(spec: &SriovNetworkNodeStateSpec, reported: &ReportedNode) -> Self {
-        // Each entry has a resource, and says if one of its VFs has or gets the driver.
+        let knows_nics = knows_changing_nics(spec, reported);
+        // Each entry has a resource, and says if one of its VFs counts.
         let mut uses: Vec<(&str, bool)> = Vec::new();
         for nic in spec.interfaces.iter().flatten() {
-            let vfs = reported.pf_of(nic).map_or(&[][..], |pf| &pf.vfs);
+            let Some(pf) = reported.pf_of(nic) else {
+                continue;
+            };
+            let can_change = !knows_nics || has_difference(pf, nic);
             for group in nic.groups() {
                 let (Some(resource), Some(range)) =
                     (group.resource_name.as_deref(), VfRange::of_group(group))
@@ -32,8 +37,10 @@ impl VfioResources {
                     continue;
                 };
                 let gets_driver = group.device_type.as_deref() == Some(VFIO);
-                let existing = vfs.iter().filter(|it| it.range.common(range).is_some());
-                uses.extend(existing.map(|it| (resource, gets_driver || &*it.driver == VFIO)));
+                for vfs in pf.vfs.iter().filter(|it| it.range.common(range).is_some()) {
+                    let is_vfio = gets_driver || &*vfs.driver == VFIO;
+                    uses.push((resource, is_vfio && can_change));
+                }
             }
         }
         uses.sort_unstable();
@@ -51,6 +58,23 @@ impl VfioResources {
     pub(crate) fn contains(&self, resource: &str) -> bool {
         self.others.iter().all(|other| **other != *resource)
     }
+}
+
+/// Returns true if the report shows the NICs for which the node drains, and the spec names the
+/// resources of their `vfio-pci` VFs.
+fn knows_changing_nics(spec: &SriovNetworkNodeStateSpec, reported: &ReportedNode) -> bool {
+    let settings = |pf: &ReportedPf| {
+        let mut nics = spec.interfaces.iter().flatten();
+        nics.find(|nic| *nic.pci_address == *pf.pci_address)
+    };
+    let is_changing = |pf: &ReportedPf| settings(pf).is_none_or(|nic| has_difference(pf, nic));
+    let mut with_vfs = reported.pfs.iter().filter(|pf| pf.num_vfs > 0);
+    with_vfs.clone().any(is_changing) && !with_vfs.any(|pf| has_vfio(pf) && settings(pf).is_none())
+}
+
+/// Returns true if a NIC has a VF with the driver `vfio-pci`.
+pub(crate) fn has_vfio(pf: &ReportedPf) -> bool {
+    pf.vfs.iter().any(|vfs| &*vfs.driver == VFIO)
 }
 
 /// Returns true if the node stops offering its VFs before the config daemon changes them. Only then
@@ -97,6 +121,36 @@ mod tests {
         ] {
             assert!(counts(&groups), "{case}");
         }
+    }
+
+    #[test]
+    fn a_resource_does_not_count_if_the_change_is_known_to_be_for_another_nic() {
+        let nic = |address: &str, count: i64, resource: &str| {
+            let group = json!({"resourceName": resource, "vfRange": "0-0", "deviceType": VFIO});
+            json!({"pciAddress": address, "numVfs": count, "vfGroups": [group]})
+        };
+        let counts = |driver_of_b: &str, nics: &[Value]| {
+            let reported = [("a", VFIO), ("b", driver_of_b)].map(|(address, driver)| {
+                let vf = json!({"vfID": 0, "pciAddress": "", "driver": driver});
+                json!({"pciAddress": address, "numVfs": 1, "Vfs": [vf]})
+            });
+            let status: SriovNetworkNodeStateStatus = object(json!({"interfaces": reported}));
+            let spec = object(json!({"interfaces": nics}));
+            VfioResources::new(&spec, &(&status).into()).contains("fast")
+        };
+        let same = || nic("a", 1, "fast");
+        assert!(!counts(VFIO, &[same(), nic("b", 2, "other")]));
+        assert!(!counts("iavf", &[same()]));
+        assert!(counts(VFIO, &[nic("a", 2, "fast"), nic("b", 2, "other")]));
+        assert!(counts(VFIO, &[same(), nic("b", 2, "fast")]));
+        assert!(
+            counts(VFIO, &[same()]),
+            "the resource may have had both NICs"
+        );
+        assert!(
+            counts(VFIO, &[same(), nic("b", 1, "other")]),
+            "the cause is unknown"
+        );
     }
 
     #[test]

@@ -85,12 +85,11 @@ pub(crate) fn is_plugin_stopped(pods: &[DrainedPod], namespace: &str) -> bool {
     pods.iter().filter(is_plugin).all(|it| it.waits_for_daemon)
 }
 
-/// Returns true if the operator deletes a pod while the device plugin is stopped. As long as the
-/// Node offers the resource, the scheduler would send successors that the kubelet rejects.
-pub(crate) fn is_due_early(pod: &DrainedPod, node: &NodeSummary) -> bool {
+/// Returns true if a pod has a resource of `vfio-pci` that its Node no longer offers. Until then,
+/// the scheduler would send successors that get an old VF, or that the kubelet rejects.
+pub(crate) fn is_resource_gone(pod: &DrainedPod, node: &NodeSummary) -> bool {
     let resource = pod.vfio_resource.as_ref().and_then(|it| it.split_once('/'));
-    let is_gone = |(prefix, name)| node.offered(Some(prefix), name).unwrap_or(0) == 0;
-    pod.is_due_for_restart() && resource.is_some_and(is_gone)
+    resource.is_some_and(|(prefix, name)| node.offered(Some(prefix), name).unwrap_or(0) == 0)
 }
 
 /// Returns true if `Ready` of the Node has changed during its drain. For a new leader, only that

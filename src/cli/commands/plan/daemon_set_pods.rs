@@ -103,8 +103,8 @@ pub(super) fn restart_advice(pods: &[DaemonSetPod], restarting: &BTreeSet<&str>)
     };
     pods.iter().any(lacks_it).then(|| {
         format!(
-            "To restart a pod, delete it after the drain, or give it the annotation \
-             {RESTART_AFTER_DRAIN}=true, so that the operator does it."
+            "To let the operator restart a pod, give it the annotation {RESTART_AFTER_DRAIN}=true. \
+             Otherwise, delete the pod yourself."
         )
     })
 }

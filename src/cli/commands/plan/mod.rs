@@ -168,14 +168,7 @@ impl PlanCommand {
         let reader = FactReader::new(cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
-        let staying = daemon_set_pods::find(
-            &reader,
-            &report.disturbed_nodes(),
-            &resources,
-            &report.restarting_nodes(),
-        )
-        .await;
-        report.set_daemon_set_pods(staying);
+        report.add_daemon_set_pods(&reader, resources).await;
         report.moved_vf_pods =
             moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
         let unknown = reader.unreadable().into_iter();

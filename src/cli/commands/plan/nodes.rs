@@ -17,7 +17,10 @@ use crate::{
         preview::cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
     },
     rules::{
-        drain::{DrainRequest, vfio::can_restart_early},
+        drain::{
+            DrainRequest,
+            vfio::{VfioResources, can_restart_early, has_vfio},
+        },
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
@@ -134,6 +137,9 @@ pub(super) struct PlannedNode {
     /// True if the operator can restart a pod before the config daemon changes the NICs.
     #[serde(skip)]
     pub(super) can_restart_early: bool,
+    /// The resources whose pods can block the change. `None` without VFs of `vfio-pci`.
+    #[serde(skip)]
+    pub(super) vfio: Option<VfioResources>,
     /// The pods that a drain evicts.
     #[serde(skip)]
     pub(super) eviction: Option<DrainRequest>,
@@ -268,6 +274,9 @@ impl<'a> NodeEffects<'a> {
         let is_early = node.is_some_and(|node| can_restart_early(&self.config.spec, node));
         let mut node = self.planned(name, changes, moved_plugin.or(plugin));
         node.can_restart_early = is_early;
+        let reported = self.state.reported(name);
+        let with_vfio = reported.filter(|it| it.pfs.iter().any(has_vfio));
+        node.vfio = with_vfio.map(|reported| VfioResources::new(&plan.spec, reported));
         node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {

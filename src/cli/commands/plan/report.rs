@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::{
-    daemon_set_pods::DaemonSetPod,
+    daemon_set_pods::{self, DaemonSetPod},
     machine_configs::{MachineConfigChange, WantedMachineConfigs},
     moved_vf_pods::MovedVfPod,
     nodes::{Baseline, NodeEffects, PlannedNode},
@@ -20,6 +20,7 @@ use crate::{
         api_server::{
             cluster_state::ClusterState, deletions::PrunedObject, file_findings::FileFindings,
         },
+        cluster::reader::FactReader,
         preview::{
             cluster_preview::{ClusterPreview, NodeOutcome},
             held_nodes::HeldGroup,
@@ -27,7 +28,7 @@ use crate::{
         },
     },
     rules::{
-        drain::{DrainRequest, protocol::is_draining_or_drained},
+        drain::{DrainRequest, VfResources, protocol::is_draining_or_drained},
         model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
         rollout::firmware_risks::FirmwareRisks,
@@ -198,14 +199,28 @@ impl PlanReport {
         nodes.map(|node| node.name.as_str()).collect()
     }
 
-    /// Adds the pods that stay. Neither a reboot nor an early restart lets a pod block its node.
-    pub(crate) fn set_daemon_set_pods(&mut self, mut pods: Vec<DaemonSetPod>) {
+    /// Adds the pods that stay on the disturbed nodes. Neither a reboot nor an early restart lets a
+    /// pod block its node.
+    pub(super) async fn add_daemon_set_pods(
+        &mut self,
+        reader: &FactReader<'_>,
+        mut resources: BTreeMap<String, VfResources>,
+    ) {
+        let mut early = BTreeSet::new();
+        for node in self
+            .nodes
+            .iter()
+            .filter(|it| it.effect != NodeEffect::Restart)
+        {
+            if let Some((name, own)) = resources.remove_entry(&node.name) {
+                resources.insert(name, own.with_vfio(node.vfio.as_ref()));
+            }
+            early.extend(node.can_restart_early.then_some(&node.name));
+        }
+        let (nodes, restarting) = (self.disturbed_nodes(), self.restarting_nodes());
+        let mut pods = daemon_set_pods::find(reader, &nodes, &resources, &restarting).await;
         for pod in &mut pods {
-            let index = self.nodes.binary_search_by(|it| it.name.cmp(&pod.node));
-            pod.can_block_node &= index.map(|it| &self.nodes[it]).is_ok_and(|node| {
-                let is_deleted = pod.restarts_after_drain && node.can_restart_early;
-                node.effect != NodeEffect::Restart && !is_deleted
-            });
+            pod.can_block_node &= !(pod.restarts_after_drain && early.contains(&pod.node));
         }
         self.daemon_set_pods = pods;
     }

@@ -343,11 +343,10 @@ impl ClusterState {
                 .into_iter()
                 .flat_map(|state| state.written.resources.with_former(former))
                 .collect();
-            let resources = VfResources::of_node(prefix, &self.cluster, node, &stored);
-            let vfio = self
-                .node_state(node)
-                .and_then(|it| it.details.vfio.as_ref());
-            (node.to_owned(), resources.with_vfio(vfio))
+            (
+                node.to_owned(),
+                VfResources::of_node(prefix, &self.cluster, node, &stored),
+            )
         };
         self.cluster.nodes().names().map(of_node).collect()
     }

@@ -65,6 +65,11 @@ pub(crate) fn all_differences(
     Some(nics.join("; "))
 }
 
+/// Returns true if the config daemon configures a NIC in its next attempt.
+pub(crate) fn has_difference(pf: &ReportedPf, settings: &Interface) -> bool {
+    nic_difference(pf, settings).is_some() || !differences(pf, settings).is_empty()
+}
+
 fn nic_difference(pf: &ReportedPf, settings: &Interface) -> Option<String> {
     let num_vfs = settings.num_vfs.unwrap_or_default();
     if pf.is_virtual {

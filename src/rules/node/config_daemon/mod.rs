@@ -51,8 +51,8 @@ mod timing;
 mod unlisted;
 mod view;
 
-pub(crate) use applied::all_differences;
 pub use applied::{READ_WITHIN, first_difference};
+pub(crate) use applied::{all_differences, has_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::firmware_writes;

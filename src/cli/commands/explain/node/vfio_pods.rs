@@ -18,7 +18,7 @@ use crate::{
         drain::{VfResources, drained_pod::DrainedPod, vfio::can_restart_early},
         model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
         node::config_daemon::VFIO,
-        rollout::status::DrainPhase,
+        rollout::{pod_restart::is_resource_gone, status::DrainPhase},
     },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
@@ -54,7 +54,9 @@ fn changing_resources(facts: &NodeFacts) -> Option<VfResources> {
     let settings = config.map(|it| DaemonSettings::from(&it.spec));
     let settings = settings.unwrap_or_default();
     let may_change = judged.verdict.drain == DrainPhase::Drained || settings.disables_drain;
-    if !state.is_in_progress || !may_change || state.details.pending_reboot.is_expected(settings) {
+    // Before a reboot, only a reset of the firmware removes VFs.
+    let reboots = state.details.pending_reboot.is_expected(settings);
+    if !state.is_in_progress || !may_change || reboots && !judged.verdict.phase.is_failure() {
         return None;
     }
     let prefix = facts.prefix().unwrap_or(DEFAULT_RESOURCE_PREFIX);
@@ -92,10 +94,15 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
     } else {
         "Delete the pod.".to_owned()
     };
-    let text = format!(
+    let mut text = format!(
         "The pod {namespace}/{name} can block the change, because Linux removes no VF that a \
          process has open through {VFIO}. {way_out}"
     );
+    if !is_automatic && !is_resource_gone(pod, &judged.node) {
+        text.push_str(
+            " The node still offers its old VFs, so delete the new pod too when the change has ended.",
+        );
+    }
     let device = pod.vfio_resource.as_deref().unwrap_or("a claim");
     let evidence = vec![
         Evidence::new(&format!("Pod {namespace}/{name}"), "spec", device),
@@ -168,7 +175,7 @@ mod tests {
         let delete = "kubectl -n apps delete pod router";
         problem(
             &drained(json!({}), "a").await,
-            &[delete, RESTART_AFTER_DRAIN],
+            &[delete, RESTART_AFTER_DRAIN, "delete the new pod too"],
         );
         let mirror = drained(json!({}), "kubernetes.io/config.mirror").await;
         problem(&mirror, &["Remove the manifest"]);

@@ -223,13 +223,7 @@ async fn a_pod_that_tolerates_the_cordon_is_listed() {
     let resources = dump_with(|_| {}).unwrap().1.vf_resources();
     let cluster = ConnectedCluster::fake(&api);
     let reader = FactReader::new(&cluster);
-    report.daemon_set_pods = daemon_set_pods::find(
-        &reader,
-        &report.disturbed_nodes(),
-        &resources,
-        &report.restarting_nodes(),
-    )
-    .await;
+    report.add_daemon_set_pods(&reader, resources).await;
     let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
     assert_eq!(names, ["all", "cordon"]);
     assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
@@ -276,13 +270,7 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
         let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
         report.drainer = drainer;
-        report.daemon_set_pods = daemon_set_pods::find(
-            &reader,
-            &report.disturbed_nodes(),
-            &resources,
-            &report.restarting_nodes(),
-        )
-        .await;
+        report.add_daemon_set_pods(&reader, resources).await;
         assert_eq!(
             json!(report)["daemonSetPods"][0]["restartsAfterDrain"],
             restarts
@@ -323,11 +311,9 @@ async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_ear
         let cluster = ConnectedCluster::fake(&api);
         let resources = dump_with(change).unwrap().1.vf_resources();
         let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
-        let (nodes, restarting) = (report.disturbed_nodes(), report.restarting_nodes());
-        let pods =
-            daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources, &restarting)
-                .await;
-        report.set_daemon_set_pods(pods);
+        report
+            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
+            .await;
         let text = words(&report);
         assert_eq!(
             json!(report)["daemonSetPods"][0]["canBlockNode"],
