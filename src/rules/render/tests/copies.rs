@@ -62,6 +62,15 @@ fn copy(version: &str) -> Renderer {
     load_renderer(Some(&copies.join(version))).unwrap()
 }
 
+/// Replaces the kubelet's socket by its directory. The copies of the exporter have these paths in
+/// their own text, so no value can change them.
+fn with_socket_directory(object: &Value) -> Value {
+    let text = object.to_string();
+    let text = text.replace("/host/kubelet.sock", "/host/pod-resources/kubelet.sock");
+    let text = text.replace(r#"/kubelet.sock","type":"Socket"#, r#"","type":"Directory"#);
+    text.parse().unwrap()
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_copy_gets_the_values_of_the_built_in_templates() {
@@ -73,7 +82,7 @@ fn a_copy_gets_the_values_of_the_built_in_templates() {
             assert!(copied.len() >= 3, "{version} {variant}");
             for (name, object) in &copied {
                 assert_eq!(
-                    variable_parts(object),
+                    variable_parts(&with_socket_directory(object)),
                     variable_parts(&built_in[name]),
                     "{version} {variant} {name}"
                 );
