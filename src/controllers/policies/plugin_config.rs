@@ -44,14 +44,21 @@ const MAX_DELAYS: usize = 10;
 /// A change that waits for the next write, and the channel for its result.
 type WaitingEdit = (PluginEdit, oneshot::Sender<Result<(), NodeWriteError>>);
 
+/// The last write of a batch.
+#[derive(Clone, Copy)]
+struct LastWrite {
+    ended: Instant,
+    edits: usize,
+}
+
 /// Reads and writes the ConfigMaps.
 pub(super) struct PluginConfig {
     api: Api<ConfigMap>,
     slots: CallSlots,
     pub(super) caches: PluginCaches,
     waiting: Mutex<Vec<WaitingEdit>>,
-    /// Locked during a write. Contains the time when the last write ended.
-    turn: tokio::sync::Mutex<Option<Instant>>,
+    /// Locked during a write.
+    turn: tokio::sync::Mutex<Option<LastWrite>>,
 }
 
 impl PluginConfig {
@@ -112,8 +119,9 @@ impl PluginConfig {
                 }
                 mut last_write = self.turn.lock() => {
                     let batch = self.collect_batch(*last_write).await;
+                    let edits = batch.len();
                     self.write_batch(batch, owner).await;
-                    *last_write = Some(Instant::now());
+                    *last_write = Some(LastWrite { ended: Instant::now(), edits });
                 }
             }
         }
@@ -163,14 +171,20 @@ impl PluginConfig {
     }
 
     /// Waits until the next write is due, and returns its edits.
-    async fn collect_batch(&self, last_write: Option<Instant>) -> Vec<WaitingEdit> {
+    async fn collect_batch(&self, last_write: Option<LastWrite>) -> Vec<WaitingEdit> {
+        let mut growing = GROWING_BATCH;
         if let Some(last_write) = last_write {
-            sleep_until(last_write + DELAY).await;
+            sleep_until(last_write.ended + DELAY).await;
+            // The nodes of a large rollout arrive in groups. A write for the first node of a group
+            // would send each kubelet a whole ConfigMap, and the others would wait just as long.
+            if last_write.edits >= growing.start {
+                growing.start = 1;
+            }
         }
         let mut earlier = 0;
         for _ in 0..MAX_DELAYS {
             let count = self.waiting.lock().len();
-            if count == earlier || !GROWING_BATCH.contains(&count) {
+            if count == earlier || !growing.contains(&count) {
                 break;
             }
             earlier = count;
@@ -325,5 +339,13 @@ mod tests {
         });
         join_all(rollout).await;
         assert!(count() <= 3 + 6, "{}", count());
+
+        // The first node of a group shares its write, and the group ends no later for it.
+        let group = || join_all((0..200).map(|number| edit("node", 5_000 + number)));
+        group().await;
+        let (before, began) = (count(), Instant::now());
+        group().await;
+        assert_eq!(count(), before + 1);
+        assert_eq!(began.elapsed(), Duration::from_secs(5) + DELAY);
     }
 }
