@@ -250,6 +250,18 @@ fn the_operator_restarts_no_pod_on_a_node_that_moves_to_dra() {
     }
 }
 
+/// Returns an API server with the pod of a DaemonSet that has this value in `restart-after-drain`.
+fn api_with_router(value: &str) -> FakeApi {
+    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
+    let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
+    let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
+    let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+    let spec = json!({"nodeName": "worker-1", "containers": [container]});
+    let api = FakeApi::default();
+    api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+    api
+}
+
 #[tokio::test]
 async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
     let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
@@ -259,12 +271,7 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
         ("true", Drainer::External, false, false),
         ("true", Drainer::Disabled, false, false),
     ] {
-        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
-        let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
-        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
-        let spec = json!({"nodeName": "worker-1", "containers": [container]});
-        let api = FakeApi::default();
-        api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+        let api = api_with_router(value);
         let cluster = ConnectedCluster::fake(&api);
         let reader = FactReader::new(&cluster);
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
@@ -283,7 +290,6 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
 
 #[tokio::test]
 async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_early() {
-    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
     for (driver, value, gate, mode, blocks) in [
         ("vfio-pci", "false", true, "daemon", true),
         ("vfio-pci", "true", true, "daemon", false),
@@ -302,12 +308,7 @@ async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_ear
                 nic["Vfs"] = json!([{"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver}]);
             }
         };
-        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
-        let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
-        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
-        let spec = json!({"nodeName": "worker-1", "containers": [container]});
-        let api = FakeApi::default();
-        api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+        let api = api_with_router(value);
         let cluster = ConnectedCluster::fake(&api);
         let resources = dump_with(change).unwrap().1.vf_resources();
         let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
