@@ -1,9 +1,12 @@
 //! The real Argo CD on a loopback address, with a local git repository.
 
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use futures::{AsyncBufReadExt as _, TryStreamExt as _};
+use http::Request;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
@@ -224,21 +227,60 @@ pub(super) async fn install(admin: &User) -> Result<()> {
     Ok(())
 }
 
+fn has_applied(operation: &Value, revision: &str) -> bool {
+    operation["phase"] == "Succeeded" && operation["syncResult"]["revision"] == revision
+}
+
 /// Checks that the last sync of an Application has applied this revision.
-pub(super) async fn has_synced(admin: &User, name: &str, revision: &str) -> Result<Value> {
+pub(super) async fn has_synced(admin: &User, name: &str, revision: &str) -> Result<()> {
     let application = admin
         .must_get(APPLICATION, &format!("argocd/{name}"))
         .await?;
     let operation = &application["status"]["operationState"];
     ensure!(
-        operation["phase"] == "Succeeded" && operation["syncResult"]["revision"] == revision,
+        has_applied(operation, revision),
         "the sync of {} is {}: {} {}",
         operation["syncResult"]["revision"],
         operation["phase"],
         operation["message"],
         application["status"]["conditions"]
     );
-    Ok(application)
+    Ok(())
+}
+
+/// Returns the sync that has applied a revision. `before` is the Application before that commit.
+///
+/// The Application shows only its last sync, which can be a second one. Argo CD updates its cache
+/// every 100 ms, so `selfHeal` can prune an object again, get a 404, and retry.
+pub(super) async fn first_sync(admin: &User, before: &Value, revision: &str) -> Result<Value> {
+    let path = format!(
+        "{}?watch=true&timeoutSeconds={}&fieldSelector=metadata.name={}&resourceVersion={}",
+        APPLICATION.collection(Some("argocd")),
+        PATIENCE.as_secs(),
+        text(before, "/metadata/name"),
+        text(before, "/metadata/resourceVersion")
+    );
+    let request = Request::get(path).body(Vec::new())?;
+    let mut events = pin!(admin.client().request_stream(request).await?.lines());
+    while let Some(event) = events.try_next().await? {
+        let event: Value = event.parse()?;
+        ensure!(event["type"] != "ERROR", "{event}");
+        let operation = &event["object"]["status"]["operationState"];
+        if has_applied(operation, revision) {
+            return Ok(operation.clone());
+        }
+    }
+    bail!("no sync has applied {revision}")
+}
+
+/// Checks that Argo CD sees no difference to this revision, and has no sync under way. A retry of
+/// `selfHeal` would apply only a part of the next commit.
+pub(super) async fn is_idle(admin: &User, revision: &str) -> Result<()> {
+    let application = admin.must_get(APPLICATION, "argocd/sriov").await?;
+    let (sync, operation) = (&application["status"]["sync"], &application["operation"]);
+    let is_synced = sync["status"] == "Synced" && sync["revision"] == revision;
+    ensure!(is_synced && operation.is_null(), "{sync} {operation}");
+    Ok(())
 }
 
 /// Returns the health that Argo CD shows for an object of the Application `sriov`.

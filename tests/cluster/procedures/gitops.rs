@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::argocd::{ArgoCd, has_synced, health, install};
+use super::argocd::{ArgoCd, first_sync, has_synced, health, install, is_idle};
 use super::job_pod::JobPod;
 use super::release::Release;
 use crate::offline::docs::pages::commands;
@@ -109,12 +109,13 @@ impl GitCluster {
     }
 
     /// Commits the objects with this policy, and waits until Argo CD has applied them. Returns the
-    /// Application.
-    async fn push(&mut self, policy: &str, num_vfs: i64) -> Result<Value> {
+    /// revision.
+    async fn push(&mut self, policy: &str, num_vfs: i64) -> Result<String> {
         self.argocd.write(&objects(policy, num_vfs))?;
         let revision = self.argocd.commit().await?;
         let is_synced = async |admin: &User| has_synced(admin, "sriov", &revision).await;
-        self.release.until("the sync", is_synced).await
+        self.release.until("the sync", is_synced).await?;
+        Ok(revision)
     }
 
     async fn until_ready(&mut self, policy: &str, num_vfs: i64) -> Result<()> {
@@ -174,8 +175,10 @@ impl GitCluster {
             if has_no_collector {
                 self.release.cluster.signal_controller_manager("STOP")?;
             }
-            let application = self.push(&name, 4).await?;
-            let operation = &application["status"]["operationState"];
+            let admin = self.release.admin().clone();
+            let before = admin.must_get(APPLICATION, "argocd/sriov").await?;
+            let revision = self.push(&name, 4).await?;
+            let operation = first_sync(&admin, &before, &revision).await?;
             ensure!(
                 operation["retryCount"].is_null(),
                 "rename {round} needed a retry: {}",
@@ -195,6 +198,8 @@ impl GitCluster {
                 ensure!(old["metadata"]["finalizers"] == json!(["foregroundDeletion"]));
                 self.release.cluster.signal_controller_manager("CONT")?;
             }
+            let is_idle = async |admin: &User| is_idle(admin, &revision).await;
+            self.release.until("an idle Argo CD", is_idle).await?;
             // A second write would be a spec without the VFs.
             for (_, generation) in &mut expected {
                 *generation += 1;
