@@ -64,6 +64,13 @@ fn a_new_leader_restarts_only_the_right_pods() {
     Summary::of_seeds([27_010_437, 27_010_465].into_iter(), Duration::MAX).assert_passed();
 }
 
+/// In this seed, a pool is created while a drained node lacks the label that the pool selects.
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_new_pool_counts_a_drained_node_without_its_label() {
+    Summary::of_seeds([27_010_454].into_iter(), Duration::MAX).assert_passed();
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {

@@ -329,8 +329,11 @@ fn on_state(
     if let Some(state) = change.after
         && change.has_changed(|state| (state.view(), &state.origin))
     {
-        let pools = &state.origin.selected_by.pools;
-        add_nodes(queue, &budget.lock().set_kept_pools(name, pools));
+        let (pools, labels) = (
+            &state.origin.selected_by.pools,
+            &state.origin.selected_by.labels,
+        );
+        add_nodes(queue, &budget.lock().set_kept_pools(name, pools, labels));
     }
     // Each change counts, because the conditions also show the decisions of the controller of
     // policies.

@@ -112,6 +112,8 @@ struct DrainNode {
     left_pool: Option<SharedName>,
     /// The pools that the spec of a draining node names. They outlast a missing label.
     kept_pools: Box<[Box<str>]>,
+    /// The labels that selected a draining node. A new pool can select a label that is missing.
+    kept_labels: BTreeMap<Box<str>, Box<str>>,
     /// The node state says that the node is draining or drained.
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
@@ -189,16 +191,19 @@ impl DrainBudget {
         next
     }
 
-    /// Records the pools that the spec of a draining node names. Returns the nodes to reconcile.
+    /// Records the pools and the labels that the spec of a draining node names. Returns the nodes
+    /// to reconcile.
     pub(crate) fn set_kept_pools(
         &mut self,
         name: &str,
         pools: &BTreeSet<Box<str>>,
+        labels: &BTreeMap<Box<str>, Box<str>>,
     ) -> Vec<SharedName> {
         let Some(node) = self.nodes.get_mut(name).filter(|node| node.is_draining) else {
             return Vec::new();
         };
         node.kept_pools = pools.iter().cloned().collect();
+        node.kept_labels.clone_from(labels);
         self.next_nodes()
     }
 
@@ -245,6 +250,7 @@ impl DrainBudget {
             if !is_draining {
                 node.left_pool = None;
                 node.kept_pools = Box::default();
+                node.kept_labels.clear();
             }
         });
         if was_draining != is_draining && self.has_failed_nodes() {
@@ -335,9 +341,13 @@ impl DrainBudget {
     /// Returns the further groups in which a draining node counts. A label or a pool can change
     /// while the node reboots, and the former pool then still lacks the node.
     fn former_groups(&self, node: &DrainNode) -> BTreeSet<usize> {
-        if !node.is_draining || node.labels.is_none() {
+        let Some(labels) = node.labels.as_ref().filter(|_| node.is_draining) else {
             return BTreeSet::new();
-        }
+        };
+        let kept_label = |key: &str| {
+            let kept = || node.kept_labels.get(key).map(AsRef::as_ref);
+            labels.get(key).or_else(kept)
+        };
         node.kept_pools
             .iter()
             .map(|name| &**name)
@@ -346,6 +356,7 @@ impl DrainBudget {
                 "" => Some(self.pools.len()),
                 _ => self.pools.iter().position(|pool| **pool.name() == *name),
             })
+            .chain(selecting_groups(&self.pools, kept_label))
             .filter(|index| !node.groups.contains(index))
             .collect()
     }

@@ -264,12 +264,25 @@ fn a_draining_node_without_its_label_counts_for_the_pool_of_its_spec() {
     let mut budget = budget(&[("p", of("bm", json!(1)))], 2);
     budget.set_node("bm-0", Some(&LabelList::default()));
     budget.set_draining("bm-0", true);
-    budget.set_kept_pools("bm-0", &BTreeSet::from(["p".into()]));
+    budget.set_kept_pools("bm-0", &BTreeSet::from(["p".into()]), &BTreeMap::new());
     assert!(budget.claim("bm-1", None).is_err());
     assert_eq!(
-        budget.set_kept_pools("bm-0", &BTreeSet::new()),
+        budget.set_kept_pools("bm-0", &BTreeSet::new(), &BTreeMap::new()),
         ["bm-1".into()]
     );
+}
+
+#[test]
+fn a_draining_node_without_its_label_counts_for_a_new_pool_of_that_label() {
+    let mut budget = budget(&[], 2);
+    budget.set_draining("bm-0", true);
+    let kept = BTreeMap::from([("role".into(), "bm".into())]);
+    budget.set_kept_pools("bm-0", &BTreeSet::new(), &kept);
+    budget.set_node("bm-0", Some(&LabelList::default()));
+    budget.edit_pools(pools(&[("p", of("bm", json!(1)))]));
+    assert!(budget.claim("bm-1", None).is_err());
+    // Another value is a decision, so the node never joins the pool.
+    assert_eq!(budget.set_node("bm-0", Some(&role("vm"))), ["bm-1".into()]);
 }
 
 #[test]
