@@ -108,8 +108,8 @@ impl DaemonWait {
     pub(crate) fn describe(&self) -> String {
         let rest = match self {
             Self::Untested | Self::MissingPod => format!(
-                "This takes at most {} seconds, unless its pod fails. In that case, correct or \
-                 revert its image or settings",
+                "Once its DaemonSet is updated, this takes at most {} seconds, unless its pod \
+                 fails. In that case, correct or revert its image or settings",
                 WAIT_LIMIT.as_secs()
             ),
             Self::Failing(error) => format!(
