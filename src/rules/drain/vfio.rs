@@ -69,12 +69,7 @@ fn knows_changing_nics(spec: &SriovNetworkNodeStateSpec, reported: &ReportedNode
     };
     let is_changing = |pf: &ReportedPf| settings(pf).is_none_or(|nic| has_difference(pf, nic));
     let mut with_vfs = reported.pfs.iter().filter(|pf| pf.num_vfs > 0);
-    with_vfs.clone().any(is_changing) && !with_vfs.any(|pf| has_vfio(pf) && settings(pf).is_none())
-}
-
-/// Returns true if a NIC has a VF with the driver `vfio-pci`.
-pub(crate) fn has_vfio(pf: &ReportedPf) -> bool {
-    pf.vfs.iter().any(|vfs| &*vfs.driver == VFIO)
+    with_vfs.clone().any(is_changing) && !with_vfs.any(|pf| pf.has_vfio() && settings(pf).is_none())
 }
 
 /// Returns true if the node stops offering its VFs before the config daemon changes them. Only then

@@ -19,12 +19,12 @@ use crate::{
     rules::{
         drain::{
             DrainRequest,
-            vfio::{VfioResources, can_restart_early, has_vfio},
+            vfio::{VfioResources, can_restart_early},
         },
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
-                NodeChange, NodeEffect, RolloutView, certain_effect, possible_effect,
+                NodeChange, NodeEffect, ReportedPf, RolloutView, certain_effect, possible_effect,
                 predict_changes_on,
             },
             device_plugin::restart::PluginEffect,
@@ -275,7 +275,7 @@ impl<'a> NodeEffects<'a> {
         let mut node = self.planned(name, changes, moved_plugin.or(plugin));
         node.can_restart_early = is_early;
         let reported = self.state.reported(name);
-        let with_vfio = reported.filter(|it| it.pfs.iter().any(has_vfio));
+        let with_vfio = reported.filter(|it| it.pfs.iter().any(ReportedPf::has_vfio));
         node.vfio = with_vfio.map(|reported| VfioResources::new(&plan.spec, reported));
         node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.

@@ -9,6 +9,7 @@ use super::{
         NodeEffect::{Drain, Restart},
     },
     host,
+    reported::ReportedPf,
     view::RolloutView,
 };
 use crate::{
@@ -52,11 +53,7 @@ pub(super) fn first_vfio(view: &RolloutView<'_>, system: OperatingSystem) -> Opt
         let mut groups = spec.groups();
         groups.any(|group| group.device_type.as_deref() == Some(VFIO))
     };
-    let pfs = &view.reported.pfs;
-    let is_in_use = pfs
-        .iter()
-        .flat_map(|pf| &pf.vfs)
-        .any(|vfs| &*vfs.driver == VFIO)
+    let is_in_use = view.reported.pfs.iter().any(ReportedPf::has_vfio)
         || (view.reported.is_synced && uses_vfio(view.before));
     (uses_vfio(view.after) && !is_in_use && !view.reported.is_virtual()).then(|| {
         let text = if host::needs_manual_arguments(system) {

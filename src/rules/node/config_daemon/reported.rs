@@ -4,7 +4,7 @@
 //!
 //! This file follows `pkg/host/internal/sriov/sriov.go` and `pkg/daemon/status.go`.
 
-use super::guid::has_zero_guid;
+use super::{guid::has_zero_guid, node::VFIO};
 use crate::{
     api::{
         SriovNetworkNodeStateStatus,
@@ -155,6 +155,11 @@ impl From<&InterfaceStatus> for ReportedPf {
 }
 
 impl ReportedPf {
+    /// Returns true if the NIC has a VF with the driver `vfio-pci`.
+    pub(crate) fn has_vfio(&self) -> bool {
+        self.vfs.iter().any(|vfs| &*vfs.driver == VFIO)
+    }
+
     fn assumed(nic: &Nic, settings: Option<&Interface>) -> Self {
         let mode = settings.and_then(|settings| non_empty(settings.e_switch_mode.as_ref()));
         let mode = Some(&*nic.e_switch_mode)
