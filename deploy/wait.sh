@@ -101,6 +101,8 @@ check_replicas() {
   check_pods replicasets "$sets" || return
   if ! progress=$(kubectl -n "$namespace" rollout status "$deployment" --watch=false 2>&1); then
     echo "wait the rollout has failed: $progress"
+  elif [[ $progress == *"have been updated"* && $(get "$deployment" --output 'jsonpath={.spec.paused}') == true ]]; then
+    echo "fault the Deployment is paused. To continue, run kubectl -n $namespace rollout resume $deployment"
   elif [[ $progress == *Waiting* ]]; then
     echo "wait ${progress##*$'\n'}"
   fi

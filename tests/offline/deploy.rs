@@ -15,8 +15,9 @@ const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
 /// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
-/// `NODES`, `READY`, `STATE` and `FAILS` describe. `ROWS` has the input of `deploy/pods.awk`, and
-/// `FIRST_ROWS` can replace it for three checks. `CHECKS` in `ROWS` stands for their number.
+/// `NODES`, `PAUSED`, `PROGRESS`, `READY`, `STATE` and `FAILS` describe. `ROWS` has the input of
+/// `deploy/pods.awk`, and `FIRST_ROWS` can replace it for three checks. `CHECKS` in `ROWS` stands
+/// for their number.
 pub(super) fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
@@ -25,6 +26,8 @@ pub(super) fn tools() -> Result<StandIns> {
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
         *"}pods|"*) if [[ $(grep -c '}pods|' ~/calls) -le 3 ]]; then echo "${FIRST_ROWS:-$ROWS}"; else echo "${ROWS//CHECKS/$(grep -c '}pods|' ~/calls)}"; fi ;;
         *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
+        *"rollout status"*) echo "$PROGRESS" ;;
+        *.spec.paused*) echo "$PAUSED" ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
         *.message*) echo "${READY:-2 pods fail}" ;;

@@ -107,6 +107,14 @@ fn a_replica_that_cannot_start_is_named_unless_the_upgrade_replaces_it() -> Resu
 }
 
 #[test]
+fn a_paused_deployment_is_named_if_it_keeps_old_replicas() -> Result<()> {
+    let progress = "Waiting for deployment \"a\" rollout to finish: 0 out of 2 new replicas have been updated...";
+    let error = deploy(&[("PAUSED", "true"), ("PROGRESS", progress)])?.failed()?;
+    ensure!(error.contains("rollout resume"), "{error}");
+    deploy(&[("PAUSED", "true")])?.succeeded().map(drop)
+}
+
+#[test]
 fn one_look_at_a_pod_does_not_decide() -> Result<()> {
     for (first, later, said) in [
         (READY, "|False||Completed Error|", "reports Error"),
