@@ -23,6 +23,9 @@ source tests/tools/linux.sh
 # shellcheck source=tests/tools/log.sh
 source tests/tools/log.sh
 
+# The unit tests run commands in their own process, where these variables would be settings.
+unset KUBECONFIG NAMESPACE
+
 cargo=${CARGO:-cargo}
 subject=${SUBJECT:-}
 part=${1:-all}
