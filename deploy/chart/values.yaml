@@ -238,7 +238,7 @@ images:
   metricsExporterKubeRbacProxy: quay.io/brancz/kube-rbac-proxy:v0.21.2
 
 dra:
-  # -- Experimental: let pools choose Dynamic Resource Allocation. Grants the rights for the DRA driver, and sets the feature gate
+  # -- Experimental: let pools choose Dynamic Resource Allocation. Grants the permissions for the DRA driver, and sets the feature gate
   # `draPools` unless `sriovOperatorConfig.featureGates` has it. Turn off the gate first, so that all nodes move back.
   enabled: false
   # -- The DRA driver. It has no default, because the driver has no release.

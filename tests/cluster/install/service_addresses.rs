@@ -42,7 +42,7 @@ async fn a_tenant_cannot_use_external_addresses_with_the_port_of_the_webhooks() 
         service["spec"]["ports"] = ports.collect();
         service
     };
-    let reserved = "you need the right to update services in namespace sriov-network-operator";
+    let reserved = "you need the permission to update services in namespace sriov-network-operator";
     let attack = with_ports("attack", &[80, 6443]);
     // The role and the policy apply a moment after their creation.
     eventually(PATIENCE, "the denial", async || {

@@ -49,7 +49,7 @@ fn is_denied(answer: &Answer, verb: &str, namespace: &str) -> Result<()> {
 /// Returns the text with which the API server names a missing right.
 fn right(verb: &str, namespace: &str) -> String {
     format!(
-        "you need the right to {verb} network-attachment-definitions.k8s.cni.cncf.io in namespace {namespace}"
+        "you need the permission to {verb} network-attachment-definitions.k8s.cni.cncf.io in namespace {namespace}"
     )
 }
 

@@ -68,7 +68,7 @@ spec:
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(variables.targetNamespace).check('create').allowed()
       messageExpression: >-
-        'to create or change this network, you need the right to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
+        'to create or change this network, you need the permission to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
         + variables.targetNamespace
       reason: Forbidden
     # Outside the operator's namespace, a network with networkNamespace is invalid. It becomes a network for its own namespace if an
@@ -78,7 +78,7 @@ spec:
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(request.namespace).check('create').allowed()
       messageExpression: >-
-        'to create or change this network, you need the right to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
+        'to create or change this network, you need the permission to create network-attachment-definitions.k8s.cni.cncf.io in namespace '
         + request.namespace
       reason: Forbidden
     # Only networks of the operator's namespace reach into other namespaces.
@@ -87,7 +87,7 @@ spec:
         authorizer.group('k8s.cni.cncf.io').resource('network-attachment-definitions')
         .namespace(variables.lastNamespace).check('delete').allowed()
       messageExpression: >-
-        'to set the annotation operator.sriovnetwork.openshift.io/last-network-namespace, you need the right to delete network-attachment-definitions.k8s.cni.cncf.io in namespace '
+        'to set the annotation operator.sriovnetwork.openshift.io/last-network-namespace, you need the permission to delete network-attachment-definitions.k8s.cni.cncf.io in namespace '
         + variables.lastNamespace
       reason: Forbidden
 ---

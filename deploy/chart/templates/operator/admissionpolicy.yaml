@@ -261,7 +261,7 @@ spec:
   {{- if .Values.restrictExternalIPs }}
   validations:
     - expression: {{ $isAdministrator }}
-      message: to use spec.externalIPs, you need the right to update services in namespace {{ .Release.Namespace }}
+      message: to use spec.externalIPs, you need the permission to update services in namespace {{ .Release.Namespace }}
       reason: Forbidden
   {{- else }}
   variables:
@@ -283,7 +283,7 @@ spec:
         {{ $isAdministrator }}
       message: >-
         to use spec.externalIPs with the port of the SR-IOV webhooks ({{ join ", " $ports }}) or with more than 1000 ports,
-        you need the right to update services in namespace {{ .Release.Namespace }}
+        you need the permission to update services in namespace {{ .Release.Namespace }}
       reason: Forbidden
   {{- end }}
 ---
