@@ -6,6 +6,7 @@ mod harm;
 mod kept_fields;
 mod missing_config;
 mod networks;
+mod pods;
 mod pools;
 mod pruning;
 mod recordings;

@@ -1,0 +1,138 @@
+//! The pods that stay on a drained node.
+
+use super::{
+    harm::{report, words},
+    *,
+};
+
+#[tokio::test]
+async fn a_pod_that_tolerates_the_cordon_is_listed() {
+    let api = FakeApi::default();
+    for (name, toleration) in [
+        ("all", json!({"operator": "Exists"})),
+        (
+            "cordon",
+            json!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}),
+        ),
+        (
+            "outage",
+            json!({"operator": "Exists", "effect": "NoExecute"}),
+        ),
+    ] {
+        let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+        let spec =
+            json!({"nodeName": "worker-1", "tolerations": [toleration], "containers": [container]});
+        api.put(
+            "/api/v1/pods",
+            json!({"metadata": {"name": name, "namespace": "apps"}, "spec": spec}),
+        );
+    }
+    let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
+    let resources = dump_with(|_| {}).unwrap().1.vf_resources();
+    let cluster = ConnectedCluster::fake(&api);
+    let reader = FactReader::new(&cluster);
+    report.add_daemon_set_pods(&reader, resources).await;
+    let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
+    assert_eq!(names, ["all", "cordon"]);
+    assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
+}
+
+#[test]
+fn the_operator_restarts_no_pod_on_a_node_that_moves_to_dra() {
+    let gate = json!({"spec": {"featureGates": {"draPools": true}}});
+    let key = crate::api::annotations::DEVICE_ALLOCATION;
+    for (mode, restarts) in [("dra", false), ("device-plugin", true)] {
+        let change = |items: &mut Vec<Value>| {
+            each(items, "SriovOperatorConfig", &gate);
+            let mode = json!({"metadata": {"annotations": {key: mode}}});
+            each(items, "SriovNetworkPoolConfig", &mode);
+        };
+        let report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
+        assert!(report.disturbed_nodes().contains("worker-1"));
+        let text = words(&report);
+        assert_eq!(
+            report.restarting_nodes().contains("worker-1"),
+            restarts,
+            "{text}"
+        );
+    }
+}
+
+/// Returns an API server with the pod of a DaemonSet that has this value in `restart-after-drain`.
+fn api_with_router(value: &str) -> FakeApi {
+    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
+    let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "router", "uid": "1", "controller": true});
+    let metadata = json!({"name": "p", "namespace": "apps", "ownerReferences": [owner], "annotations": {annotation: value}});
+    let container = json!({"resources": {"requests": {"openshift.io/fast_nics": "1"}}});
+    let spec = json!({"nodeName": "worker-1", "containers": [container]});
+    let api = FakeApi::default();
+    api.put("/api/v1/pods", json!({"metadata": metadata, "spec": spec}));
+    api
+}
+
+#[tokio::test]
+async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
+    let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
+    for (value, drainer, restarts, has_advice) in [
+        ("true", Drainer::Operator, true, false),
+        ("false", Drainer::Operator, false, true),
+        ("true", Drainer::External, false, false),
+        ("true", Drainer::Disabled, false, false),
+    ] {
+        let api = api_with_router(value);
+        let cluster = ConnectedCluster::fake(&api);
+        let reader = FactReader::new(&cluster);
+        let resources = dump_with(|_| {}).unwrap().1.vf_resources();
+        let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
+        report.drainer = drainer;
+        report.add_daemon_set_pods(&reader, resources).await;
+        assert_eq!(
+            json!(report)["daemonSetPods"][0]["restartsAfterDrain"],
+            restarts
+        );
+        let text = words(&report);
+        assert_eq!(text.contains("needs your restart"), !restarts, "{text}");
+        assert_eq!(text.contains(annotation), has_advice, "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_early() {
+    for (driver, value, gate, mode, blocks) in [
+        ("vfio-pci", "false", true, "daemon", true),
+        ("vfio-pci", "true", true, "daemon", false),
+        ("vfio-pci", "true", false, "daemon", true),
+        ("vfio-pci", "false", true, "systemd", false),
+        ("iavf", "false", true, "daemon", false),
+    ] {
+        let change = |items: &mut Vec<Value>| {
+            let gates = json!({"blockDevicePluginUntilConfigured": gate});
+            let config = json!({"spec": {"featureGates": gates, "configurationMode": mode}});
+            each(items, "SriovOperatorConfig", &config);
+            let nics = items
+                .iter_mut()
+                .filter_map(|it| it.pointer_mut("/status/interfaces/0"));
+            for nic in nics {
+                nic["Vfs"] = json!([{"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver}]);
+            }
+        };
+        let api = api_with_router(value);
+        let cluster = ConnectedCluster::fake(&api);
+        let resources = dump_with(change).unwrap().1.vf_resources();
+        let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
+        report
+            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
+            .await;
+        let text = words(&report);
+        assert_eq!(
+            json!(report)["daemonSetPods"][0]["canBlockNode"],
+            blocks,
+            "{text}"
+        );
+        assert_eq!(
+            text.contains("apps/p worker-1 router can block the node"),
+            blocks
+        );
+        assert_eq!(text.contains("open through vfio-pci"), blocks);
+    }
+}
