@@ -10,7 +10,7 @@ use super::{
     requests::{cancellation, is_canceled, requested_change},
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
+    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
     base::{fingerprint::fingerprint, time},
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
@@ -24,8 +24,8 @@ use crate::{
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
-                NodeChange, NodeEffect, ReportedPf, RolloutView, certain_effect, possible_effect,
-                predict_changes_on,
+                NodeChange, NodeEffect, ReportedNode, ReportedPf, RolloutView, certain_effect,
+                possible_effect, predict_changes_on, writes_card_with_vfio,
             },
             device_plugin::restart::PluginEffect,
             resources::moved_resources,
@@ -137,7 +137,7 @@ pub(super) struct PlannedNode {
     /// True if the operator can restart a pod before the config daemon changes the NICs.
     #[serde(skip)]
     pub(super) can_restart_early: bool,
-    /// The resources whose pods can block the change. `None` without VFs of `vfio-pci`.
+    /// The resources whose pods can block the change. `None` if no pod can block it.
     #[serde(skip)]
     pub(super) vfio: Option<VfioResources>,
     /// The pods that a drain evicts.
@@ -273,9 +273,9 @@ impl<'a> NodeEffects<'a> {
         changes.extend(plan.waiting.iter().map(|nic| nic.later_change(settings)));
         let is_early = node.is_some_and(|node| can_restart_early(&self.config.spec, node));
         let mut node = self.planned(name, changes, moved_plugin.or(plugin));
-        node.can_restart_early = is_early;
+        node.can_restart_early = is_early && node.effect != NodeEffect::Restart;
         let reported = self.state.reported(name);
-        let with_vfio = reported.filter(|it| it.pfs.iter().any(ReportedPf::has_vfio));
+        let with_vfio = reported.filter(|reported| self.can_be_blocked(&node, reported));
         node.vfio = with_vfio.map(|reported| VfioResources::new(&plan.spec, reported));
         node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.
@@ -286,6 +286,17 @@ impl<'a> NodeEffects<'a> {
         node.needs_no_spec =
             planned.next != NextChange::Spec || settings.replaces_daemon(self.before.settings);
         node
+    }
+
+    /// Returns true if the config daemon can wait for a VF that a pod has open through `vfio-pci`.
+    /// Before a reboot, only a reset of the firmware removes VFs.
+    fn can_be_blocked(&self, node: &PlannedNode, reported: &ReportedNode) -> bool {
+        if node.effect != NodeEffect::Restart {
+            return reported.pfs.iter().any(ReportedPf::has_vfio);
+        }
+        let features = self.config.spec.features();
+        features.is_enabled(Feature::MellanoxFirmwareReset)
+            && writes_card_with_vfio(reported, &node.changes)
     }
 
     /// Adds the move of a node between the device plugin and the DRA driver, and returns its effect

@@ -199,19 +199,15 @@ impl PlanReport {
         nodes.map(|node| node.name.as_str()).collect()
     }
 
-    /// Adds the pods that stay on the disturbed nodes. Neither a reboot nor an early restart lets a
-    /// pod block its node.
+    /// Adds the pods that stay on the disturbed nodes. A pod that the operator restarts early does
+    /// not block its node.
     pub(super) async fn add_daemon_set_pods(
         &mut self,
         reader: &FactReader<'_>,
         mut resources: BTreeMap<String, VfResources>,
     ) {
         let mut early = BTreeSet::new();
-        for node in self
-            .nodes
-            .iter()
-            .filter(|it| it.effect != NodeEffect::Restart)
-        {
+        for node in &self.nodes {
             if let Some((name, own)) = resources.remove_entry(&node.name) {
                 resources.insert(name, own.with_vfio(node.vfio.as_ref()));
             }

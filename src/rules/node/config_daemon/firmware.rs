@@ -88,6 +88,19 @@ fn is_external(ports: &SelectedPorts<'_>) -> bool {
     settings.any(|settings| settings.externally_managed == Some(true))
 }
 
+/// Returns true if `changes` write the firmware of a card that has a VF with the driver `vfio-pci`.
+/// A reset of that firmware removes the VFs of all ports before the reboot (`MlxResetFW`).
+pub(crate) fn writes_card_with_vfio(reported: &ReportedNode, changes: &[NodeChange]) -> bool {
+    let is_written = |pf: &&ReportedPf| {
+        let mut reboots = changes.iter().filter(|it| it.effect == Restart);
+        reboots.any(|it| it.nic.as_ref() == Some(&pf.name))
+    };
+    reported.pfs.iter().filter(is_written).any(|written| {
+        let mut ports = reported.pfs.iter();
+        ports.any(|pf| card(&pf.pci_address) == card(&written.pci_address) && pf.has_vfio())
+    })
+}
+
 /// A port for which the config daemon writes the firmware of its card.
 pub(crate) struct FirmwareWrite<'a> {
     pub(crate) nic: &'a Nic,

@@ -55,7 +55,7 @@ pub use applied::{READ_WITHIN, first_difference};
 pub(crate) use applied::{all_differences, has_difference};
 pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
-pub(crate) use firmware::firmware_writes;
+pub(crate) use firmware::{firmware_writes, writes_card_with_vfio};
 pub(crate) use node::VFIO;
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
 pub use reported::{ReportedNode, ReportedPf, ReportedVfs};

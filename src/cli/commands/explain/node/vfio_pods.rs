@@ -18,7 +18,10 @@ use crate::{
         drain::{VfResources, drained_pod::DrainedPod, vfio::can_restart_early},
         model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
         node::config_daemon::VFIO,
-        rollout::{pod_restart::is_resource_gone, status::DrainPhase},
+        rollout::{
+            pod_restart::{SeenDrain, is_resource_gone},
+            status::DrainPhase,
+        },
     },
     settings::DEFAULT_RESOURCE_PREFIX,
 };
@@ -73,8 +76,9 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
     let judged = facts.judged()?;
     let is_drained = judged.verdict.drain == DrainPhase::Drained;
     let config = facts.config.read().and_then(Option::as_ref);
-    let operator_helps = is_drained
-        && !judged.state.view().external
+    let mut drain = SeenDrain::default();
+    drain.record(&judged.node, &judged.state);
+    let operator_helps = drain.allows_change(&judged.node, &judged.state)
         && config.is_some_and(|it| can_restart_early(&it.spec, &judged.node));
     let is_automatic = operator_helps && pod.asks_for_restart;
     let (namespace, name) = (&pod.namespace, &pod.name);
@@ -124,11 +128,13 @@ mod tests {
     use super::*;
     use crate::{
         cli::{
-            commands::explain::node::tests::{change_state, facts, problem},
+            commands::explain::node::tests::{change_node, change_state, facts, problem},
             snapshot::cluster::{readable::Readable, reader::ConnectedCluster},
         },
         k8s::fake_api::FakeApi,
-        rules::drain::{CURRENT_STATE, DESIRED_STATE},
+        rules::drain::{
+            CURRENT_STATE, DESIRED_STATE, DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, STATE,
+        },
         testing::object,
     };
 
@@ -139,14 +145,23 @@ mod tests {
         config: Value,
         metadata: Value,
     ) -> Vec<Explanation> {
+        let request = if drain == IDLE { IDLE } else { DRAIN_REQUIRED };
+        answers_for(request, driver, drain, config, metadata).await
+    }
+
+    async fn answers_for(
+        request: &str,
+        driver: &str,
+        drain: &str,
+        config: Value,
+        metadata: Value,
+    ) -> Vec<Explanation> {
         let mut facts = facts();
         facts.config = Readable::Read(Some(object(json!({"metadata": {}, "spec": config}))));
+        change_node(&mut facts, |node| {
+            node["metadata"]["annotations"] = json!({STATE: request});
+        });
         change_state(&mut facts, |state| {
-            let request = if drain == "Idle" {
-                drain
-            } else {
-                "Drain_Required"
-            };
             state["metadata"]["annotations"] =
                 json!({DESIRED_STATE: request, CURRENT_STATE: drain});
             state["metadata"]["creationTimestamp"] = "2027-01-15T07:59:00Z".into();
@@ -196,6 +211,14 @@ mod tests {
                 "{answer:?}"
             );
         }
+    }
+
+    #[tokio::test]
+    async fn the_operator_deletes_no_pod_that_blocks_a_reboot() {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
+        let pod = json!({"ownerReferences": [owner], "annotations": {RESTART_AFTER_DRAIN: "true"}});
+        let answers = answers_for(REBOOT_REQUIRED, VFIO, "DrainComplete", json!({}), pod).await;
+        problem(&answers, &["Delete the pod."]);
     }
 
     #[tokio::test]

@@ -136,3 +136,37 @@ async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_ear
         assert_eq!(text.contains("open through vfio-pci"), blocks);
     }
 }
+
+#[tokio::test]
+async fn a_pod_with_a_vfio_vf_blocks_a_reset_of_the_firmware_despite_its_annotation() {
+    for (driver, gate, blocks) in [
+        ("vfio-pci", true, true),
+        ("vfio-pci", false, false),
+        ("mlx5_core", true, false),
+    ] {
+        let change = |items: &mut Vec<Value>| {
+            let config = json!({"spec": {"featureGates": {"mellanoxFirmwareReset": gate}}});
+            each(items, "SriovOperatorConfig", &config);
+            let vf = json!({"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver});
+            let card = json!({"vendor": "15b3", "deviceID": "1017", "totalvfs": 4, "Vfs": [vf]});
+            for item in items {
+                if let Some(nic) = item.pointer_mut("/status/interfaces/0") {
+                    json_patch::merge(nic, &card);
+                }
+                if item["metadata"]["name"] == "supported-nic-ids" {
+                    item["data"]["ConnectX-5"] = "15b3 1017 1018".into();
+                }
+            }
+        };
+        let api = api_with_router("true");
+        let cluster = ConnectedCluster::fake(&api);
+        let resources = dump_with(change).unwrap().1.vf_resources();
+        let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
+        report
+            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
+            .await;
+        let text = words(&report);
+        assert!(text.contains("ConnectX firmware: 4 -> 8 VFs"), "{text}");
+        assert_eq!(text.contains("can block the node"), blocks, "{text}");
+    }
+}
