@@ -9,16 +9,13 @@ use super::{
         NodeEffect::{Drain, Restart},
     },
     host,
-    reported::ReportedPf,
+    reported::{ReportedPf, VFIO},
     view::RolloutView,
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV},
     rules::model::operating_system::OperatingSystem,
 };
-
-/// The driver and device type of virtual functions for user space.
-pub(crate) const VFIO: &str = "vfio-pci";
 
 /// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual
 /// machines ignores the mode.

@@ -4,7 +4,7 @@
 //!
 //! This file follows `pkg/host/internal/sriov/sriov.go` and `pkg/daemon/status.go`.
 
-use super::{guid::has_zero_guid, node::VFIO};
+use super::guid::has_zero_guid;
 use crate::{
     api::{
         SriovNetworkNodeStateStatus,
@@ -20,6 +20,8 @@ use crate::{
 
 /// The device type of virtual functions with a kernel driver.
 const NETDEVICE: &str = "netdevice";
+/// The driver and device type of virtual functions for user space.
+pub(crate) const VFIO: &str = "vfio-pci";
 
 /// The reported state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
