@@ -36,8 +36,7 @@ async fn uids(admin: &User) -> Result<BTreeMap<String, Value>> {
 
 /// Starts `helm uninstall`, which then waits for its Job.
 async fn begin_uninstallation(release: &mut Release) -> Result<()> {
-    // With job control, the command does not inherit an ignored SIGINT.
-    let script = format!("set -m; {HELM} uninstall {RELEASE} >helm.log 2>&1 & echo $! >helm.pid");
+    let script = format!("{HELM} uninstall {RELEASE} >helm.log 2>&1 & echo $! >helm.pid");
     release.run(&script).await
 }
 
@@ -47,8 +46,10 @@ async fn end_of_helm(release: &mut Release) -> Result<()> {
     release.run(script).await
 }
 
+/// Ends Helm as Ctrl-C does. `helm uninstall` handles no signal, and would inherit an ignored SIGINT
+/// from a script that runs the tests in the background.
 async fn press_ctrl_c(release: &mut Release) -> Result<()> {
-    release.run("kill -INT $(<helm.pid)").await?;
+    release.run("kill -TERM $(<helm.pid)").await?;
     end_of_helm(release).await
 }
 
