@@ -46,8 +46,8 @@ async fn end_of_helm(release: &mut Release) -> Result<()> {
     release.run(script).await
 }
 
-/// Ends Helm as Ctrl-C does. `helm uninstall` handles no signal, and would inherit an ignored SIGINT
-/// from a script that runs the tests in the background.
+/// Ends Helm as Ctrl-C does. `helm uninstall` handles no signal, and would inherit an ignored
+/// SIGINT from a script that runs the tests in the background.
 async fn press_ctrl_c(release: &mut Release) -> Result<()> {
     release.run("kill -TERM $(<helm.pid)").await?;
     end_of_helm(release).await
