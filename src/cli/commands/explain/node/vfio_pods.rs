@@ -138,6 +138,12 @@ mod tests {
         testing::object,
     };
 
+    /// Returns the metadata of a pod of a DaemonSet that has this annotation.
+    fn annotated(key: &str) -> Value {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
+        json!({"ownerReferences": [owner], "annotations": {key: "true"}})
+    }
+
     /// Returns the answers for a node that gets more VFs, and has one pod with this metadata.
     async fn answers(
         driver: &str,
@@ -184,9 +190,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_pod_that_can_block_a_drained_node_is_named_with_the_way_out() {
-        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
-        let with = |key: &str| json!({"ownerReferences": [owner], "annotations": {key: "true"}});
-        let drained = async |config, key| answers(VFIO, "DrainComplete", config, with(key)).await;
+        let drained =
+            async |config, key| answers(VFIO, "DrainComplete", config, annotated(key)).await;
         let delete = "kubectl -n apps delete pod router";
         problem(
             &drained(json!({}), "a").await,
@@ -198,7 +203,7 @@ mod tests {
         problem(&drained(no_gate, RESTART_AFTER_DRAIN).await, &[delete]);
 
         let automatic = drained(json!({}), RESTART_AFTER_DRAIN).await;
-        let undrained = answers(VFIO, "Idle", json!({"disableDrain": true}), with("a")).await;
+        let undrained = answers(VFIO, "Idle", json!({"disableDrain": true}), annotated("a")).await;
         for (answers, says) in [
             (automatic, "The operator deletes"),
             (undrained, "Delete the"),
@@ -215,8 +220,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_operator_deletes_no_pod_that_blocks_a_reboot() {
-        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
-        let pod = json!({"ownerReferences": [owner], "annotations": {RESTART_AFTER_DRAIN: "true"}});
+        let pod = annotated(RESTART_AFTER_DRAIN);
         let answers = answers_for(REBOOT_REQUIRED, VFIO, "DrainComplete", json!({}), pod).await;
         problem(&answers, &["Delete the pod."]);
     }

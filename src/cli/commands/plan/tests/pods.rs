@@ -5,6 +5,17 @@ use super::{
     *,
 };
 
+/// Plans 8 VFs for the changed dump, with the pods of this API server.
+async fn report_with_pods(change: impl Fn(&mut Vec<Value>), api: &FakeApi) -> PlanReport {
+    let cluster = ConnectedCluster::fake(api);
+    let resources = dump_with(&change).unwrap().1.vf_resources();
+    let mut report = report(&change, &[], &[policy(&json!({"numVfs": 8}))]);
+    report
+        .add_daemon_set_pods(&FactReader::new(&cluster), resources)
+        .await;
+    report
+}
+
 #[tokio::test]
 async fn a_pod_that_tolerates_the_cordon_is_listed() {
     let api = FakeApi::default();
@@ -27,11 +38,7 @@ async fn a_pod_that_tolerates_the_cordon_is_listed() {
             json!({"metadata": {"name": name, "namespace": "apps"}, "spec": spec}),
         );
     }
-    let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
-    let resources = dump_with(|_| {}).unwrap().1.vf_resources();
-    let cluster = ConnectedCluster::fake(&api);
-    let reader = FactReader::new(&cluster);
-    report.add_daemon_set_pods(&reader, resources).await;
+    let report = report_with_pods(|_| {}, &api).await;
     let names: Vec<&str> = report.daemon_set_pods.iter().map(|it| &*it.name).collect();
     assert_eq!(names, ["all", "cordon"]);
     assert!(words(&report).contains("apps/all worker-1 - (tolerates the cordon)"));
@@ -116,13 +123,7 @@ async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_ear
                 nic["Vfs"] = json!([{"vfID": 0, "pciAddress": "0000:18:02.0", "driver": driver}]);
             }
         };
-        let api = api_with_router(value);
-        let cluster = ConnectedCluster::fake(&api);
-        let resources = dump_with(change).unwrap().1.vf_resources();
-        let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
-        report
-            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
-            .await;
+        let report = report_with_pods(change, &api_with_router(value)).await;
         let text = words(&report);
         assert_eq!(
             json!(report)["daemonSetPods"][0]["canBlockNode"],
@@ -158,13 +159,7 @@ async fn a_pod_with_a_vfio_vf_blocks_a_reset_of_the_firmware_despite_its_annotat
                 }
             }
         };
-        let api = api_with_router("true");
-        let cluster = ConnectedCluster::fake(&api);
-        let resources = dump_with(change).unwrap().1.vf_resources();
-        let mut report = report(change, &[], &[policy(&json!({"numVfs": 8}))]);
-        report
-            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
-            .await;
+        let report = report_with_pods(change, &api_with_router("true")).await;
         let text = words(&report);
         assert!(text.contains("ConnectX firmware: 4 -> 8 VFs"), "{text}");
         assert_eq!(text.contains("can block the node"), blocks, "{text}");
