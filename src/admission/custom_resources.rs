@@ -19,7 +19,7 @@ use crate::{
         names::MAX_SUBDOMAIN,
         text::{json_error, shorten},
     },
-    caches::{ClusterStores, StoreUnavailable},
+    caches::{ClusterStores, PolicyList, StoreUnavailable},
     rules::{
         render::{MUTATING_PATH, VALIDATING_PATH},
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
@@ -71,14 +71,13 @@ impl ValidatingWebhook {
             ));
         }
         let unavailable = |error: StoreUnavailable| DecisionError::Unavailable(error.to_string());
-        let mut is_listed = false;
+        let mut list = None;
         loop {
-            let decision = self.decide_from_caches(request, is_listed);
+            let decision = self.decide_from_caches(request, list.as_ref());
             if let Some(decision) = decision.map_err(unavailable)? {
                 return Ok(decision);
             }
-            self.stores.list_policies().await.map_err(unavailable)?;
-            is_listed = true;
+            list = Some(self.stores.list_policies().await);
         }
     }
 
@@ -112,7 +111,7 @@ impl ValidatingWebhook {
     fn decide_from_caches(
         &self,
         request: &AdmissionRequest<'_>,
-        is_listed: bool,
+        list: Option<&PolicyList>,
     ) -> Result<Option<Decision>, StoreUnavailable> {
         let resource = match CustomResource::new(request) {
             Some(Ok(resource)) => resource,
@@ -120,9 +119,9 @@ impl ValidatingWebhook {
             None => return Ok(Some(Decision::allow())),
         };
         let subject = resource.subject();
-        let validation =
-            self.stores
-                .validate(&subject, &self.settings, request.dry_run, is_listed)?;
+        let validation = self
+            .stores
+            .validate(&subject, &self.settings, request.dry_run, list)?;
         Ok(validation.map(|mut validation| {
             let uid = resource.metadata.uid.as_deref().unwrap_or_default();
             if validation.is_allowed()

@@ -31,6 +31,7 @@ pub use crate::k8s::{
     object::ObjectKey,
 };
 pub(crate) use claims::read_claims;
+pub(crate) use cluster::PolicyList;
 pub use cluster::{ClusterStores, StoreUnavailable};
 pub(crate) use nad_collection::nad_collection;
 pub use nad_list::NadListError;

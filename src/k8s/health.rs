@@ -90,7 +90,15 @@ impl WatchHealth {
         }
     }
 
-    /// Records that the API server has sent something.
+    /// Records a page of a list. A page does not make the cache live, because it shows no change
+    /// after the beginning of its list.
+    pub(crate) fn record_page(&self, now: Instant) {
+        let mut state = self.state.lock();
+        state.last_sign = Some(now);
+        state.error = None;
+    }
+
+    /// Records that the API server has sent something on the watch.
     pub(crate) fn record_activity(&self, now: Instant) {
         let mut state = self.state.lock();
         let caught_up = match state.connection {
@@ -114,8 +122,7 @@ impl WatchHealth {
 
     /// Records that a list or a watch has failed. Returns true if the error differs from the last
     /// one.
-    pub(crate) fn record_error(&self, now: Instant, error: &CallError) -> bool {
-        self.record_disconnect(now);
+    pub(crate) fn record_error(&self, error: &CallError) -> bool {
         let mut state = self.state.lock();
         let before = state.error.replace(error.clone());
         before.is_none_or(|before| before.to_string() != error.to_string())
@@ -218,17 +225,23 @@ impl WatchHealth {
     /// Requests a new list, and waits until the cache has it.
     pub async fn refresh(&self) -> Result<(), CallError> {
         let mut answers = self.answers.subscribe();
-        let mut request = 0;
-        self.requests.send_modify(|requests| {
-            *requests += 1;
-            request = *requests;
-        });
+        let request = self.request_list();
         // A list answers the requests that were made before it began.
         match answers.wait_for(|(answered, _)| *answered >= request).await {
             Ok(answer) => answer.1.clone(),
             // Cannot happen: `self` has the sender.
             Err(_) => Ok(()),
         }
+    }
+
+    /// Requests a new list, and returns the number of this request.
+    pub(crate) fn request_list(&self) -> u64 {
+        let mut request = 0;
+        self.requests.send_modify(|requests| {
+            *requests += 1;
+            request = *requests;
+        });
+        request
     }
 
     /// Returns the number of requests so far, which a list that begins now answers.

@@ -83,7 +83,9 @@ impl CacheVersions {
     /// the version.
     pub(crate) fn record_change(&mut self, key: &ObjectKey, uid: &str, version: u64) -> bool {
         self.shown = version;
-        let counts = self.can_accept_listed(key, uid, version);
+        // The watch also runs during a list, and can be behind a write from before that list.
+        let write = self.written.get(key);
+        let counts = !write.is_some_and(|(_, write)| write.is_newer_than(uid, version));
         if counts {
             self.written.remove(key);
         }
@@ -94,7 +96,8 @@ impl CacheVersions {
     /// created the object again.
     pub(crate) fn record_deletion(&mut self, key: &ObjectKey, version: u64) -> bool {
         self.shown = version;
-        let counts = self.can_remove_unlisted(key, version);
+        let write = self.written.get(key);
+        let counts = write.is_none_or(|(_, write)| write.version <= version);
         if counts {
             self.written.remove(key);
         }
@@ -140,6 +143,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_late_watch_undoes_no_own_write_during_a_list() {
+        let key = ObjectKey::new("", "a");
+        let mut versions = CacheVersions::default();
+        assert!(versions.record_write(&key, "second", 10));
+        versions.begin_list();
+        assert!(!versions.record_change(&key, "first", 8));
+        assert!(!versions.record_deletion(&key, 9));
+        assert!(versions.record_change(&key, "second", 10));
+    }
 
     /// An object: uid and version.
     type State = (u64, u64);

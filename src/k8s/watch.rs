@@ -4,13 +4,22 @@
 //! The `watcher` of kube is not sufficient, because it hides bookmarks and reconnections, which
 //! show if a cache is up to date.
 //!
+//! A requested list does not stop the watch, because a list can take many seconds. The newer
+//! version of each object counts meanwhile, and a new watch begins where both have ended.
+//!
 //! A kind that the API server does not know counts as an empty collection until its CRD exists,
 //! unless the collection is required.
 
-use std::{collections::HashSet, convert::Infallible, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    convert::Infallible,
+    sync::Arc,
+    time::Duration,
+};
 
 use futures::{TryStreamExt, future::BoxFuture};
 use kube::{Client, api::WatchEvent};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
@@ -75,7 +84,8 @@ pub(crate) trait AnyCache: Send + Sync + 'static {
     /// Stores an object of a list.
     fn put_listed(&self, object: RawObject);
     /// Returns false if [`Self::end_list`] does not need the keys of the list. They take megabytes
-    /// in a list of all pods.
+    /// in a list of all pods. Nobody may request a list of such a cache, because only these keys
+    /// let a list run beside the watch.
     fn needs_listed_keys(&self) -> bool {
         true
     }
@@ -104,49 +114,111 @@ pub(crate) fn run(
             client,
             collection,
             cache,
+            running_list: Mutex::default(),
         };
         reflector.run().await
     })
+}
+
+/// The newest version of each object that a list, or the watch beside it, has shown. The flag is
+/// true if the list has the object.
+#[derive(Default)]
+struct RunningList(HashMap<ObjectKey, (u64, bool)>);
+
+impl RunningList {
+    /// Records an object. Returns false if this or a newer version was shown before.
+    fn record(&mut self, object: &RawObject, is_listed: bool) -> bool {
+        let mut is_newer = true;
+        let known = self.0.entry(object.key.clone()).and_modify(|known| {
+            is_newer = object.version > known.0;
+            *known = (object.version.max(known.0), known.1 || is_listed);
+        });
+        known.or_insert((object.version, is_listed));
+        is_newer
+    }
+
+    /// Ends a list of this version. Returns the objects that may stay, and the version up to which
+    /// all changes are shown.
+    fn end(self, version: u64) -> (HashSet<ObjectKey>, u64) {
+        let newest = self.0.values().map(|known| known.0).fold(version, u64::max);
+        let shown = self.0.into_iter();
+        let kept = shown.filter(|(_, (shown, is_listed))| *is_listed || *shown > version);
+        (kept.map(|(key, _)| key).collect(), newest)
+    }
+}
+
+/// The facts that decide when the next list begins.
+struct ListSchedule {
+    /// The number of requests that the last list has answered.
+    answered: u64,
+    earliest: Instant,
 }
 
 struct Reflector {
     client: Client,
     collection: Collection,
     cache: Arc<dyn AnyCache>,
+    running_list: Mutex<Option<RunningList>>,
 }
 
 impl Reflector {
     async fn run(&self) -> Infallible {
         let health = self.cache.health();
-        let what = self.collection.name();
         // Lists can succeed while watches fail, for example behind a proxy.
-        let mut list_backoff = WatchBackoff::default();
-        let mut watch_backoff = WatchBackoff::default();
-        let mut missing: Option<MissingKind> = None;
-        let mut next_list = Instant::now();
+        let mut backoff = WatchBackoff::default();
+        let mut schedule = ListSchedule {
+            answered: 0,
+            earliest: Instant::now(),
+        };
+        let mut version = self.list_until_success(&mut schedule).await;
         loop {
-            sleep_until(next_list).await;
+            let list = async {
+                health.wait_for_list_request(schedule.answered).await;
+                self.list_until_success(&mut schedule).await
+            };
+            let watch = async {
+                self.watch(version, &mut backoff).await;
+                sleep(backoff.next_delay()).await;
+                health.request_list();
+                std::future::pending().await
+            };
+            version = tokio::select! {
+                biased;
+                version = list => version,
+                never = watch => never,
+            };
+            health.record_disconnect(Instant::now());
+        }
+    }
+
+    /// Returns the version from which a watch continues the first list that succeeds.
+    async fn list_until_success(&self, schedule: &mut ListSchedule) -> u64 {
+        let health = self.cache.health();
+        let what = self.collection.name();
+        let mut backoff = WatchBackoff::default();
+        let mut missing: Option<MissingKind> = None;
+        loop {
+            sleep_until(schedule.earliest).await;
             let turn = health.begin_list();
             let listed = self.list().await;
-            next_list = Instant::now() + LIST_INTERVAL;
-            let backoff = match listed {
+            *schedule = ListSchedule {
+                answered: turn,
+                earliest: Instant::now() + LIST_INTERVAL,
+            };
+            match listed {
                 Ok(version) => {
                     health.set_unknown_kind(false);
-                    if missing.take().is_some() {
+                    if missing.is_some() {
                         info!(what, "the API server knows the kind now");
                     }
                     health.end_list(turn, Ok(()));
-                    list_backoff.reset();
-                    tokio::select! {
-                        biased;
-                        () = health.wait_for_list_request(turn) => continue,
-                        () = self.watch(version, &mut watch_backoff) => watch_backoff.next_delay(),
-                    }
+                    return version;
                 }
                 Err(error) if error.is_unknown_kind() && !self.collection.is_required => {
                     self.cache.end_list(&HashSet::new(), 0);
                     health.set_unknown_kind(true);
                     health.end_list(turn, Ok(()));
+                    backoff.reset();
                     let missing = missing.get_or_insert_with(|| {
                         info!(
                             what,
@@ -160,37 +232,37 @@ impl Reflector {
                         () = missing.wait_until_kind_may_exist(health) => {}
                         () = health.wait_for_list_request(turn) => {}
                     }
-                    continue;
+                    health.record_disconnect(Instant::now());
                 }
                 Err(error) => {
                     self.record_error(&error);
                     health.end_list(turn, Err(error));
-                    list_backoff.next_delay()
+                    tokio::select! {
+                        biased;
+                        () = sleep(backoff.next_delay()) => {}
+                        () = health.wait_for_list_request(turn) => {}
+                    }
                 }
-            };
-            tokio::select! {
-                biased;
-                () = sleep(backoff) => {}
-                () = health.wait_for_list_request(turn) => {}
             }
         }
     }
 
-    /// Makes the cache equal to a new list.
+    /// Makes the cache equal to a new list, or to the newer changes that the watch shows meanwhile.
     async fn list(&self) -> Result<u64, CallError> {
         self.cache.begin_list();
-        let mut listed = HashSet::new();
+        *self.running_list.lock() = self.cache.needs_listed_keys().then(RunningList::default);
         let page = |objects: Vec<RawObject>| {
-            self.cache.health().record_activity(Instant::now());
+            self.cache.health().record_page(Instant::now());
             for object in objects {
-                if self.cache.needs_listed_keys() {
-                    listed.insert(object.key.clone());
+                if self.is_newer(&object, true) {
+                    self.cache.put_listed(object);
                 }
-                self.cache.put_listed(object);
             }
         };
-        let version = self.collection.list(&self.client, page).await?;
-        self.cache.end_list(&listed, version);
+        let listed = self.collection.list(&self.client, page).await;
+        let list = self.running_list.lock().take();
+        let (kept, version) = list.unwrap_or_default().end(listed?);
+        self.cache.end_list(&kept, version);
         debug!(
             what = self.collection.name(),
             objects = self.cache.len(),
@@ -200,13 +272,23 @@ impl Reflector {
         Ok(version)
     }
 
+    /// Returns false if a running list, or the watch beside it, has already shown this version of
+    /// an object or a newer one.
+    fn is_newer(&self, object: &RawObject, is_listed: bool) -> bool {
+        let mut list = self.running_list.lock();
+        list.as_mut()
+            .is_none_or(|list| list.record(object, is_listed))
+    }
+
     /// Records changes after `version`. Returns when the watch cannot continue without a new list.
     async fn watch(&self, mut version: u64, backoff: &mut WatchBackoff) {
         let mut was_short = false;
         loop {
             let began = Instant::now();
             let first_version = version;
-            if let Err(error) = self.watch_once(&mut version).await {
+            let watched = self.watch_once(&mut version).await;
+            self.cache.health().record_disconnect(Instant::now());
+            if let Err(error) = watched {
                 self.record_error(&error);
                 // An API server that was unavailable can return with a restored backup of etcd. It
                 // would accept a watch from a version that it has not reached yet, and show no
@@ -218,7 +300,6 @@ impl Reflector {
                 sleep(backoff.next_delay()).await;
                 continue;
             }
-            self.cache.health().record_disconnect(Instant::now());
             // The API server ends a watch without an error at an event that it cannot encode, and
             // users can write such objects. Each watch from this version would end there.
             let is_short = began.elapsed() < SHORT_WATCH;
@@ -252,11 +333,15 @@ impl Reflector {
                 None => return Ok(()),
                 Some(WatchEvent::Added(object) | WatchEvent::Modified(object)) => {
                     let version = object.version;
-                    self.cache.put(object);
+                    if self.is_newer(&object, false) {
+                        self.cache.put(object);
+                    }
                     version
                 }
                 Some(WatchEvent::Deleted(object)) => {
-                    self.cache.remove(&object);
+                    if self.is_newer(&object, false) {
+                        self.cache.remove(&object);
+                    }
                     object.version
                 }
                 Some(WatchEvent::Bookmark(bookmark)) => {
@@ -273,7 +358,7 @@ impl Reflector {
     }
 
     fn record_error(&self, error: &CallError) {
-        let is_new_error = self.cache.health().record_error(Instant::now(), error);
+        let is_new_error = self.cache.health().record_error(error);
         if error.is_expired() {
             debug!(%error, "the version is too old, listing again");
         } else if is_new_error {

@@ -42,7 +42,7 @@ name_members! {
         platform, plugin_config, policies, pools, reflectors, secret, services, status,
         supported_nics, with_resource_keys
     }
-    caches::ClusterStores { check_filled, list_policies, new, validate }
+    caches::ClusterStores { check_filled, new }
     caches::ObjectKey { new }
     caches::PodStores {
         check_filled, control_switches, is_watching, list_unwatched, new, watch_control_switches

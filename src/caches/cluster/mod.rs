@@ -55,6 +55,9 @@ pub enum StoreUnavailable {
     Policies(String),
 }
 
+/// The result of the list of the policies for which a review has waited.
+pub(crate) type PolicyList = Result<(), StoreUnavailable>;
+
 /// The state of the cluster that custom resources are validated against.
 pub struct ClusterStores {
     nodes: Cache<NodeSummary>,
@@ -111,7 +114,7 @@ impl ClusterStores {
     }
 
     /// Validates an object against the stored ones. Returns `None` if this needs a new list of the
-    /// policies. Call [`list_policies`](Self::list_policies) then, and this again with `is_listed`.
+    /// policies. Call [`list_policies`](Self::list_policies) then, and this again with its result.
     ///
     /// The watch may not show a policy yet that was created a moment ago. If the decision depends
     /// on a policy that this replica has just admitted, the review waits for a new list. An
@@ -119,13 +122,15 @@ impl ClusterStores {
     /// can send a review of a policy that is never stored.
     ///
     /// The watch can also still show a policy that was deleted a moment ago, so a conflict needs a
-    /// new list too. After the denial of a renamed policy, the nodes would lose their VFs.
+    /// new list too. After the denial of a renamed policy, the nodes would lose their VFs. If
+    /// the list fails, the conflict is a temporary error. Without a verdict, the API server would
+    /// repeat the review, and then report an unreachable webhook.
     pub fn validate(
         &self,
         subject: &ValidationSubject<'_>,
         settings: &ValidationSettings,
         dry_run: bool,
-        is_listed: bool,
+        list: Option<&PolicyList>,
     ) -> Result<Option<Validation>, StoreUnavailable> {
         if matches!(
             subject.kind,
@@ -146,7 +151,8 @@ impl ClusterStores {
                 compare(&Cluster::default(), &[])
             }));
         }
-        if !is_listed && !self.policies.health().is_live(Instant::now()) {
+        let is_live = self.policies.health().is_live(Instant::now());
+        if list.is_none() && !is_live {
             return Ok(None);
         }
         let _only_review = self.policy_review.lock();
@@ -154,13 +160,16 @@ impl ClusterStores {
         // it removes it from them.
         let admitted = self.recent.at(Instant::now());
         let cluster = self.cluster.snapshot();
-        let validation = compare(&cluster, &[]);
+        let mut validation = compare(&cluster, &[]);
         let depends_on_admitted = || {
             admitted.iter().any(|other| other.name() != subject.name)
                 && compare(&cluster, &admitted).is_allowed() != validation.is_allowed()
         };
-        if !is_listed && (validation.has_conflict() || depends_on_admitted()) {
-            return Ok(None);
+        match list {
+            None if validation.has_conflict() || depends_on_admitted() => return Ok(None),
+            Some(Err(error)) if validation.has_conflict() => validation.mark_unconfirmed(error),
+            Some(Err(error)) if !is_live || depends_on_admitted() => return Err(error.clone()),
+            _ => {}
         }
         if !dry_run && let Some(policy) = validation.admitted() {
             self.recent.record(Arc::clone(policy), Instant::now());
@@ -208,7 +217,7 @@ impl ClusterStores {
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time
     /// share a list.
-    pub async fn list_policies(&self) -> Result<(), StoreUnavailable> {
+    pub async fn list_policies(&self) -> PolicyList {
         let list = self
             .policy_list
             .outcome()

@@ -99,14 +99,15 @@ impl World {
 
     async fn review(&self, object: &Value, dry_run: bool) -> Result<Validation, StoreUnavailable> {
         let subject = ValidationSubject::new(ResourceKind::NodePolicy, object, None);
-        let mut is_listed = false;
+        let mut list = None;
         loop {
-            let validation = self.stores.validate(&subject, &rules(), dry_run, is_listed);
+            let validation = self
+                .stores
+                .validate(&subject, &rules(), dry_run, list.as_ref());
             if let Some(validation) = validation? {
                 return Ok(validation);
             }
-            self.stores.list_policies().await?;
-            is_listed = true;
+            list = Some(self.stores.list_policies().await);
         }
     }
 
@@ -299,7 +300,7 @@ async fn late_events_of_a_deleted_policy_do_not_hide_its_successor() {
     sleep(Duration::from_millis(10)).await;
     let second = policy("b", "ens1f0#0-3");
     let subject = ValidationSubject::new(ResourceKind::NodePolicy, &second, None);
-    let decision = world.stores.validate(&subject, &rules(), true, false);
+    let decision = world.stores.validate(&subject, &rules(), true, None);
     assert!(
         matches!(decision, Ok(None)),
         "the review must wait for a list"
@@ -356,6 +357,40 @@ async fn while_the_watch_is_interrupted_policies_are_listed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_slow_or_failing_list_hides_no_conflict_and_delays_no_valid_policy() {
+    for fails in [false, true] {
+        let api = world();
+        api.put(&policies(), policy("stored", "ens1f0#0-3"));
+        let world = World::start(api).await;
+        if fails {
+            let error = Some(StatusCode::INTERNAL_SERVER_ERROR);
+            world.api.fail("limit=", error);
+        } else {
+            world.api.set_delay(Duration::from_secs(25));
+        }
+        let denied = world.decision(&policy("a", "ens1f0#3-3")).await;
+        assert!(
+            denied
+                .status_message()
+                .contains("overlaps policy \"stored\"")
+        );
+        assert!(denied.is_temporary());
+        assert!(denied.warnings().concat().contains("could not confirm"));
+
+        let began = Instant::now();
+        assert!(world.is_allowed(&policy("first", "ens1f0#4-5")).await);
+        assert_eq!(began.elapsed(), Duration::ZERO);
+        world.api.put(&policies(), policy("first", "ens1f0#4-5"));
+        sleep(Duration::from_secs(4)).await;
+        assert!(!world.is_allowed(&policy("second", "ens1f0#4-5")).await);
+
+        // The watch shows the deletion only while the review waits for the list.
+        world.api.delete(&policies(), "first");
+        assert!(world.is_allowed(&policy("second", "ens1f0#4-5")).await);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_malformed_policy_is_ignored() {
     let api = world();
     api.put(&policies(), policy("odd", "ens1f0#3"));
@@ -392,7 +427,7 @@ async fn before_the_first_list_no_policy_is_validated() {
     let policy = policy("a", "ens1f0");
     let subject = ValidationSubject::new(ResourceKind::NodePolicy, &policy, None);
     let error = stores
-        .validate(&subject, &rules(), false, false)
+        .validate(&subject, &rules(), false, None)
         .unwrap_err();
     assert_eq!(error.to_string(), "nodes: not listed yet");
 }

@@ -308,6 +308,50 @@ async fn a_refresh_lists_at_once_although_the_watch_is_interrupted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_watch_runs_during_a_requested_list_and_the_list_undoes_no_change() {
+    let scene = Scene::filled(api(&[("a", 1), ("b", 1), ("c", 1)])).await;
+    sleep(Duration::from_secs(1)).await;
+    scene.api.set_delay(Duration::from_secs(25));
+    let changed = [("a", 2), ("c", 1), ("d", 1)].map(|(name, size)| (name.to_owned(), size));
+    let change = async {
+        sleep(Duration::from_secs(1)).await;
+        scene.api.set_delay(Duration::ZERO);
+        scene.api.put(NODES, node("a", 2));
+        scene.api.delete(NODES, "b");
+        scene.api.put(NODES, node("d", 1));
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(scene.held(), changed);
+        assert!(scene.cache.health().is_live(Instant::now()));
+        scene.cache.changes()
+    };
+    let (listed, changes) = tokio::join!(scene.cache.health().refresh(), change);
+    listed.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    assert!(!changes.has_changed().unwrap(), "{:?}", scene.held());
+    scene.api.delete(NODES, "c");
+    scene.until(&[("a", 2), ("d", 1)]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cache_is_not_live_between_the_pages_of_a_list_without_a_watch() {
+    let api = FakeApi::default();
+    for index in 0..300 {
+        api.put(NODES, node(&format!("n{index:03}"), 1));
+    }
+    let scene = Scene::filled(api).await;
+    sleep(Duration::from_secs(1)).await;
+    let error = Some(StatusCode::INTERNAL_SERVER_ERROR);
+    scene.api.fail("watch=true", error);
+    scene.api.set_delay(Duration::from_secs(5));
+    scene.api.end_watches();
+    for second in 0..60 {
+        sleep(Duration::from_secs(1)).await;
+        assert!(!scene.cache.health().is_live(Instant::now()), "{second}");
+    }
+    assert!(scene.api.requests("limit=").len() >= 6);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_malformed_object_is_ignored_and_counted_once_for_each_version() {
     let api = api(&[("a", 1), ("b", 2)]);
     api.put(NODES, node("odd", "huge"));

@@ -109,6 +109,15 @@ impl Validation {
         self.has_conflict
     }
 
+    /// Makes a conflict a temporary error, because the other policy may have changed a moment ago.
+    pub(crate) fn mark_unconfirmed(&mut self, reason: &impl std::fmt::Display) {
+        self.temporary = true;
+        self.add_warning(format!(
+            "the operator could not confirm the conflict, so try again if you have just changed \
+             or deleted the other policy: {reason}"
+        ));
+    }
+
     /// Adds a temporary error. The response uses 403, because `kubectl apply --force` deletes and
     /// recreates the object after a 422.
     pub(crate) fn add_temporary_error(&mut self, error: FieldError) {
