@@ -11,9 +11,7 @@ use serde_json::{Value, json};
 use sriov_operator::{
     api::SriovOperatorConfigSpec,
     rules::{
-        inject::{
-            self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, match_condition,
-        },
+        inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, VfNetworks},
         model::Cluster,
         render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
         validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
@@ -243,7 +241,8 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
             operator_registration: &registration,
             validating_registration: &registration,
             injector_registration: &registration,
-            injector_condition: &match_condition(&ControlSwitches::default()),
+            control_switches: &ControlSwitches::default(),
+            vf_networks: &VfNetworks::default(),
             has_control_plane_nodes: true,
             default_nodes: &BTreeMap::new(),
         };

@@ -16,7 +16,7 @@ use sriov_operator::{
     cli::check::schema::Schema,
     observe::metrics::Metrics,
     rules::{
-        inject::{ControlSwitches, Injection, PodReview, match_condition, selection},
+        inject::{ControlSwitches, Injection, PodReview, VfNetworks, match_condition, selection},
         render::{self, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration},
         validate::{self, ResourceKind, ValidationSubject},
     },
@@ -224,7 +224,8 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         operator_registration: &registration,
         validating_registration: &registration,
         injector_registration: &registration,
-        injector_condition: &match_condition(&WORLD.control_switches),
+        control_switches: &WORLD.control_switches,
+        vf_networks: &VfNetworks::default(),
         has_control_plane_nodes: true,
         default_nodes: &BTreeMap::new(),
     };

@@ -11,8 +11,6 @@ operator:
   admissionControllers:
     # The injector adds the requests for virtual functions to pods, and the operator webhook denies invalid policies.
     enabled: true
-    # During an outage of the operator, pods with networks are denied, so that none stays in ContainerCreating without a VF.
-    requireInjector: true
 
 # Eight more NIC models, such as the Intel 82599 and X520. In an existing installation, preview this
 # change first, because a policy that selects only a vendor also configures a newly listed NIC.

@@ -91,8 +91,8 @@ operator:
   admissionControllers:
     # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates. The toggles below `sriovOperatorConfig` override this value.
     enabled: false
-    # -- Deny pods with a network annotation while the injector does not answer. Otherwise, they get no VF, and stay in `ContainerCreating`.
-    requireInjector: false
+    # -- Pods that are denied while the injector does not answer. Empty: those that would lack their VFs. `true`: all pods with a network annotation. `false`: none.
+    requireInjector: null
     # -- The pods that serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).
     serving: in-process
     # -- Port of the webhooks. Empty: 6443, with `operator.hostNetwork` 9643.

@@ -19,11 +19,12 @@ pub(crate) const SERVICE_PORT: u16 = 443;
 /// The values of the added settings. Templates read them in the variable `settings`.
 #[derive(Clone, Debug, PartialEq, Args, Serialize)]
 pub(crate) struct AddedSettings {
-    /// Deny pods with a network annotation while the injector does not answer, so that they do not
-    /// stay in ContainerCreating without a VF. Other pods follow --injector-failure-policy.
-    #[arg(long, env, value_name = "BOOLEAN", default_value = "false", value_parser = boolean)]
+    /// Pods that are denied while the injector does not answer: with true, all pods with a network
+    /// annotation, and with false, none. By default, these are the pods that would lack their VFs,
+    /// unless you set --injector-failure-policy. Other pods follow that policy.
+    #[arg(long, env, value_name = "BOOLEAN", value_parser = boolean)]
     #[arg(action = ArgAction::Set, help_heading = "Injector")]
-    pub(crate) require_injector: bool,
+    pub(crate) require_injector: Option<bool>,
     /// Time for which a node keeps its settings, its pool and its holds after the key of a label
     /// has disappeared. Policies and pools have the same time to return after a new installation.
     /// With 0s, a missing label acts at once.
@@ -52,7 +53,7 @@ pub(crate) struct AddedSettings {
 impl Default for AddedSettings {
     fn default() -> Self {
         Self {
-            require_injector: false,
+            require_injector: None,
             missing_label_delay: MISSING_LABEL_DELAY,
             kubelet_root_dir: KUBELET_ROOT_DIR.to_owned(),
             bundled_nics: List::new(),

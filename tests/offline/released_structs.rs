@@ -159,10 +159,6 @@ take_apart! {
         e_switch_mode, net_filter
     }
     NodePlan { spec, enabled, resources, problems, waiting }
-    RenderInput {
-        config, settings, hypershift, has_control_plane_nodes, cluster_tls, operator_registration,
-        validating_registration, injector_registration, default_nodes, injector_condition
-    }
     ReportedPf {
         name, pci_address, is_mellanox, is_virtual, is_down, total_vfs, num_vfs, mtu, link_type,
         e_switch_mode, vfs, zero_guids, has_all_guids

@@ -18,8 +18,8 @@ WEBHOOK_BIND_ADDRESS: {{ printf ":%s" (include "sriov-operator.webhookPort" .) |
 HEALTH_PROBE_BIND_ADDRESS: {{ printf ":%s" (include "sriov-operator.probePort" .) | quote }}
 METRICS_BIND_ADDRESS: {{ include "sriov-operator.metricsAddress" . | quote }}
 ADMISSION_SERVING: {{ $operator.admissionControllers.serving | quote }}
-{{- if $operator.admissionControllers.requireInjector }}
-REQUIRE_INJECTOR: "true"
+{{- if kindIs "bool" $operator.admissionControllers.requireInjector }}
+REQUIRE_INJECTOR: {{ $operator.admissionControllers.requireInjector | quote }}
 {{- end }}
 TLS_CIPHER_SUITES: {{ $operator.tls.cipherSuites | quote }}
 TLS_MIN_VERSION: {{ $operator.tls.minVersion | quote }}

@@ -12,6 +12,7 @@ use super::{
     events::ConfigEvents,
     report::KeyReport,
     update_order::UpdateOrder,
+    vf_networks::VfNetworkWatch,
     webhooks::{WebhookPlan, WebhookPlanner},
 };
 use crate::{
@@ -25,7 +26,6 @@ use crate::{
     controllers::{ControllerContext, OperatorContext},
     k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef, teardown},
     rules::{
-        inject,
         model::daemon_nodes::default_daemon_nodes,
         render::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
@@ -45,13 +45,14 @@ pub(crate) struct ComponentDeployer {
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) applier: Arc<Applier>,
     pub(crate) order: UpdateOrder,
+    pub(crate) networks: VfNetworkWatch,
     pub(crate) webhooks: WebhookPlanner,
     pub(crate) events: Arc<ConfigEvents>,
 }
 
 impl ComponentDeployer {
     /// Brings a component to the desired state. Returns `None` if it has to wait for its
-    /// certificates, which trigger another reconcile.
+    /// certificates or the networks, which trigger another reconcile.
     pub(crate) async fn deploy(
         &self,
         config: &SriovOperatorConfig,
@@ -59,6 +60,9 @@ impl ComponentDeployer {
         issued: Option<&IssuedCertificates>,
     ) -> Option<KeyReport> {
         let webhook = if component.is_webhook() && component.is_enabled(&config.spec) {
+            if component == Component::Injector {
+                self.networks.current()?;
+            }
             self.webhooks.plan(component, issued?).await?
         } else {
             self.webhooks.forget(component);
@@ -219,7 +223,8 @@ impl ComponentDeployer {
             operator_registration: &mutating,
             validating_registration: &validating,
             injector_registration: &injector,
-            injector_condition: &inject::match_condition(&loaded.control_switches),
+            control_switches: &loaded.control_switches,
+            vf_networks: &self.networks.current().unwrap_or_default(),
         };
         let mut desired = component.render(renderer, &input, &self.owners(config))?;
         if let (DesiredComponent::On(rendered), Some(namespace)) =

@@ -31,6 +31,7 @@ mod report;
 mod service_ca;
 mod status;
 mod update_order;
+mod vf_networks;
 mod warnings;
 mod webhooks;
 
@@ -53,6 +54,7 @@ use self::{
     progress::ConfigProgress,
     status::ConfigStatusWriter,
     update_order::UpdateOrder,
+    vf_networks::VfNetworkWatch,
     warnings::ClusterWarnings,
     webhooks::{WebhookPlanner, WebhookTester},
 };
@@ -126,6 +128,7 @@ impl ConfigController {
                 caches: Arc::clone(&config_caches),
                 applier: Arc::clone(&applier),
                 order: UpdateOrder::new(caches),
+                networks: VfNetworkWatch::new(caches.nads(), &settings.components.resource_prefix),
                 webhooks: WebhookPlanner::new(context, inputs, Arc::clone(&webhook_tester)),
                 events: Arc::clone(&events),
             },
@@ -225,6 +228,9 @@ impl Controller for ConfigController {
             self.certificates
                 .follow(|| self.queue.add(ConfigKey::Certificates)),
             self.lists.follow(add_all),
+            self.deployer
+                .networks
+                .follow(|| self.queue.add(ConfigKey::Component(Component::Injector))),
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
             follow(self.context.shared.driver_wait.subscribe(), || self

@@ -1,8 +1,6 @@
 //! The match condition of the webhook configuration, with which the API server skips pods that need
 //! no injection.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::{
@@ -21,37 +19,45 @@ const NO_NETWORKS: &str = r"^(\s*\[\s*\]\s*)?$";
 pub fn match_condition(control_switches: &ControlSwitches) -> String {
     let annotations = "object.metadata.annotations";
     let [networks, default, none] = [NETWORKS, DEFAULT_NETWORK, NO_NETWORKS].map(literal);
-    let mut condition = format!(
+    let condition = format!(
         "has({annotations}) && (\
          {networks} in {annotations} && !{annotations}[{networks}].matches({none}) || \
          {default} in {annotations} && {annotations}[{default}] != \"\")"
     );
-    let labels: Vec<String> = labels(&control_switches.injections).map(literal).collect();
-    if !labels.is_empty() {
-        let list = labels.join(", ");
-        condition = format!(
-            "({condition}) || (has(object.metadata.labels) && [{list}].exists(label, \
-             label in object.metadata.labels && object.metadata.labels[label].lowerAscii() == \"true\"))"
-        );
-    }
-    condition
+    or_injected(condition, control_switches, |_, _| true)
 }
 
-/// Returns the labels of the injections that add annotations.
-fn labels(injections: &BTreeMap<String, BTreeMap<String, String>>) -> impl Iterator<Item = &str> {
-    let adding = injections
-        .iter()
-        .filter(|(_, annotations)| !annotations.is_empty());
-    adding.map(|(label, _)| label.as_str())
+/// Extends a condition by the labels of the injections with an annotation that `counts`, which gets
+/// the key and the value.
+pub(super) fn or_injected(
+    condition: String,
+    control_switches: &ControlSwitches,
+    counts: impl Fn(&str, &str) -> bool,
+) -> String {
+    let injections = control_switches.injections.iter();
+    let labels: Vec<String> = injections
+        .filter(|(_, annotations)| annotations.iter().any(|(key, text)| counts(key, text)))
+        .map(|(label, _)| literal(label))
+        .collect();
+    if labels.is_empty() {
+        return condition;
+    }
+    let list = labels.join(", ");
+    format!(
+        "({condition}) || (has(object.metadata.labels) && [{list}].exists(label, \
+         label in object.metadata.labels && object.metadata.labels[label].lowerAscii() == \"true\"))"
+    )
 }
 
 /// Returns a text as a CEL literal. CEL supports all escapes of JSON strings.
-fn literal(text: &str) -> String {
+pub(super) fn literal(text: &str) -> String {
     Value::from(text).to_string()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
 
     #[test]

@@ -29,6 +29,7 @@ mod selector;
 mod spec;
 #[cfg(test)]
 mod tests;
+mod vf_networks;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -46,6 +47,7 @@ pub use self::{
     pod::PodReview,
     resources::INJECTED_RESOURCES,
     selection::{DEFAULT_NETWORK, NETWORKS},
+    vf_networks::VfNetworks,
 };
 use self::{
     container_choice::{RunningContainer, suggested_container},

@@ -87,6 +87,12 @@ impl Nads {
         }
     }
 
+    /// Returns the NADs of all namespaces with their names.
+    pub(crate) fn by_name(&self) -> impl Iterator<Item = (&str, &Nad)> + Clone {
+        let all = self.by_namespace.values().flatten();
+        all.map(|(name, nad)| (&**name, nad))
+    }
+
     pub fn has_nad(&self, namespace: &str, name: &str) -> bool {
         self.get(namespace, name).is_some()
     }

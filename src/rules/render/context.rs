@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use super::ComponentError;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Feature},
+    rules::inject::{ControlSwitches, VfNetworks},
     settings::{
         AddedSettings, AdmissionServing, ClusterType, FailurePolicy, Settings, tls::TlsOptions,
     },
@@ -32,9 +33,10 @@ pub struct RenderInput<'a> {
     pub injector_registration: &'a WebhookRegistration,
     /// The labels of the nodes that the config daemon runs on if the config names none.
     pub default_nodes: &'a BTreeMap<String, String>,
-    /// The CEL expression for pods that need the injector, for the feature gate
-    /// `resourceInjectorMatchCondition`.
-    pub injector_condition: &'a str,
+    /// The settings of the injector, which decide the pods that need it.
+    pub control_switches: &'a ControlSwitches,
+    /// The networks whose pods need the injector for their VFs.
+    pub vf_networks: &'a VfNetworks,
 }
 
 /// The parts of a webhook configuration that depend on the state of the cluster.

@@ -139,10 +139,8 @@ impl Component {
         }
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
-            if renderer.added.require_injector
-                && object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG
-            {
-                components::add_required_entry(object, input);
+            if object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {
+                components::add_required_entry(object, input, renderer.added.require_injector);
             }
             if self.is_webhook() {
                 components::set_service_port(object, renderer.added.port_of_webhook_services);

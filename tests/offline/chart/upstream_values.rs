@@ -287,7 +287,11 @@ fn the_notes_say_that_the_webhooks_are_off_unless_the_values_are_the_recommended
         "{notes}"
     );
     let objects = Helm::Four.render(&recommended)?;
-    ensure!(objects.environment()?["REQUIRE_INJECTOR"] == "true");
+    for value in [true, false] {
+        let values = json!({"operator": {"admissionControllers": {"requireInjector": value}}});
+        let environment = Helm::Four.render(&values)?.environment()?;
+        ensure!(environment["REQUIRE_INJECTOR"] == value.to_string());
+    }
     let defaults = Helm::Four.render(&json!({}))?.environment()?;
     ensure!(!defaults.contains_key("REQUIRE_INJECTOR"));
     let config = &objects.get("SriovOperatorConfig", "default")?["spec"];

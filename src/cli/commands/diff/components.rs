@@ -16,13 +16,13 @@ use crate::{
         apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
         collection::Collection,
     },
-    process::{default_control_switches, load_renderer},
+    process::load_renderer,
     rules::{
-        inject::{self, CONFIG_KEY, LoadedControlSwitches},
+        inject::VfNetworks,
         model::daemon_nodes::default_daemon_nodes,
         render::{
-            self, CONTROL_SWITCHES, Component, DesiredComponent, Owner, Owners, RenderInput,
-            WebhookRegistration, inventory, plugin_volume::extend_plugin_volume,
+            self, Component, DesiredComponent, Owner, Owners, RenderInput, WebhookRegistration,
+            inventory, plugin_volume::extend_plugin_volume,
         },
     },
     settings::{AddedSettings, CertificateMode},
@@ -109,13 +109,6 @@ async fn deployment_steps(
     let settings = &cluster.state.settings;
     let deployed = cluster.daemon.as_ref().and_then(node_selector);
     let [mutating, validating, injector] = registrations(cluster).await?;
-    let config_map = cluster.live(
-        "ConfigMap",
-        &cluster.connected.namespace,
-        CONTROL_SWITCHES.name,
-    );
-    let text = config_map.and_then(|config_map| config_map["data"][CONFIG_KEY].as_str());
-    let start_up = default_control_switches(&settings.admission.injector);
     let platform = &cluster.platform;
     let input = RenderInput {
         config: &config.spec,
@@ -127,8 +120,10 @@ async fn deployment_steps(
         operator_registration: &mutating,
         validating_registration: &validating,
         injector_registration: &injector,
-        injector_condition: &inject::match_condition(
-            &LoadedControlSwitches::parse(text, &start_up).control_switches,
+        control_switches: &cluster.state.control_switches,
+        vf_networks: &VfNetworks::new(
+            &settings.components.resource_prefix,
+            cluster.state.nads.by_name(),
         ),
     };
     let renderer =

@@ -1,7 +1,7 @@
 //! `sriov-operator render`: prints the objects that a config deploys, without a cluster.
 //!
 //! The objects are those that the reconciler applies, except for what only the cluster knows: the
-//! uids of owners, and a `caBundle` that is not in the settings.
+//! uids of owners, a `caBundle` that is not in the settings, the networks, and the private path.
 
 mod config;
 
@@ -23,7 +23,7 @@ use crate::{
     },
     process::{default_control_switches, load_renderer},
     rules::{
-        inject,
+        inject::VfNetworks,
         model::daemon_nodes::linux_workers,
         render::{self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration},
     },
@@ -143,8 +143,6 @@ impl RenderCommand {
         let renderer = load_renderer(settings.components.templates_dir.as_deref())?
             .with_settings(&self.added.0);
         let [operator, injector] = registrations(&settings.certificate_mode());
-        let condition =
-            inject::match_condition(&default_control_switches(&settings.admission.injector));
         let input = RenderInput {
             config: &config.spec,
             settings: &settings,
@@ -155,7 +153,8 @@ impl RenderCommand {
             operator_registration: &operator,
             validating_registration: &operator,
             injector_registration: &injector,
-            injector_condition: &condition,
+            control_switches: &default_control_switches(&settings.admission.injector),
+            vf_networks: &VfNetworks::default(),
         };
         let mut notes = RenderNotes {
             warnings: config.warnings.clone(),

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::webhook::Webhook;
 use crate::{
     api::features::Feature,
+    rules::inject::match_condition,
     rules::render::{
         ComponentError, RenderInput,
         catalog::{
@@ -19,7 +20,7 @@ use crate::{
     settings::{FailurePolicy, InjectorSettings, Settings},
 };
 
-/// The name of the entry that `--require-injector` adds to the webhook configuration.
+/// The name of the entry that denies pods during an outage.
 pub(crate) const REQUIRED_ENTRY: &str = "required.network-resources-injector-config.k8s.io";
 
 pub(crate) const DEFINITION: ComponentDefinition = ComponentDefinition {
@@ -63,7 +64,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
     let condition = has_condition(input).then(|| {
         [MatchCondition {
             name: "include-networks-annotation",
-            expression: input.injector_condition.to_owned(),
+            expression: match_condition(input.control_switches),
         }]
     });
     let exempt = skipped_namespaces(input.settings);
@@ -92,16 +93,45 @@ fn failure_policy(input: &RenderInput<'_>) -> FailurePolicy {
     }
 }
 
+/// Returns the conditions for the pods that an outage denies, or `None` if the first entry alone
+/// decides that. `is_required` is the setting `--require-injector`.
+fn required_conditions(input: &RenderInput<'_>, is_required: Option<bool>) -> Option<Vec<Value>> {
+    let has_own_policy = input
+        .settings
+        .components
+        .injector_webhook
+        .failure_policy
+        .is_some();
+    let (named, lacked) = match is_required {
+        _ if failure_policy(input) == FailurePolicy::Fail => return None,
+        Some(true) => (match_condition(input.control_switches), None),
+        None if !has_own_policy => (
+            input.vf_networks.named_by_pod(input.control_switches),
+            input.vf_networks.lacked_by_pod(),
+        ),
+        Some(false) | None => return None,
+    };
+    let condition = |name, expression| json!({"name": name, "expression": expression});
+    let mut conditions = vec![condition("requires-injector", named)];
+    conditions.extend(lacked.map(|expression| condition("requests-no-vf", expression)));
+    Some(conditions)
+}
+
 /// Adds an entry that denies pods with networks if the call fails. It is a copy of the first entry,
-/// so that it also works with the templates of users.
+/// so that it also works with the templates of users. It exists before the first network, because a
+/// new entry must wait for the bundle of another issuer.
 ///
 /// The first entry must still match these pods. If a later webhook adds the annotation, the API
 /// server calls only the entries that matched before and still match. With opposite conditions,
 /// it would call none.
-pub(crate) fn add_required_entry(configuration: &mut Value, input: &RenderInput<'_>) {
-    if failure_policy(input) == FailurePolicy::Fail {
+pub(crate) fn add_required_entry(
+    configuration: &mut Value,
+    input: &RenderInput<'_>,
+    is_required: Option<bool>,
+) {
+    let Some(required) = required_conditions(input, is_required) else {
         return;
-    }
+    };
     let Some(Value::Array(entries)) = configuration.get_mut("webhooks") else {
         return;
     };
@@ -112,7 +142,7 @@ pub(crate) fn add_required_entry(configuration: &mut Value, input: &RenderInput<
         .as_array()
         .cloned()
         .unwrap_or_default();
-    conditions.push(json!({"name": "requires-injector", "expression": input.injector_condition}));
+    conditions.extend(required);
     let changes = json!({
         "name": REQUIRED_ENTRY,
         "failurePolicy": input.injector_registration.failure_policy.unwrap_or(FailurePolicy::Fail),

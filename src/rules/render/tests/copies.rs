@@ -157,8 +157,15 @@ fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
 fn a_required_injector_has_one_more_entry_with_all_templates() {
     for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
         let mut world = World::new();
+        let default = injector_entries(&world, &renderer);
+        renderer.added.require_injector = Some(false);
         let usual = injector_entries(&world, &renderer);
-        renderer.added.require_injector = true;
+        assert_eq!(default[usual.len()]["failurePolicy"], "Fail");
+        renderer.added.require_injector = None;
+        let ignoring = World::new().with("INJECTOR_FAILURE_POLICY", "Ignore");
+        assert_eq!(injector_entries(&ignoring, &renderer), usual);
+        renderer.added.require_injector = Some(true);
+        assert_eq!(injector_entries(&ignoring, &renderer).len(), default.len());
         let mut entries = injector_entries(&world, &renderer);
         let required = entries.pop().unwrap();
         assert_eq!(entries, usual);
@@ -182,7 +189,6 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
 #[test]
 fn another_service_port_replaces_each_default_port_with_all_templates() {
     for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
-        renderer.added.require_injector = true;
         let world = World::new();
         let text = |renderer: &Renderer| {
             serde_json::to_string(&objects(world.all_with(renderer))).unwrap()

@@ -17,7 +17,7 @@ use super::*;
 use crate::{
     api::SriovOperatorConfigSpec,
     rules::{
-        inject::{ControlSwitches, match_condition},
+        inject::{ControlSwitches, VfNetworks},
         model::daemon_nodes::linux_workers,
     },
     settings::{Settings, tls::TlsOptions},
@@ -132,7 +132,8 @@ impl World {
             operator_registration: &self.operator,
             validating_registration: &self.operator,
             injector_registration: &self.injector,
-            injector_condition: &match_condition(&ControlSwitches::default()),
+            control_switches: &ControlSwitches::default(),
+            vf_networks: &VfNetworks::default(),
         };
         all(renderer, &input, &self.owners)
     }

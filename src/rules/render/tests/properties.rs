@@ -9,6 +9,7 @@ use super::{
     super::{Component, Owners, Renderer},
     World,
 };
+use crate::rules::inject::{ControlSwitches, VfNetworks};
 use crate::{
     api::SriovOperatorConfigSpec,
     rules::{
@@ -107,7 +108,8 @@ fn contexts() -> Vec<(Component, Value)> {
         operator_registration: &registration,
         validating_registration: &registration,
         injector_registration: &registration,
-        injector_condition: "true",
+        control_switches: &ControlSwitches::default(),
+        vf_networks: &VfNetworks::default(),
     };
     let context = |component: Component| {
         let mut context = input
