@@ -45,7 +45,7 @@ test-all: tools ## run all tests of the four tiers
 # The default is the tests in which older API servers differ. They accept fewer CEL expressions,
 # lack ResourceClaims, report a missing CRD in plain text, and treat malformed metadata differently.
 TESTS ?= install::installation install::rights install::service_addresses networks::rights drain::claims \
-	networks::without_multus deletion_time too_deep_for_a_list a_node_that_ends_each_watch
+	admission::outage networks::without_multus deletion_time too_deep_for_a_list a_node_that_ends_each_watch
 test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs micromamba or conda); TESTS= for all cluster tests
 	@threads=$$(tests/tools/threads.sh); \
 	KUBEBUILDER_ASSETS=$$(tests/tools/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \

@@ -13,7 +13,7 @@ use crate::{
     operator::{Webhook, target},
     report::{Limit, Report},
     served::middle,
-    support::{kinds::LEASE, scene::Scene, user::User},
+    support::{issuer::validating_path, kinds::LEASE, scene::Scene, user::User},
     world,
 };
 
@@ -28,7 +28,7 @@ pub(crate) async fn measure(report: &mut Report, scene: &Scene) -> Result<()> {
     fill::create(admin, (0..LEASES).map(lease)).await?;
     let validating = target(scene, Webhook::Validating).await?;
     let review = world::review(&world::asked_policy());
-    let (path, time) = (Webhook::Validating.path(), Duration::from_secs(3));
+    let (path, time) = (&*validating_path(admin).await?, Duration::from_secs(3));
     let (mut outcomes, mut ratios) = (Vec::new(), Vec::new());
     let (mut api_calls, mut answered) = (0.0, 0.0);
     for _ in 0..ROUNDS {

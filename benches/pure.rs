@@ -241,6 +241,7 @@ fn render_everything() -> Result<Box<dyn Fn()>> {
             operator_registration: &registration,
             validating_registration: &registration,
             injector_registration: &registration,
+            private_segment: Some("0123456789abcdef0123456789abcdef"),
             control_switches: &ControlSwitches::default(),
             vf_networks: &VfNetworks::default(),
             has_control_plane_nodes: true,

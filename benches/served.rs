@@ -21,7 +21,7 @@ pub(crate) struct Endpoint<'a> {
     /// The name in the report.
     pub(crate) name: &'a str,
     pub(crate) target: Target,
-    pub(crate) path: &'static str,
+    pub(crate) path: &'a str,
     pub(crate) body: Vec<u8>,
     /// A text that the answer must contain.
     pub(crate) answer: &'static str,

@@ -18,6 +18,7 @@ use crate::{
     served::{self, Endpoint},
     support::{
         cluster::Cluster,
+        issuer::validating_path,
         kinds::{CRD, Kind},
         manifests,
         scene::Scene,
@@ -139,7 +140,7 @@ async fn measure_memory(report: &mut Report, scene: &Scene, size: usize) -> Resu
     let review = world::review(&world::asked_policy());
     let time = Duration::from_secs(2);
     validating
-        .drive(Webhook::Validating.path(), &review, 16, time)
+        .drive(&validating_path(scene.admin()).await?, &review, 16, time)
         .await?;
     let (_, most) = memory(process)?;
     // The kernel has no highest value of the heap alone, so all growth counts as heap.
@@ -160,7 +161,7 @@ async fn validation(
     let endpoint = Endpoint {
         name: &format!("policy for {selected} of {size} nodes"),
         target: target(scene, Webhook::Validating).await?,
-        path: Webhook::Validating.path(),
+        path: &validating_path(scene.admin()).await?,
         body: world::review(&world::asked_policy()),
         answer: r#""allowed":true"#,
         throughput: Limit::None,

@@ -224,6 +224,7 @@ pub(crate) fn rendering(config: &Value, openshift: bool) {
         operator_registration: &registration,
         validating_registration: &registration,
         injector_registration: &registration,
+        private_segment: None,
         control_switches: &WORLD.control_switches,
         vf_networks: &VfNetworks::default(),
         has_control_plane_nodes: true,

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::{
     decision::{Decision, DecisionError, Denial, StatusDetails},
+    private_path::PrivatePath,
     review::{AdmissionRequest, Operation, ReviewObject},
     webhook::{AdmissionWebhook, DecisionResult},
 };
@@ -55,11 +56,20 @@ impl AdmissionWebhook for DefaultingWebhook {
 pub struct ValidatingWebhook {
     stores: Arc<ClusterStores>,
     settings: ValidationSettings,
+    private_path: Arc<PrivatePath>,
 }
 
 impl ValidatingWebhook {
-    pub fn new(stores: Arc<ClusterStores>, settings: ValidationSettings) -> Self {
-        Self { stores, settings }
+    pub fn new(
+        stores: Arc<ClusterStores>,
+        settings: ValidationSettings,
+        private_path: Arc<PrivatePath>,
+    ) -> Self {
+        Self {
+            stores,
+            settings,
+            private_path,
+        }
     }
 
     /// Decides with the caches, and lists the policies first if the caches are not enough.
@@ -141,6 +151,10 @@ impl ValidatingWebhook {
 impl AdmissionWebhook for ValidatingWebhook {
     fn path(&self) -> &'static str {
         VALIDATING_PATH
+    }
+
+    fn private_path(&self) -> Option<&PrivatePath> {
+        Some(&self.private_path)
     }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult> {

@@ -46,6 +46,12 @@ pub(super) enum HttpError {
     TooManyLarge,
     #[error("{0}")]
     Unavailable(String),
+    /// The API server repeats the call, because it can know a new path before this replica.
+    #[error(
+        "objects of the operator's namespace are reviewed only on the path in the \
+         ValidatingWebhookConfiguration"
+    )]
+    NotPrivate,
     #[error("the server is shutting down; try again with another replica")]
     Stopping,
     #[error("internal error: {0}")]
@@ -70,7 +76,7 @@ impl HttpError {
             Self::Overloaded | Self::TooManyLarge => {
                 (StatusCode::TOO_MANY_REQUESTS, "TooManyRequests")
             }
-            Self::Unavailable(_) | Self::Stopping => {
+            Self::Unavailable(_) | Self::NotPrivate | Self::Stopping => {
                 (StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable")
             }
             Self::Internal(_) => (StatusCode::INTERNAL_SERVER_ERROR, "InternalError"),
@@ -87,7 +93,7 @@ impl HttpError {
     const fn is_temporary(&self) -> bool {
         matches!(
             self,
-            Self::Overloaded | Self::Unavailable(_) | Self::Stopping
+            Self::Overloaded | Self::Unavailable(_) | Self::NotPrivate | Self::Stopping
         )
     }
 }

@@ -17,6 +17,7 @@ mod http_error;
 mod line_limit;
 mod metrics;
 mod pods;
+mod private_path;
 mod request_head;
 mod review;
 mod review_class;
@@ -28,6 +29,7 @@ pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook}
 pub use decision::{Decision, DecisionError, Denial, StatusDetails};
 pub(crate) use line_limit::LineLimit;
 pub use pods::{PodWebhook, new_pod};
+pub use private_path::PrivatePath;
 pub use review::{AdmissionRequest, Operation, ReviewObject};
 pub use router::{ReviewLimits, router};
 pub use webhook::{AdmissionWebhook, DecisionResult};

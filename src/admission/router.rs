@@ -127,6 +127,8 @@ impl RouterState {
 struct ReviewContext {
     class: ReviewClass,
     client: IpAddr,
+    /// True if the request has the private path of its webhook.
+    is_private: bool,
     started: Instant,
     /// The end of the wait for the body, for a turn, and for data that the webhook needs.
     wait_until: Instant,
@@ -142,6 +144,9 @@ impl ReviewContext {
         Self {
             class,
             client: client(request),
+            is_private: webhook
+                .private_path()
+                .is_some_and(|private| private.accepts(request.uri().path(), started)),
             started,
             wait_until: started + class.longest_wait(limit),
             deadline: started + limit,
@@ -184,6 +189,10 @@ pub fn router(
             shared: Arc::clone(&shared),
             metrics: Arc::new(WebhookMetrics::new(metrics, path)),
         };
+        if route.webhook.private_path().is_some() {
+            let private = format!("{path}/{{segment}}");
+            router = router.route(&private, any(serve).with_state(route.clone()));
+        }
         router = router.route(path, any(serve).with_state(route));
         paths.push(path);
     }
@@ -320,6 +329,10 @@ impl WebhookRoute {
             Ok(request) => {
                 if let Some(decision) = dry_run::answer(&request) {
                     return encode(&request.uid, &decision);
+                }
+                let private = self.webhook.private_path();
+                if !context.is_private && private.is_some_and(|it| it.protects(&request)) {
+                    return Err(HttpError::NotPrivate);
                 }
                 let decision = self.call_webhook(&request, context).await?;
                 self.record(&request, &decision, context.started);

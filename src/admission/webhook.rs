@@ -5,6 +5,7 @@ use tokio::time::Instant;
 
 use super::{
     decision::{Decision, DecisionError},
+    private_path::PrivatePath,
     review::AdmissionRequest,
 };
 use crate::settings::FailurePolicy;
@@ -17,6 +18,11 @@ pub trait AdmissionWebhook: Send + Sync {
     /// Returns the path in the webhook configuration. The metrics use the path as the label
     /// `webhook`.
     fn path(&self) -> &'static str;
+
+    /// Returns the private path, if the webhook also answers on paths with one more segment.
+    fn private_path(&self) -> Option<&PrivatePath> {
+        None
+    }
 
     fn decide<'a>(&'a self, request: &'a AdmissionRequest<'a>) -> BoxFuture<'a, DecisionResult>;
 

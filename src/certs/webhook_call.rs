@@ -47,6 +47,8 @@ pub enum WebhookCallError {
     /// There was no answer in time.
     #[error("no answer within {TIME_LIMIT:?}")]
     TimedOut,
+    #[error("the webhook answered with status 404 Not Found")]
+    UnknownPath,
     #[error("{0}")]
     Failed(String),
 }
@@ -63,6 +65,7 @@ pub async fn call_webhook(
     let error = match timeout(TIME_LIMIT, send(address, service, path, bundle)).await {
         Err(_) => return Err(WebhookCallError::TimedOut),
         Ok(Ok(StatusCode::OK)) => return Ok(()),
+        Ok(Ok(StatusCode::NOT_FOUND)) => return Err(WebhookCallError::UnknownPath),
         Ok(Ok(status)) => {
             return Err(WebhookCallError::Failed(format!(
                 "the webhook answered with status {status}"

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
 use axum::Router;
 use rustls::ServerConfig;
-use tokio::{net::TcpListener, sync::watch};
+use tokio::{net::TcpListener, sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -19,7 +19,8 @@ use super::{
 };
 use crate::{
     admission::{
-        self, AdmissionWebhook, DefaultingWebhook, PodWebhook, ReviewLimits, ValidatingWebhook,
+        self, AdmissionWebhook, DefaultingWebhook, PodWebhook, PrivatePath, ReviewLimits,
+        ValidatingWebhook,
     },
     base::time,
     certs::{
@@ -33,7 +34,7 @@ use crate::{
         metrics::{self, Metrics},
     },
     process::supervisor::ShutdownStage,
-    rules::validate::ValidationSettings,
+    rules::{render::private_path::main_path, validate::ValidationSettings},
     server::{
         self, ListenerMetrics, ServerOptions, ServerShutdown,
         tls::{self, SharedTlsConfig},
@@ -145,7 +146,7 @@ fn watch_certificates(
 
 /// Returns the webhooks whose stores the process has.
 fn webhooks(
-    process: &Process,
+    process: &mut Process,
     admission: &AdmissionSettings,
     published: &PublishedWebhooks,
 ) -> Vec<Arc<dyn AdmissionWebhook>> {
@@ -154,9 +155,12 @@ fn webhooks(
         dev_mode: admission.dev_mode.is_enabled(),
     };
     let mut webhooks: Vec<Arc<dyn AdmissionWebhook>> = Vec::new();
-    if let Some(cluster) = &process.stores.cluster {
+    if let Some(cluster) = process.stores.cluster.clone() {
+        let private = Arc::new(PrivatePath::new(&rules.namespace));
+        let follow = follow_path(Arc::clone(&private), published.clone());
+        process.spawn_background("private path", follow);
         webhooks.push(Arc::new(DefaultingWebhook));
-        webhooks.push(Arc::new(ValidatingWebhook::new(Arc::clone(cluster), rules)));
+        webhooks.push(Arc::new(ValidatingWebhook::new(cluster, rules, private)));
     }
     if let Some(pods) = &process.stores.pods {
         let multus_namespace = admission.injector.multus_namespace.clone();
@@ -274,6 +278,16 @@ async fn follow_bundles(
             let service = &service.endpoint.service;
             serving_certificates.update_live_bundles(service, &bundles, time::now());
         }
+    };
+    published.follow(update).await;
+}
+
+/// Passes the path of the live configuration to the validating webhook.
+async fn follow_path(private: Arc<PrivatePath>, published: PublishedWebhooks) {
+    let update = || {
+        let live = published.object(WebhookConfiguration::OperatorValidating);
+        let path = live.as_ref().and_then(|live| main_path(live.webhooks()));
+        private.set_live(path, Instant::now());
     };
     published.follow(update).await;
 }

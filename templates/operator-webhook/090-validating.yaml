@@ -1,3 +1,9 @@
+{# Only the entries for the operator's namespace may have the private path, because the API server prints the path in its errors. #}
+{% set path = private_path or "/validating-custom-resource" %}
+{% set resources = [
+  "sriovnetworknodepolicies", "sriovoperatorconfigs", "sriovnetworkpoolconfigs",
+  "sriovnetworks", "sriovibnetworks", "ovsnetworks",
+] %}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -11,24 +17,26 @@ webhooks:
       service:
         name: operator-webhook-service
         namespace: {{ namespace }}
-        path: /validating-custom-resource
+        path: {{ path }}
         port: 443
     failurePolicy: {{ validating.failure_policy }}
     matchConditions: {{ main_conditions }}
     matchPolicy: Equivalent
+    {% if private_path %}
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ namespace }}
+    {% else %}
+    # During an upgrade, the entry for other namespaces may still wait for its caBundle.
     namespaceSelector: {}
+    {% endif %}
     objectSelector: {}
     rules:
-      {% for resource in [
-        "sriovnetworknodepolicies", "sriovoperatorconfigs", "sriovnetworkpoolconfigs",
-        "sriovnetworks", "sriovibnetworks", "ovsnetworks",
-      ] %}
       - apiGroups: [sriovnetwork.openshift.io]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
-        resources: [{{ resource }}]
+        resources: {{ resources }}
         scope: "*"
-      {% endfor %}
     sideEffects: None
     timeoutSeconds: 10
   # Only warns about the effects of a deletion. Without a server, the deletion continues after the timeout.
@@ -39,7 +47,7 @@ webhooks:
       service:
         name: operator-webhook-service
         namespace: {{ namespace }}
-        path: /validating-custom-resource
+        path: {{ path }}
         port: 443
     failurePolicy: Ignore
     matchPolicy: Equivalent
@@ -92,7 +100,7 @@ webhooks:
       service:
         name: operator-webhook-service
         namespace: {{ namespace }}
-        path: /validating-custom-resource
+        path: {{ path }}
         port: 443
     failurePolicy: Ignore
     matchConditions: {{ turn_off_conditions }}
@@ -109,3 +117,30 @@ webhooks:
         scope: "*"
     sideEffects: None
     timeoutSeconds: 5
+  # The answers on the plain path tell nothing about nodes, policies or pools.
+  - name: other-namespaces.operator-webhook.sriovnetwork.openshift.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: {{ validating.ca_bundle }}
+      service:
+        name: operator-webhook-service
+        namespace: {{ namespace }}
+        path: /validating-custom-resource
+        port: 443
+    failurePolicy: {{ validating.failure_policy }}
+    matchConditions: {{ match_conditions }}
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [{{ namespace }}]
+    objectSelector: {}
+    rules:
+      - apiGroups: [sriovnetwork.openshift.io]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: {{ resources }}
+        scope: "*"
+    sideEffects: None
+    timeoutSeconds: 10

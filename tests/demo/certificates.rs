@@ -14,14 +14,14 @@ use crate::stage::Stage;
 use crate::story::{OPERATOR_WEBHOOK, manifest, ready};
 use crate::support::NAMESPACE;
 use crate::support::caller::{Caller, creation};
-use crate::support::issuer::live_bundle;
+use crate::support::issuer::{live_bundle, validating_path};
 use crate::support::kinds::{SECRET, VALIDATING, text};
 use crate::support::wait::{PATIENCE, eventually};
 use crate::transcript::Transcript;
 
 const OPERATOR_SECRET: &str = "operator-webhook-cert";
 const INJECTOR_SECRET: &str = "network-resources-injector-cert";
-const POLICIES: [&str; 3] = [
+pub(crate) const POLICIES: [&str; 3] = [
     "sriovnetwork.openshift.io",
     "v1",
     "sriovnetworknodepolicies",
@@ -53,6 +53,13 @@ pub(crate) fn webhook_host() -> String {
     format!("operator-webhook-service.{NAMESPACE}.svc")
 }
 
+/// Returns a client of the operator webhook without credentials.
+pub(crate) async fn caller(stage: &Stage) -> Result<Caller> {
+    let bundle = live_bundle(&stage.admin, VALIDATING, OPERATOR_WEBHOOK).await?;
+    let address = (stage.operator.pod().ip, stage.operator.webhook().port());
+    Caller::new(address.into(), &webhook_host(), &bundle)
+}
+
 fn describe(secret: &Value) -> Result<String> {
     let (_, pem) = parse_x509_pem(&STANDARD.decode(text(secret, "/data/tls.crt"))?)?;
     let certificate = pem.parse_x509()?;
@@ -78,10 +85,9 @@ fn describe(secret: &Value) -> Result<String> {
 
 async fn delete_secret(stage: &Stage) -> Result<Vec<String>> {
     let admin = &stage.admin;
-    let bundle = live_bundle(admin, VALIDATING, OPERATOR_WEBHOOK).await?;
-    let address = (stage.operator.pod().ip, stage.operator.webhook().port());
     // The API server keeps its connection, so only a caller with new ones tests the certificate.
-    let caller = Caller::new(address.into(), &webhook_host(), &bundle)?;
+    let caller = caller(stage).await?;
+    let path = validating_path(admin).await?;
     let review = creation(POLICIES, &manifest("policy.yaml")?);
     let before = admin.must_get(SECRET, OPERATOR_SECRET).await?;
     let duration = std::cell::Cell::new(None);
@@ -102,9 +108,7 @@ async fn delete_secret(stage: &Stage) -> Result<Vec<String>> {
         loop {
             // The last call begins after the repair.
             let repaired = duration.get();
-            let reply = caller
-                .review("/validating-custom-resource", &review)
-                .await?;
+            let reply = caller.review(&path, &review).await?;
             ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
             count += 1;
             if let Some(duration) = repaired {

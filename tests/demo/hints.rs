@@ -66,6 +66,7 @@ fn review(stage: &Stage) -> String {
     let (ip, port) = (stage.operator.pod().ip, stage.operator.webhook().port());
     let host = format!("{}:{port}", webhook_host());
     let bundle = "{{(index .webhooks 0).clientConfig.caBundle | base64decode}}";
+    let path = "{{(index .webhooks 0).clientConfig.service.path}}";
     format!(
         r"
 # Send an AdmissionReview as the API server does. The webhook denies its 100 VFs:
@@ -74,7 +75,8 @@ kubectl get validatingwebhookconfiguration {OPERATOR_WEBHOOK} \
 curl -sS -w '\n' --noproxy '*' --cacert {ca} \
   -H 'Content-Type: application/json' --data @tests/demo/review.json \
   --resolve {host}:{ip} \
-  https://{host}/validating-custom-resource
+  https://{host}$(kubectl get validatingwebhookconfiguration {OPERATOR_WEBHOOK} \
+  -o go-template='{path}')
 "
     )
 }

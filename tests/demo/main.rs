@@ -33,6 +33,7 @@ mod rollout;
 mod sequence;
 mod stage;
 mod story;
+mod stranger;
 mod transcript;
 
 use std::path::PathBuf;
@@ -78,6 +79,7 @@ async fn run_steps(transcript: &Transcript, stage: &mut Stage) -> Result<()> {
         transcript.heading("Part 1: The config and its webhooks");
         story::registration(transcript, stage).await?;
         story::admission(transcript, stage).await?;
+        stranger::ask(transcript, stage).await?;
         story::toggle_and_repair(transcript, stage).await?;
         certificates::show_and_repair(transcript, stage).await?;
         if stage.cluster.is_some() {

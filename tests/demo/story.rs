@@ -324,12 +324,16 @@ fn described(configuration: &Value) -> Result<String> {
     let webhook = &configuration["webhooks"][0];
     let bundle = text(webhook, "/clientConfig/caBundle");
     ensure!(!bundle.is_empty(), "{configuration} has no caBundle");
+    // The last segment of the validating webhook's path is a secret.
+    let path = text(webhook, "/clientConfig/service/path")
+        .split('/')
+        .nth(1);
     Ok(format!(
-        "{} {}: {}{}, {}",
+        "{} {}: {}/{}, {}",
         text(configuration, "/kind"),
         text(configuration, "/metadata/name"),
         text(webhook, "/clientConfig/service/name"),
-        text(webhook, "/clientConfig/service/path"),
+        path.unwrap_or_default(),
         text(webhook, "/failurePolicy"),
     ))
 }

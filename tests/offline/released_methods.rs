@@ -23,7 +23,6 @@ name_members! {
     admission::CustomResource { new, subject }
     admission::Decision { allow, allow_with, deny, deny_with, from_injection, from_validation }
     admission::Operation { as_str }
-    admission::ValidatingWebhook { new }
     api::Condition { new }
     api::SriovNetworkPoolConfigSpec { offload_pool }
     api::SriovOperatorConfigSpec { features }

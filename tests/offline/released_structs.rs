@@ -13,7 +13,7 @@ use sriov_operator::node_state::NodePlan;
 use sriov_operator::node_state::plugin::Selectors;
 use sriov_operator::rollout_hold::HoldReason;
 use sriov_operator::rollout_plan::{ReportedPf, ReportedVfs};
-use sriov_operator::rules::render::{Component, RenderInput};
+use sriov_operator::rules::render::Component;
 use sriov_operator::rules::rollout::stored::{StoredPolicy, StoredPool, WrittenState};
 use sriov_operator::settings::{DaemonSetSettings, PodSettings};
 

@@ -41,8 +41,8 @@ pub(crate) enum Trouble {
     /// The watches of the resources with these plurals stay open and get no events. Other requests
     /// are passed on.
     StaleWatch(&'static [&'static str]),
-    /// Each list of the Nodes takes two seconds.
-    SlowNodes,
+    /// Each list of the resources with this plural takes so many seconds.
+    SlowList(&'static str, u64),
     /// Responds with 500.
     Broken,
 }
@@ -104,7 +104,7 @@ impl Gateway {
     }
 
     /// Changes the handling of requests. Open watches end, except with `None`, `Silence`,
-    /// `SlowNodes` and `StaleWatch`. With `Silence`, they stay open and get no events.
+    /// `SlowList` and `StaleWatch`. With `Silence`, they stay open and get no events.
     pub(crate) fn make(&self, trouble: Trouble) {
         self.trouble.send_replace(trouble);
     }
@@ -171,14 +171,16 @@ impl Handler {
             ),
             Trouble::Broken => status(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", None),
             Trouble::Gone if is_watch => status(StatusCode::GONE, "Expired", None),
-            Trouble::SlowNodes if !is_watch && request.uri().path().ends_with("/nodes") => {
-                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+            Trouble::SlowList(plural, seconds)
+                if !is_watch && request.uri().path().rsplit('/').next() == Some(plural) =>
+            {
+                tokio::time::sleep(std::time::Duration::from_secs(seconds)).await;
                 self.pass_on(request, is_watch).await
             }
             Trouble::Gone
             | Trouble::None
             | Trouble::LastWrite
-            | Trouble::SlowNodes
+            | Trouble::SlowList(..)
             | Trouble::StaleWatch(_) => self.pass_on(request, is_watch).await,
         }
     }
@@ -225,7 +227,7 @@ fn watched(
             let frame = loop {
                 let now = *trouble.borrow_and_update();
                 match now {
-                    Trouble::None | Trouble::LastWrite | Trouble::SlowNodes => {}
+                    Trouble::None | Trouble::LastWrite | Trouble::SlowList(..) => {}
                     Trouble::StaleWatch(plurals)
                         if !plurals.iter().any(|it| path.ends_with(it)) => {}
                     Trouble::Silence | Trouble::StaleWatch(_) => {

@@ -154,6 +154,14 @@ pub(crate) async fn live_bundle(admin: &User, kind: Kind, name: &str) -> Result<
     Ok(String::from_utf8(STANDARD.decode(encoded)?)?)
 }
 
+/// Returns the path on which the API server calls the validating webhook.
+pub(crate) async fn validating_path(admin: &User) -> Result<String> {
+    let live = admin
+        .must_get(VALIDATING, "sriov-operator-webhook-config")
+        .await?;
+    Ok(text(&live, "/webhooks/0/clientConfig/service/path").to_owned())
+}
+
 /// Waits until the webhook configurations trust only this CA.
 pub(crate) async fn trust_only(admin: &User, ca: &str, patience: Duration) -> Result<()> {
     eventually(patience, "the CA of the new mode alone", async || {

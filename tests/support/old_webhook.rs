@@ -50,7 +50,7 @@ impl OldWebhook {
 
         let mut tasks = JoinSet::new();
         let listener = TcpListener::bind((address, PORT)).await?;
-        let router = Router::new().fallback(any(deny));
+        let router = Router::new().route("/{path}", any(deny));
         tasks.spawn(serve(listener, TlsAcceptor::from(Arc::new(tls)), router));
         let health = TcpListener::bind((address, HEALTH_PORT)).await?;
         tasks.spawn(async move {

@@ -1,7 +1,8 @@
 //! Untrusted clients at the webhook port.
 
-use crate::cluster::faults::outages::{POLICIES, VALIDATE, caller, injects, policy};
+use crate::cluster::faults::outages::{POLICIES, caller, injects, policy};
 use crate::support::caller::creation;
+use crate::support::issuer::validating_path;
 use crate::support::load::Load;
 use crate::support::scene::Scene;
 use crate::support::wait::within;
@@ -96,9 +97,10 @@ async fn untrusted_clients_at_the_webhook_port_do_not_block_others() -> Result<(
     })
     .await?;
     scene.operator.health().ready().await?;
+    let path = validating_path(scene.admin()).await?;
     for _ in 0..20 {
         let reply = caller
-            .review(VALIDATE, &creation(POLICIES, &policy(8)))
+            .review(&path, &creation(POLICIES, &policy(8)))
             .await?;
         ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
     }

@@ -14,6 +14,8 @@ use crate::{
 
 const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
 const NAMESPACE: &str = "sriov";
+const PLAIN: &str = "/validating-custom-resource";
+const PRIVATE: &str = "/validating-custom-resource/private";
 
 /// Creates the webhooks, and the task that fills their caches from `api`.
 fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'static, ()>) {
@@ -30,9 +32,11 @@ fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'s
         namespace: NAMESPACE.into(),
         dev_mode: false,
     };
+    let private = Arc::new(PrivatePath::new(NAMESPACE));
+    private.set_live(Some(PRIVATE), tokio::time::Instant::now());
     let served: [Arc<dyn AdmissionWebhook>; 3] = [
         Arc::new(DefaultingWebhook),
-        Arc::new(ValidatingWebhook::new(cluster, rules)),
+        Arc::new(ValidatingWebhook::new(cluster, rules, private)),
         Arc::new(PodWebhook::new(pods, "kube-system".into(), move || policy)),
     ];
     let webhooks = Webhooks {
@@ -236,9 +240,7 @@ async fn a_policy_gets_defaults_and_is_validated() {
         .ask("/mutating-custom-resource", &node_policy(4))
         .await;
     assert_eq!(answer.response()["patchType"], "JSONPatch");
-    let answer = webhooks
-        .ask("/validating-custom-resource", &node_policy(0))
-        .await;
+    let answer = webhooks.ask(PRIVATE, &node_policy(0)).await;
     let response = answer.response();
     assert_eq!(response["allowed"], false);
     assert_eq!(response["status"]["code"], 422);
@@ -246,20 +248,38 @@ async fn a_policy_gets_defaults_and_is_validated() {
     assert!(causes.iter().any(|cause| cause["field"] == "spec.numVfs"));
 }
 
+#[tokio::test(start_paused = true)]
+async fn only_the_private_path_judges_an_object_of_the_operators_namespace() {
+    let webhooks = filled(&FakeApi::default()).await;
+    let mut deletion = node_policy(4);
+    deletion["request"]["operation"] = "DELETE".into();
+    let mut unnamed = node_policy(4);
+    for field in ["namespace", "kind"] {
+        unnamed["request"].as_object_mut().unwrap().remove(field);
+    }
+    unnamed["request"]["object"]["apiVersion"] = crate::api::API_VERSION.into();
+    unnamed["request"]["object"]["kind"] = "SriovNetworkNodePolicy".into();
+    for review in [node_policy(4), node_policy(0), deletion, unnamed] {
+        for path in [PLAIN, "/validating-custom-resource/guessed"] {
+            let answer = webhooks.ask(path, &review).await;
+            assert!(!answer.http_error(503).contains("private"));
+            assert_eq!(answer.retries_after(), Some("1"));
+        }
+        assert!(webhooks.ask(PRIVATE, &review).await.response()["allowed"].is_boolean());
+    }
+}
+
 #[tokio::test]
 async fn requests_that_need_a_cache_fail_until_the_cache_is_filled() {
     let (webhooks, _never_run) = webhooks_for(&FakeApi::default(), FailurePolicy::Ignore);
-    for (path, review) in [
-        ("/mutate", pod("net")),
-        ("/validating-custom-resource", node_policy(4)),
-    ] {
+    for (path, review) in [("/mutate", pod("net")), (PRIVATE, node_policy(4))] {
         let answer = webhooks.ask(path, &review).await;
         assert!(answer.http_error(503).contains("not listed yet"));
         assert_eq!(answer.retries_after(), Some("1"));
     }
     let mut deletion = node_policy(4);
     deletion["request"]["operation"] = "DELETE".into();
-    let answer = webhooks.ask("/validating-custom-resource", &deletion).await;
+    let answer = webhooks.ask(PRIVATE, &deletion).await;
     assert_eq!(answer.response()["allowed"], true);
     let answer = webhooks
         .ask("/mutating-custom-resource", &node_policy(4))
@@ -277,11 +297,7 @@ async fn each_webhook_confirms_only_a_labeled_dry_run_that_keeps_the_spec() {
         "oldObject": {"metadata": {}, "spec": {}},
         "dryRun": true,
     });
-    for path in [
-        "/mutate",
-        "/mutating-custom-resource",
-        "/validating-custom-resource",
-    ] {
+    for path in ["/mutate", "/mutating-custom-resource", PRIVATE] {
         for (change, is_test) in [
             (json!({}), true),
             (json!({"dryRun": false}), false),

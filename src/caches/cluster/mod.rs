@@ -141,6 +141,13 @@ impl ClusterStores {
         let compare = |cluster: &Cluster, admitted: &[Arc<ParsedPolicy>]| {
             validate::validate(subject, ClusterView { cluster, admitted }, settings)
         };
+        if subject.namespace != settings.namespace {
+            // Tenants, and all clients of the port, get these answers.
+            return Ok(Some(compare(
+                &self.cluster.read(Cluster::only_settings),
+                &[],
+            )));
+        }
         if subject.kind != ResourceKind::NodePolicy {
             // For these kinds, policies cause only warnings. A network often follows its policy
             // within milliseconds.

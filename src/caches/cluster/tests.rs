@@ -391,6 +391,49 @@ async fn a_slow_or_failing_list_hides_no_conflict_and_delays_no_valid_policy() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_answers_for_other_namespaces_do_not_depend_on_the_cluster() {
+    let empty = FakeApi::default();
+    empty.put(CONFIG_MAPS, nic_ids(&["8086 158b 154c"]));
+    let full = world();
+    full.put(&policies(), policy("stored", "ens1f0#0-3"));
+    let worlds = [World::start(empty).await, World::start(full).await];
+    let selector = json!({"role": "other"});
+    let mut too_many = policy("a", "ens1f0")["spec"].clone();
+    too_many["numVfs"] = 500.into();
+    for (kind, spec) in [
+        (
+            ResourceKind::NodePolicy,
+            policy("a", "ens1f0#0-3")["spec"].clone(),
+        ),
+        (
+            ResourceKind::NodePolicy,
+            policy("a", "missing")["spec"].clone(),
+        ),
+        (ResourceKind::NodePolicy, too_many),
+        (
+            ResourceKind::PoolConfig,
+            json!({"nodeSelector": {"matchLabels": selector}}),
+        ),
+        (
+            ResourceKind::OperatorConfig,
+            json!({"configDaemonNodeSelector": selector}),
+        ),
+        (ResourceKind::Network, json!({"resourceName": "missing"})),
+        (ResourceKind::IbNetwork, json!({"resourceName": "stored"})),
+    ] {
+        let object = custom_resource_in("tenant", kind.as_str(), "default", spec);
+        let subject = ValidationSubject::new(kind, &object, None);
+        let [of_empty, of_full] = worlds.each_ref().map(|world| {
+            let answer = world.stores.validate(&subject, &rules(), false, None);
+            let answer = answer.unwrap().expect("no list is needed");
+            assert_eq!(answer.is_allowed(), kind != ResourceKind::OperatorConfig);
+            (answer.status_message(), answer.warnings())
+        });
+        assert_eq!(of_empty, of_full, "{object}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_malformed_policy_is_ignored() {
     let api = world();
     api.put(&policies(), policy("odd", "ens1f0#3"));

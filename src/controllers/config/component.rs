@@ -223,6 +223,7 @@ impl ComponentDeployer {
             operator_registration: &mutating,
             validating_registration: &validating,
             injector_registration: &injector,
+            private_segment: webhook.private_segment.as_deref(),
             control_switches: &loaded.control_switches,
             vf_networks: &self.networks.current().unwrap_or_default(),
         };

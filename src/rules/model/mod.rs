@@ -121,6 +121,16 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Returns a copy without the nodes, the node states, the policies and the pools.
+    pub(crate) fn only_settings(&self) -> Self {
+        Self {
+            nic_ids: self.nic_ids.clone(),
+            daemon_settings: self.daemon_settings,
+            installation: self.installation.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Adds or replaces a node.
     pub fn insert_node<'a>(
         &mut self,

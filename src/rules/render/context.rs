@@ -31,6 +31,8 @@ pub struct RenderInput<'a> {
     /// The registration of the webhook that validates custom resources.
     pub validating_registration: &'a WebhookRegistration,
     pub injector_registration: &'a WebhookRegistration,
+    /// The last segment of the private path. `None` while a server knows only the plain path.
+    pub private_segment: Option<&'a str>,
     /// The labels of the nodes that the config daemon runs on if the config names none.
     pub default_nodes: &'a BTreeMap<String, String>,
     /// The settings of the injector, which decide the pods that need it.

@@ -20,6 +20,7 @@ pub(crate) mod inventory;
 pub mod machine_config;
 pub mod objects;
 pub(crate) mod plugin_volume;
+pub(crate) mod private_path;
 mod renderer;
 #[cfg(test)]
 mod tests;

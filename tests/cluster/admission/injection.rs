@@ -50,7 +50,7 @@ pub(super) fn fast_nics(pod: &Value) -> &str {
 
 /// Returns the content of the ConfigMap with these features, and with injections of networks by
 /// label.
-fn control_switches(features: &Value, injections: &[(&str, &str)]) -> Value {
+pub(super) fn control_switches(features: &Value, injections: &[(&str, &str)]) -> Value {
     let injections: serde_json::Map<String, Value> = injections
         .iter()
         .map(|(label, networks)| {
@@ -62,7 +62,7 @@ fn control_switches(features: &Value, injections: &[(&str, &str)]) -> Value {
     json!({ "features": features, "user-defined-injections": injections })
 }
 
-async fn set_control_switches(admin: &User, control_switches: &Value) -> Result<()> {
+pub(super) async fn set_control_switches(admin: &User, control_switches: &Value) -> Result<()> {
     let data = json!({ "data": { "config.json": control_switches.to_string() } });
     admin
         .merge(CONFIG_MAP, CONTROL_SWITCHES, &data)

@@ -103,7 +103,7 @@ async fn a_required_injector_sees_later_annotations_and_blocks_only_networks() -
     );
     let status = cli::run(&kubeconfig, &["status", "-o=json"]).await?;
     ensure!(
-        status.out.contains("denies pods with networks"),
+        status.out.contains("denies pods that need VFs"),
         "{status:?}"
     );
     admin.ask_create(&plain("plain")).await?.object()?;

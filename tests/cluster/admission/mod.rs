@@ -2,6 +2,8 @@
 
 pub(crate) mod injection;
 mod missing_vfs;
+mod outage;
+mod privacy;
 mod reachability;
 mod registration;
 pub(crate) mod validation;

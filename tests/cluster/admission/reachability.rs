@@ -122,6 +122,7 @@ async fn entries(scene: &Scene) -> Result<Value> {
 async fn add_entry(role: Role) -> Result<(Scene, StandIn, Value)> {
     let mut scene = Scene::installed().await?;
     scene.operator.set(CERT_MANAGER, "true");
+    scene.operator.set("REQUIRE_INJECTOR", "false");
     let stand_in = StandIn::start(scene.admin(), role, Issuer::new("issuer")?);
     let mut scene = scene.register().await?;
     let before = entries(&scene).await?;
@@ -166,6 +167,7 @@ async fn another_replica_restores_the_former_entries() -> Result<()> {
     let (mut scene, _stand_in, before) = add_entry(Role::OldCertManager).await?;
     let mut successor = scene.replica(2).await?;
     successor.set(CERT_MANAGER, "true");
+    successor.set("REQUIRE_INJECTOR", "false");
     successor.start()?;
     eventually(PATIENCE, "the former entries", async || {
         let now = entries(&scene).await?;

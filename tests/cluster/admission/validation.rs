@@ -9,6 +9,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use http::Method;
 use serde_json::{Value, json};
 
+use crate::support::gateway::Trouble;
 use crate::support::kinds::{
     ADMISSION_POLICY_BINDING, CONFIG, CONFIG_MAP, Kind, NAD, NETWORK, NODE_STATE, POLICY, POOL,
 };
@@ -441,4 +442,28 @@ async fn an_invalid_deletion_time_does_not_skip_the_validation_of_an_update() ->
         ensure!(stored["spec"]["ipam"].is_null(), "{stored}");
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_slow_list_of_the_policies_hides_no_conflict() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    let gateway = scene.cluster.gateway(20).await?;
+    scene.operator.reach(&gateway.url())?;
+    let scene = scene.register().await?;
+    let admin = scene.admin();
+    admin.create(&policy("stored", "ens1f0#0-3")).await?;
+    gateway.make(Trouble::SlowList(POLICY.plural, 3));
+    let answer = admin.ask_create(&policy("a", "ens1f0#3-3")).await?;
+    ensure!(answer.code == 403, "{answer:?}");
+    is_denied(&answer, r#"overlaps policy "stored""#)?;
+
+    gateway.make(Trouble::SlowList(POLICY.plural, 25));
+    is_denied(
+        &admin.ask_create(&policy("a", "ens1f0#3-3")).await?,
+        "overlaps",
+    )?;
+    admin.create(&policy("first", "ens1f0#4-5")).await?;
+    tokio::time::sleep(std::time::Duration::from_secs(4)).await;
+    let answer = admin.ask_create(&policy("second", "ens1f0#4-5")).await?;
+    is_denied(&answer, r#"overlaps policy "first""#)
 }

@@ -76,7 +76,7 @@ async fn a_config_registers_both_webhooks_and_becomes_ready() -> Result<()> {
             "{name} has no caBundle"
         );
         ensure!(
-            called["service"]["path"] == path,
+            text(called, "/service/path").split('/').nth(1) == path.strip_prefix('/'),
             "{name} is called at {called}"
         );
     }

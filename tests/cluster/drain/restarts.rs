@@ -189,7 +189,7 @@ async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
     eventually(PATIENCE, "the condition", is_blocked).await?;
     scene.operator.kill();
     let gateway = scene.cluster.gateway(21).await?;
-    gateway.make(Trouble::SlowNodes);
+    gateway.make(Trouble::SlowList("nodes", 2));
     scene.operator.reach(&gateway.url())?;
     scene.operator.start()?;
     scene.operator.ready().await?;

@@ -12,7 +12,7 @@ use crate::support::NAMESPACE;
 use crate::support::caller::{Caller, Reply, creation};
 use crate::support::cluster::Cluster;
 use crate::support::gateway::{Trouble, most_repeated};
-use crate::support::issuer::{CONFIGURATIONS, live_bundle};
+use crate::support::issuer::{CONFIGURATIONS, live_bundle, validating_path};
 use crate::support::kinds::{DAEMON_SET, NAD, POLICY, SERVICE, text};
 use crate::support::scene::{INJECTOR_WEBHOOK, PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
@@ -24,7 +24,6 @@ pub(crate) const POLICIES: [&str; 3] = [
     "sriovnetworknodepolicies",
 ];
 const PODS: [&str; 3] = ["", "v1", "pods"];
-pub(crate) const VALIDATE: &str = "/validating-custom-resource";
 
 /// The time during which caches are certainly current. Their last event can be a minute old when
 /// the API server stops.
@@ -87,6 +86,7 @@ async fn without_the_api_server_the_webhooks_respond_and_everything_resumes() ->
     let mut scene = Scene::registered().await?;
     injects(&scene, "fast").await?;
     let caller = caller(&scene).await?;
+    let path = &*validating_path(scene.admin()).await?;
     let pod = creation(PODS, &world::pod("app", "fast"));
     let policies = [policy(8), policy(500)].map(|policy| creation(POLICIES, &policy));
     // The client must try again.
@@ -96,7 +96,7 @@ async fn without_the_api_server_the_webhooks_respond_and_everything_resumes() ->
         let old = later(&pod) && away > FRESH;
         ensure!(old || pod.body["response"]["patch"].is_string(), "{pod:?}");
         for (policy, allowed) in policies.iter().zip([true, false]) {
-            let reply = caller.review(VALIDATE, policy).await?;
+            let reply = caller.review(path, policy).await?;
             // The operator does not check conflicts with a list that can be outdated.
             ensure!(
                 later(&reply) || reply.body["response"]["allowed"] == allowed,
@@ -297,12 +297,13 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
     ensure!(answer.message().contains("spec.numVfs"), "{answer:?}");
 
     let caller = caller(&scene).await?;
+    let path = &*validating_path(scene.admin()).await?;
     let review = creation(POLICIES, &policy(8));
     let pki = scene.cluster.pki();
     let known = caller
         .clone()
         .with_identity(&pki.admin_certificate, &pki.admin_key);
-    let reply = known.review(VALIDATE, &review).await?;
+    let reply = known.review(path, &review).await?;
     ensure!(reply.body["response"]["allowed"] == true, "{reply:?}");
     let untrusted = crate::support::issuer::Issuer::new("untrusted")?.issue_for("admin")?;
     let untrusted = caller
@@ -310,7 +311,7 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
         .with_identity(&untrusted.certificate, &untrusted.key);
     for denied in [&caller, &untrusted] {
         ensure!(
-            denied.review(VALIDATE, &review).await.is_err(),
+            denied.review(path, &review).await.is_err(),
             "a client without a certificate of the CA gets an answer"
         );
     }
@@ -321,7 +322,7 @@ async fn with_a_client_ca_only_the_api_server_can_call() -> Result<()> {
     scene.operator.start()?;
     scene.operator.ready().await?;
     ensure!(
-        known.review(VALIDATE, &review).await.is_err(),
+        known.review(path, &review).await.is_err(),
         "a client with another name gets an answer"
     );
     let answer = scene.admin().ask_create(&policy(8)).await?;
@@ -350,11 +351,12 @@ async fn json_in_strings_does_not_overflow_the_stack() -> Result<()> {
     injects(&scene, "nested").await?;
 
     let caller = caller(&scene).await?;
+    let path = &*validating_path(scene.admin()).await?;
     let networks = format!(r#"[{{"name":"fast","cni-args":{{"x":{nested}}}}}]"#);
     let pod = creation(PODS, &world::pod("app", &networks));
     let mut nics = policy(8);
     nics["spec"] = serde_json::from_str(&nested)?;
-    for (path, review) in [("/mutate", pod), (VALIDATE, creation(POLICIES, &nics))] {
+    for (path, review) in [("/mutate", pod), (path, creation(POLICIES, &nics))] {
         let reply = caller.review(path, &review).await?;
         ensure!(reply.code == 200, "{reply:?}");
     }

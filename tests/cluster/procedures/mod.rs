@@ -11,6 +11,7 @@ mod forgotten_values;
 mod gitops;
 mod job_pod;
 mod outage;
+mod private_path;
 mod real_cert_manager;
 mod release;
 mod restore;

@@ -132,7 +132,7 @@ webhooks:
     service:
       name: operator-webhook-service
       namespace: sriov
-      path: /validating-custom-resource
+      path: /validating-custom-resource/private
       port: 443
   failurePolicy: Fail
   matchConditions:
@@ -148,7 +148,9 @@ webhooks:
     name: leaves-webhook-on
   matchPolicy: Equivalent
   name: operator-webhook.sriovnetwork.openshift.io
-  namespaceSelector: {}
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: sriov
   objectSelector: {}
   rules:
   - apiGroups:
@@ -160,55 +162,10 @@ webhooks:
     - UPDATE
     resources:
     - sriovnetworknodepolicies
-    scope: "*"
-  - apiGroups:
-    - sriovnetwork.openshift.io
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    - UPDATE
-    resources:
     - sriovoperatorconfigs
-    scope: "*"
-  - apiGroups:
-    - sriovnetwork.openshift.io
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    - UPDATE
-    resources:
     - sriovnetworkpoolconfigs
-    scope: "*"
-  - apiGroups:
-    - sriovnetwork.openshift.io
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    - UPDATE
-    resources:
     - sriovnetworks
-    scope: "*"
-  - apiGroups:
-    - sriovnetwork.openshift.io
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    - UPDATE
-    resources:
     - sriovibnetworks
-    scope: "*"
-  - apiGroups:
-    - sriovnetwork.openshift.io
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    - UPDATE
-    resources:
     - ovsnetworks
     scope: "*"
   sideEffects: None
@@ -219,7 +176,7 @@ webhooks:
     service:
       name: operator-webhook-service
       namespace: sriov
-      path: /validating-custom-resource
+      path: /validating-custom-resource/private
       port: 443
   failurePolicy: Ignore
   matchPolicy: Equivalent
@@ -280,7 +237,7 @@ webhooks:
     service:
       name: operator-webhook-service
       namespace: sriov
-      path: /validating-custom-resource
+      path: /validating-custom-resource/private
       port: 443
   failurePolicy: Ignore
   matchConditions:
@@ -317,6 +274,51 @@ webhooks:
     scope: "*"
   sideEffects: None
   timeoutSeconds: 5
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: operator-webhook-service
+      namespace: sriov
+      path: /validating-custom-resource
+      port: 443
+  failurePolicy: Fail
+  matchConditions:
+  - expression: >-
+      request.operation == 'CREATE' || (request.operation != 'DELETE' &&
+      !has(oldObject.metadata.deletionTimestamp))
+    name: not-under-deletion
+  - expression: >-
+      request.operation != 'UPDATE' || has(object.spec) != has(oldObject.spec) ||
+      (has(object.spec) && object.spec != oldObject.spec)
+    name: spec-changed
+  matchPolicy: Equivalent
+  name: other-namespaces.operator-webhook.sriovnetwork.openshift.io
+  namespaceSelector:
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values:
+      - sriov
+  objectSelector: {}
+  rules:
+  - apiGroups:
+    - sriovnetwork.openshift.io
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - sriovnetworknodepolicies
+    - sriovoperatorconfigs
+    - sriovnetworkpoolconfigs
+    - sriovnetworks
+    - sriovibnetworks
+    - ovsnetworks
+    scope: "*"
+  sideEffects: None
+  timeoutSeconds: 10
 ---
 # injector
 apiVersion: v1

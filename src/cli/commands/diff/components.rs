@@ -22,7 +22,7 @@ use crate::{
         model::daemon_nodes::default_daemon_nodes,
         render::{
             self, Component, DesiredComponent, Owner, Owners, RenderInput, WebhookRegistration,
-            inventory, plugin_volume::extend_plugin_volume,
+            inventory, plugin_volume::extend_plugin_volume, private_path,
         },
     },
     settings::{AddedSettings, CertificateMode},
@@ -86,6 +86,8 @@ pub(super) async fn compare(
     while let Some(preview) = previews.next().await {
         match preview {
             Ok(mut preview) => {
+                let objects = preview.before.iter_mut().chain(&mut preview.after);
+                objects.for_each(private_path::hide_segments);
                 if settings.certificate_mode() == CertificateMode::SelfSigned {
                     name_new_bundle(&mut preview);
                 }
@@ -120,6 +122,7 @@ async fn deployment_steps(
         operator_registration: &mutating,
         validating_registration: &validating,
         injector_registration: &injector,
+        private_segment: Some(private_path::PLACEHOLDER),
         control_switches: &cluster.state.control_switches,
         vf_networks: &VfNetworks::new(
             &settings.components.resource_prefix,

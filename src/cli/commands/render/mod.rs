@@ -25,7 +25,10 @@ use crate::{
     rules::{
         inject::VfNetworks,
         model::daemon_nodes::linux_workers,
-        render::{self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration},
+        render::{
+            self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration,
+            private_path,
+        },
     },
     settings::{
         AddedValues, CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings,
@@ -153,6 +156,7 @@ impl RenderCommand {
             operator_registration: &operator,
             validating_registration: &operator,
             injector_registration: &injector,
+            private_segment: Some(private_path::PLACEHOLDER),
             control_switches: &default_control_switches(&settings.admission.injector),
             vf_networks: &VfNetworks::default(),
         };

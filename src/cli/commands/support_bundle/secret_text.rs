@@ -1,9 +1,11 @@
-//! Finds secrets in a text by their form: private keys, tokens, passwords in URLs, and the values
-//! of names such as `password`.
+//! Finds secrets in a text by their form: private keys, tokens, passwords in URLs, the private path
+//! of the webhook, and the values of names such as `password`.
 //!
 //! A text that is JSON stays valid JSON.
 
 use std::ops::Range;
+
+use crate::rules::render::private_path::find_segments;
 
 pub(super) const REDACTED: &str = "REDACTED";
 
@@ -45,7 +47,7 @@ pub(super) fn is_secret_name(name: &str) -> bool {
 
 /// Returns the text with [`REDACTED`] in place of each secret.
 pub(super) fn remove(text: &str) -> String {
-    let mut found: Vec<Range<usize>> = Vec::new();
+    let mut found: Vec<Range<usize>> = find_segments(text).collect();
     find_private_keys(text, &mut found);
     find_url_passwords(text, &mut found);
     let is_in_base64 = |it: u8| it.is_ascii_alphanumeric() || b"+/=".contains(&it);
@@ -221,6 +223,10 @@ mod tests {
     fn secrets_are_found_by_their_form() {
         for (text, expected) in [
             ("a password=x1 b", "a password=* b"),
+            (
+                "svc:443/validating-custom-resource/0123456789abcdef0123456789abcdef?timeout=10s",
+                "svc:443/validating-custom-resource/*?timeout=10s",
+            ),
             ("DB_PASSWORD: x1, b", "DB_PASSWORD: *, b"),
             (
                 r#"{"etcd_password": "a \" b", "c": 1}"#,

@@ -174,6 +174,7 @@ impl StatusReport {
                     (what, job.delete_command())
                 }))
                 .chain(admission_policies.and_then(AdmissionPolicies::warning))
+                .chain(webhooks::plain_path_warning(gathered))
                 .chain(drain_warning::find(gathered))
                 .chain(gaps.unwrap_or_default())
                 .map(|(what, remedy)| StatusProblem { what, remedy })

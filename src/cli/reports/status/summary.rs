@@ -9,7 +9,6 @@ use super::{
     nodes::NodeStatus,
     problems::is_installed,
     report::{StatusProblem, StatusReport, StatusVerdict},
-    webhooks::WebhookAccess,
 };
 use crate::{
     api::condition_message::Pause,
@@ -107,12 +106,6 @@ fn advice_rows(report: &StatusReport) -> Vec<(&'static str, String)> {
         Pause::Config => None,
     });
     rows.extend(paused_pool.map(|pool| ("Rollout", format!("{PAUSED} --pool {pool}"))));
-    if report.webhook_access.read() == Some(&Some(WebhookAccess::Everyone)) {
-        rows.push((
-            "Advice",
-            "set networkPolicy.webhookClients: every pod reaches the webhooks".to_owned(),
-        ));
-    }
     if report.replicas_on_every_node == Some(true) {
         rows.push((
             "Advice",

@@ -21,7 +21,7 @@ use crate::{
     k8s::pod::{has_labels, is_ready},
     rules::{
         model::label_selector::ParsedLabelSelector,
-        render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE, REQUIRED_ENTRY},
+        render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE, REQUIRED_ENTRY, private_path},
     },
 };
 
@@ -54,7 +54,7 @@ impl WebhookStatus {
         }
         let result = match registered.failure_policy.as_str() {
             "Fail" => "denies the objects",
-            _ if registered.required_for_networks => "denies pods with networks",
+            _ if registered.required_for_networks => "denies pods that need VFs",
             _ => "accepts the objects",
         };
         Some(format!(
@@ -122,6 +122,24 @@ pub(crate) fn all(gathered: &StatusObjects) -> Vec<WebhookStatus> {
         }
     };
     WebhookConfiguration::ALL.map(status).into()
+}
+
+/// Returns the warning and its remedy if everybody can ask the validating webhook about nodes.
+pub(super) fn plain_path_warning(gathered: &StatusObjects) -> Option<(String, String)> {
+    let configuration = WebhookConfiguration::OperatorValidating;
+    let live = find(&gathered.configurations, &configuration);
+    let entries = &live.read()?.as_ref()?["webhooks"];
+    private_path::segment(entries).is_none().then(|| {
+        (
+            format!(
+                "{configuration} has no private path, so each pod can ask the webhook for the \
+                 names, NICs and labels of nodes"
+            ),
+            "wait until all servers of the webhook are upgraded. With --templates-dir, copy \
+             operator-webhook/090-validating.yaml again"
+                .to_owned(),
+        )
+    })
 }
 
 fn registered(live: &Value) -> RegisteredWebhook {

@@ -26,6 +26,8 @@ use crate::{
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct LiveService {
     pub(super) address: Option<IpAddr>,
+    /// The label selector of its pods.
+    pub(super) selector: String,
     is_managed: bool,
     /// The pods of the operator answer, and not those of a DaemonSet.
     is_in_process: bool,
@@ -42,7 +44,12 @@ impl From<&Service> for LiveService {
             .flatten()
             .next()
             .and_then(|port| port.target_port.as_ref());
+        let labels = spec.selector.iter().flatten();
+        let labels: Vec<String> = labels
+            .map(|(key, value)| format!("{key}={value}"))
+            .collect();
         Self {
+            selector: labels.join(","),
             address: spec.cluster_ip.and_then(|address| address.parse().ok()),
             is_managed: is_managed(&service.metadata),
             is_in_process: spec

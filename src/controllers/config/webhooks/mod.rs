@@ -7,6 +7,7 @@
 //! - An entry without a `caBundle` gets one at once, see [`bundle_patches`].
 //! - The Service changes when the new backend can answer, see [`backend`]. This covers a change of
 //!   the backend and of the port.
+//! - The validating webhook gets its private path when each server knows it, see [`segment`].
 //! - A dry run proves that the API server reaches a registered webhook, see [`tester`].
 //!
 //! [`mod@next_step`] puts the steps of such a change in order.
@@ -19,6 +20,7 @@ mod creation;
 mod next_step;
 mod plan;
 mod registration;
+mod segment;
 mod state;
 mod tester;
 
@@ -247,6 +249,9 @@ impl WebhookPlanner {
 
         self.plan_creation(webhook, service, &certificate_check, state, plan)
             .await;
+        if webhook.component == Component::OperatorWebhook {
+            self.plan_segment(webhook, service, state, plan).await;
+        }
         let is_working = certificate_check.is_ok() && state.is_reachable;
         for (configuration, _) in &webhook.live {
             // An old CA may have been removed in the meantime, and the apply must not restore it.

@@ -23,6 +23,8 @@ pub(crate) struct WebhookPlan {
     /// The configurations that cannot be created yet.
     pub(super) unregistered: Vec<WebhookConfiguration>,
     pub(super) step: BackendStep,
+    /// The last segment of the private path. `None` while the plain path must stay.
+    pub(crate) private_segment: Option<String>,
     /// The problem of the webhook, for the condition `Ready`.
     pub(crate) waiting_for: Option<String>,
     /// True if the webhook only waits, as planned, until every API server knows its CA bundle.

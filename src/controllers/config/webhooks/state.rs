@@ -22,6 +22,10 @@ pub(super) struct WebhookState {
     pub(super) is_reachable: bool,
     /// The time of the first failed call.
     pub(super) unreachable_since: Option<Instant>,
+    /// The last segment of the private path. A repair of the configuration restores it.
+    pub(super) segment: Option<String>,
+    /// The time since which no server has been seen that lacks the private path.
+    pub(super) quiet_since: Option<Instant>,
 }
 
 impl WebhookState {

@@ -6,7 +6,7 @@ use crate::{
         ComponentError, RenderInput,
         catalog::{
             ADMISSION, APPS, CORE, NETWORKING, OPERATOR_SERVICE, OPERATOR_WEBHOOK_CONFIG, RBAC,
-            object,
+            VALIDATING_PATH, object,
         },
         conditions,
         definition::{ComponentDefinition, ComponentValues},
@@ -57,6 +57,9 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
     let validating = input.validating_registration;
     let [main_conditions, turn_off_conditions] =
         conditions::around_turning_off(&input.settings.process.namespace);
+    let private_path = input
+        .private_segment
+        .map(|segment| format!("{VALIDATING_PATH}/{segment}"));
     let values = webhook
         .values(input)?
         .with("mutating", mutating.context(FailurePolicy::Fail))?
@@ -71,6 +74,7 @@ fn values(input: &RenderInput<'_>) -> Result<Option<ComponentValues>, ComponentE
         )?
         // Copied templates lack the entry `turn-off`, so their only entry must match that update.
         .with("match_conditions", conditions::custom_resources())?
+        .with("private_path", private_path)?
         .with("main_conditions", main_conditions)?
         .with("turn_off_conditions", turn_off_conditions)?;
     Ok(Some(values))

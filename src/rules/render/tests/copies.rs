@@ -28,8 +28,12 @@ fn variable_parts(object: &Value) -> Value {
     let environment =
         (object["metadata"]["name"] == CONFIG_DAEMON).then(|| &pod(object)["containers"][0]["env"]);
     let pod = ["nodeSelector", "imagePullSecrets", "volumes"].map(|field| &pod(object)[field]);
-    let webhook = ["clientConfig", "failurePolicy", "timeoutSeconds"]
-        .map(|field| &object["webhooks"][0][field]);
+    // A copy has the plain path.
+    let webhook = ["clientConfig", "failurePolicy", "timeoutSeconds"].map(|field| {
+        object["webhooks"][0][field]
+            .to_string()
+            .replace("/private", "")
+    });
     json!([
         object["metadata"]["annotations"],
         object["spec"]["selector"],
@@ -131,7 +135,10 @@ fn missing_folders_and_files_fall_back_to_the_built_in_ones() {
         let Ok(DesiredComponent::On(injector)) = &mut expected[1].1 else {
             panic!("{expected:?}");
         };
-        injector.objects.last_mut().unwrap()["webhooks"][0]["timeoutSeconds"] = 29.into();
+        // The required entry is a copy of the first one.
+        for entry in [0, 2] {
+            injector.objects.last_mut().unwrap()["webhooks"][entry]["timeoutSeconds"] = 29.into();
+        }
         assert_eq!(World::new().all_with(&renderer), expected, "{files:?}");
     }
 }

@@ -132,6 +132,7 @@ impl World {
             operator_registration: &self.operator,
             validating_registration: &self.operator,
             injector_registration: &self.injector,
+            private_segment: Some("private"),
             control_switches: &ControlSwitches::default(),
             vf_networks: &VfNetworks::default(),
         };

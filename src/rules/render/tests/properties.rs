@@ -108,6 +108,7 @@ fn contexts() -> Vec<(Component, Value)> {
         operator_registration: &registration,
         validating_registration: &registration,
         injector_registration: &registration,
+        private_segment: None,
         control_switches: &ControlSwitches::default(),
         vf_networks: &VfNetworks::default(),
     };

@@ -64,6 +64,9 @@ pub(crate) fn validate(
     let policy = policy.with_wait_for_nodes(subject.annotations[WAIT_FOR_NODES].as_str());
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
     pci_addresses::warn(&spec.nic_selector, validation);
+    if !has_effect {
+        return;
+    }
     let old = stored_policy(subject);
     let mut rollout = Rollout::new(Some(&policy), old.as_ref(), view.cluster);
     if let Some(preview) = preview {
@@ -75,11 +78,11 @@ pub(crate) fn validate(
     } else {
         matching::check(&spec, &policy, view, settings, &mut rollout, validation);
     }
-    if has_effect && validation.is_allowed() {
+    if validation.is_allowed() {
         rollout.report(validation);
         without_nodes::warn_about_waiting(&policy, view, validation);
     }
-    if has_effect && !policy.name().is_empty() {
+    if !policy.name().is_empty() {
         validation.admit(policy);
     }
 }

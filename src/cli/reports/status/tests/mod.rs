@@ -83,12 +83,13 @@ fn world() -> StatusObjects {
     let issuer = ca();
     let serving = serving_certificate(&issuer);
     let bundle = STANDARD.encode(issuer.certificate().to_pem());
+    let path = format!("/validating-custom-resource/{}", "a".repeat(32));
     let configuration = |name: &str| {
         json!({
             "metadata": {"name": name},
             "webhooks": [{
                 "failurePolicy": "Fail", "timeoutSeconds": 10,
-                "clientConfig": {"caBundle": bundle, "service": {"namespace": "sriov"}},
+                "clientConfig": {"caBundle": bundle, "service": {"namespace": "sriov", "path": path}},
             }],
         })
     };
