@@ -10,6 +10,11 @@ spec:
   selector:
     matchLabels:
       app: sriov-network-metrics-exporter
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      # A node that is down counts toward this limit, so the limit must round up to 2 of 2 nodes.
+      maxUnavailable: 51%
   template:
     metadata:
       labels:

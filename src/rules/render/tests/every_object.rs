@@ -114,6 +114,31 @@ fn every_object_has_the_label_and_the_owner() {
 }
 
 #[test]
+fn every_daemon_set_has_an_update_strategy() {
+    for (variant, world) in variants::all() {
+        for (component, outcome) in world.all() {
+            let Ok(DesiredComponent::On(rendered)) = outcome else {
+                continue;
+            };
+            for object in rendered
+                .objects
+                .iter()
+                .filter(|it| it["kind"] == "DaemonSet")
+            {
+                // The default is one pod at a time, so one node that is down stops the update.
+                let update = &object["spec"]["updateStrategy"]["rollingUpdate"];
+                let is_share =
+                    |limit: &str| update[limit].as_str().is_some_and(|it| it.ends_with('%'));
+                assert!(
+                    is_share("maxUnavailable") || is_share("maxSurge"),
+                    "{variant} {component}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
 fn printed_objects_have_no_owner() {
     let mut world = World::new();
     world.owners = Owners::default();
