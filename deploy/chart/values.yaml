@@ -250,14 +250,14 @@ monitoring:
   serviceMonitor:
     # -- Create a ServiceMonitor and a Service for the metrics of the operator.
     enabled: false
-    # -- Labels by which your Prometheus selects the ServiceMonitor.
+    # -- Labels by which your Prometheus selects the ServiceMonitors, also that of the exporter.
     labels: {}
     # -- Time between two reads of the metrics.
     interval: 30s
   prometheusRule:
     # -- Create alerts about the operator.
     enabled: false
-    # -- Labels by which your Prometheus selects the alerts.
+    # -- Labels by which your Prometheus selects the alerts, and the rules of the exporter.
     labels: {}
   grafanaDashboard:
     # -- Create a ConfigMap with a Grafana dashboard.

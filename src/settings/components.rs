@@ -1,6 +1,6 @@
 //! Settings of the components that the operator deploys. Their templates read these structs.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use clap::ArgAction;
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
@@ -10,8 +10,8 @@ use super::{
     admission::{FailurePolicy, deployed_name},
     daemon_sets::{DaemonSetSettings, daemon_sets},
     values::{
-        List, PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, list, minutes,
-        network_policy_peers, policy_port, port, positive_duration, webhook_timeout,
+        List, PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, labels, list,
+        minutes, network_policy_peers, policy_port, port, positive_duration, webhook_timeout,
     },
 };
 
@@ -255,6 +255,17 @@ pub struct MetricsExporterSettings {
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES")]
     #[arg(value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub prometheus_rules: bool,
+    /// Labels by which your Prometheus selects the ServiceMonitor, such as
+    /// {"release":"prometheus"}.
+    #[arg(long = "metrics-exporter-service-monitor-labels")]
+    #[arg(env = "METRICS_EXPORTER_SERVICE_MONITOR_LABELS")]
+    #[arg(value_name = "JSON", default_value = "{}", value_parser = labels)]
+    pub service_monitor_labels: BTreeMap<String, String>,
+    /// Labels by which your Prometheus selects the PrometheusRule, in the same form.
+    #[arg(long = "metrics-exporter-prometheus-rule-labels")]
+    #[arg(env = "METRICS_EXPORTER_PROMETHEUS_RULE_LABELS")]
+    #[arg(value_name = "JSON", default_value = "{}", value_parser = labels)]
+    pub prometheus_rule_labels: BTreeMap<String, String>,
     /// ServiceAccount of Prometheus.
     #[arg(long = "metrics-exporter-prometheus-operator-service-account")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_SERVICE_ACCOUNT")]

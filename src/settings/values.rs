@@ -1,6 +1,7 @@
 //! Parsers for the values of settings. An error says what the value must be.
 
 use std::{
+    collections::BTreeMap,
     convert::Infallible,
     fmt,
     net::{IpAddr, SocketAddr},
@@ -14,7 +15,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::base::{
-    names::{NameError, check_dns_label, check_dns_subdomain, check_label_value},
+    names::{NameError, check_dns_label, check_dns_subdomain, check_label_key, check_label_value},
     text::quote_unless_long,
 };
 
@@ -165,6 +166,19 @@ pub(super) fn network_policy_peers(text: &str) -> Result<Vec<NetworkPolicyPeer>,
         "must be a JSON list with ipBlock, namespaceSelector or podSelector, such as \
          [{\"ipBlock\":{\"cidr\":\"10.0.0.0/28\"}}]",
     )
+}
+
+/// Parses a JSON object with labels.
+pub(super) fn labels(text: &str) -> Result<BTreeMap<String, String>, String> {
+    let labels: BTreeMap<String, String> = serde_json::from_str(text).map_err(
+        |_| r#"must be a JSON object whose values are strings, such as {"release":"prometheus"}"#,
+    )?;
+    for (key, value) in &labels {
+        check_label_key(key)
+            .and_then(|()| check_label_value(value))
+            .map_err(|error| format!("is invalid: label {}: {error}", quote_unless_long(key)))?;
+    }
+    Ok(labels)
 }
 
 /// Parses the name of a namespace.

@@ -18,6 +18,7 @@ kind: ServiceMonitor
 metadata:
   name: sriov-network-metrics-exporter
   namespace: {{ namespace }}
+  labels: {{ settings.metrics_exporter.service_monitor_labels }}
 spec:
   endpoints:
     - port: sriov-network-metrics

@@ -5,6 +5,7 @@ kind: PrometheusRule
 metadata:
   name: sriov-vf-rules
   namespace: {{ namespace }}
+  labels: {{ settings.metrics_exporter.prometheus_rule_labels }}
 spec:
   groups:
     - name: sriov-network-metrics-operator.rules

@@ -77,6 +77,12 @@ METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED: {{ $exporter.prometheusOperator.en
 METRICS_EXPORTER_PROMETHEUS_OPERATOR_SERVICE_ACCOUNT: {{ .serviceAccount | quote }}
 METRICS_EXPORTER_PROMETHEUS_OPERATOR_NAMESPACE: {{ .namespace | quote }}
 METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES: {{ .deployRules | quote }}
+{{- with $.Values.monitoring.serviceMonitor.labels }}
+METRICS_EXPORTER_SERVICE_MONITOR_LABELS: {{ toJson . | quote }}
+{{- end }}
+{{- with $.Values.monitoring.prometheusRule.labels }}
+METRICS_EXPORTER_PROMETHEUS_RULE_LABELS: {{ toJson . | quote }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end -}}

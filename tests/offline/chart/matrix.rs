@@ -171,6 +171,14 @@ fn helm_explains_invalid_values() -> Result<()> {
             json!({ "operator": { "kubeletRootDir": "data/kubelet" } }),
             "operator.kubeletRootDir: \"data/kubelet\" must be an absolute path",
         ),
+        (
+            json!({ "monitoring": { "serviceMonitor": { "labels": { "a b": "c" } } } }),
+            "a b",
+        ),
+        (
+            json!({ "monitoring": { "prometheusRule": { "labels": { "release": "a,b" } } } }),
+            "release",
+        ),
         (json!({ "cleanup": null }), "--reset-then-reuse-values"),
         (json!({ "operator": { "replica": 3 } }), "replica"),
         (json!({ "operator": { "replicas": "two" } }), "replicas"),
