@@ -77,7 +77,7 @@ operator:
       # -- Secret with the serving certificate of the metrics exporter.
       secretName: metrics-exporter-cert
     prometheusOperator:
-      # -- Create a ServiceMonitor for the metrics exporter, with the role that Prometheus needs.
+      # -- Create a ServiceMonitor for the metrics exporter, with a role and a token for Prometheus.
       enabled: false
       # -- ServiceAccount of Prometheus. `monitoring.serviceMonitor.enabled` also lets it find the operator.
       serviceAccount: prometheus-k8s

@@ -27,7 +27,9 @@ mkdir -p "$directory/manifests" "$directory/metadata"
     function finish() { if (kind != "") { file = directory "/" tolower(kind) "-" name ".yaml"; printf "%s", text >file; close(file) } text = kind = name = "" }
     /^---/ { finish(); next }
     /^# Source: / { next }
-    /^kind: / { kind = $2 }
+    # OLM creates the objects in the order of their files, and Kubernetes deletes the Secret of a
+    # token whose account does not exist yet.
+    /^kind: / { kind = ($2 == "ServiceAccount" ? "account" : $2) }
     /^  name: / && name == "" { name = $2; gsub(/[":]/, "", name) }
     { text = text $0 "\n" }
     END { finish() }'

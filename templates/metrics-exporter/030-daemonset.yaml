@@ -19,6 +19,13 @@ spec:
     metadata:
       labels:
         app: sriov-network-metrics-exporter
+      annotations:
+        # The proxy authorizes the account of the ServiceMonitor itself, because a role for /metrics
+        # would also open the metrics of the API server. A change of this text restarts the pods.
+        kube-rbac-proxy-config: {{
+          "authorization: {static: [{verb: get, path: /metrics, user: {name: '"
+          ~ "system:serviceaccount:" ~ namespace ~ ":metrics-exporter-reader'}}]}"
+        }}
     spec:
       hostNetwork: true
       restartPolicy: Always
@@ -75,6 +82,7 @@ spec:
             - {{ "--upstream=http://127.0.0.1:" ~ settings.metrics_exporter.port ~ "/" }}
             # Every user may read /healthz, and such requests would use up the rate limit of the exporter.
             - --allow-paths=/metrics
+            - --config-file=/etc/kube-rbac-proxy/config.yaml
             - --tls-private-key-file=/etc/metrics/tls.key
             - --tls-cert-file=/etc/metrics/tls.crt
           ports:
@@ -93,6 +101,9 @@ spec:
           volumeMounts:
             - name: metrics-certs
               mountPath: /etc/metrics
+              readOnly: true
+            - name: proxy-config
+              mountPath: /etc/kube-rbac-proxy
               readOnly: true
       volumes:
         # The kubelet creates its socket again at each start, and a mount of the file would keep the old one.
@@ -121,3 +132,9 @@ spec:
           secret:
             secretName: {{ settings.metrics_exporter.secret_name }}
             defaultMode: 420
+        - name: proxy-config
+          downwardAPI:
+            items:
+              - path: config.yaml
+                fieldRef:
+                  fieldPath: metadata.annotations['kube-rbac-proxy-config']

@@ -25,7 +25,11 @@ spec:
       interval: 30s
       scheme: https
       honorLabels: true
-      bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+      # Each node receives this token, so its account has no role. The installation has both.
+      authorization:
+        credentials:
+          name: metrics-exporter-reader-token
+          key: token
       # Removes the labels of the exporter's own pod, so that the metrics keep the labels that the exporter sets.
       relabelings:
         - action: replace
@@ -40,14 +44,17 @@ spec:
           regex: namespace
       tlsConfig:
         serverName: {{ "sriov-network-metrics-exporter-service." ~ namespace ~ ".svc" }}
-        {% if certificate_mode == "service-ca" %}
-        caFile: /etc/prometheus/configmaps/serving-certs-ca-bundle/service-ca.crt
-        {% else %}
         ca:
+          {% if certificate_mode == "service-ca" %}
+          # OpenShift creates this ConfigMap in each namespace.
+          configMap:
+            name: openshift-service-ca.crt
+            key: service-ca.crt
+          {% else %}
           secret:
             name: {{ settings.metrics_exporter.secret_name }}
             key: ca.crt
-        {% endif %}
+          {% endif %}
         insecureSkipVerify: false
   namespaceSelector:
     matchNames: [{{ namespace }}]

@@ -111,7 +111,8 @@ spec:
 {{- /* OLM creates the accounts and the roles that the ClusterServiceVersion names. It sets the namespace of the other objects. */}}
 {{- $supported := list "CustomResourceDefinition" "PodDisruptionBudget" "Role" "ClusterRole" }}
 {{- range $objects }}
-{{- if and (has .kind $supported) (not (has (printf "%s/%s" .kind .metadata.name) $bound)) }}
+{{- $isReader := hasPrefix "metrics-exporter-reader" .metadata.name }}
+{{- if or $isReader (and (has .kind $supported) (not (has (printf "%s/%s" .kind .metadata.name) $bound))) }}
 ---
 {{ toYaml (set . "metadata" (omit .metadata "namespace")) }}
 {{- end }}

@@ -18,6 +18,11 @@ const POD: &[Default] = &[
     ("securityContext", "{}"),
     ("terminationGracePeriodSeconds", "30"),
     ("volumes.*.configMap.defaultMode", "420"),
+    ("volumes.*.downwardAPI.defaultMode", "420"),
+    (
+        "volumes.*.downwardAPI.items.*.fieldRef.apiVersion",
+        r#""v1""#,
+    ),
     ("volumes.*.hostPath.type", r#""""#),
     ("volumes.*.secret.defaultMode", "420"),
 ];

@@ -75,6 +75,18 @@ fn with_socket_directory(object: &Value) -> Value {
     text.parse().unwrap()
 }
 
+/// Removes the configuration of the exporter's proxy, which the copies do not have.
+fn without_proxy_config(object: &Value) -> Value {
+    let mut object = object.clone();
+    for list in ["volumes", "containers/1/args"] {
+        let list = object.pointer_mut(&format!("/spec/template/spec/{list}"));
+        if let Some(Value::Array(items)) = list {
+            items.retain(|it| !it.to_string().contains("kube-rbac-proxy"));
+        }
+    }
+    object
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_copy_gets_the_values_of_the_built_in_templates() {
@@ -87,7 +99,7 @@ fn a_copy_gets_the_values_of_the_built_in_templates() {
             for (name, object) in &copied {
                 assert_eq!(
                     variable_parts(&with_socket_directory(object)),
-                    variable_parts(&built_in[name]),
+                    variable_parts(&without_proxy_config(&built_in[name])),
                     "{version} {variant} {name}"
                 );
             }
