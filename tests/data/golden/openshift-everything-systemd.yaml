@@ -929,6 +929,8 @@ spec:
       app: sriov-network-metrics-exporter
   template:
     metadata:
+      annotations:
+        kube-rbac-proxy-config: "authorization: {static: [{verb: get, path: /metrics, user: {name: 'system:serviceaccount:sriov:metrics-exporter-reader'}}]}"
       labels:
         app: sriov-network-metrics-exporter
     spec:
@@ -979,6 +981,7 @@ spec:
         - --tls-min-version=VersionTLS12
         - --upstream=http://127.0.0.1:9110/
         - --allow-paths=/metrics
+        - --config-file=/etc/kube-rbac-proxy/config.yaml
         - --tls-private-key-file=/etc/metrics/tls.key
         - --tls-cert-file=/etc/metrics/tls.crt
         env:
@@ -1003,6 +1006,9 @@ spec:
         volumeMounts:
         - mountPath: /etc/metrics
           name: metrics-certs
+          readOnly: true
+        - mountPath: /etc/kube-rbac-proxy
+          name: proxy-config
           readOnly: true
       hostNetwork: true
       imagePullSecrets:
@@ -1039,6 +1045,16 @@ spec:
         secret:
           defaultMode: 420
           secretName: metrics-exporter-cert
+      - downwardAPI:
+          items:
+          - fieldRef:
+              fieldPath: metadata.annotations['kube-rbac-proxy-config']
+            path: config.yaml
+        name: proxy-config
+  updateStrategy:
+    rollingUpdate:
+      maxUnavailable: 51%
+    type: RollingUpdate
 ---
 # metrics-exporter
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1081,7 +1097,10 @@ metadata:
     uid: 0c0f
 spec:
   endpoints:
-  - bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+  - authorization:
+      credentials:
+        key: token
+        name: metrics-exporter-reader-token
     honorLabels: true
     interval: 30s
     port: sriov-network-metrics
@@ -1098,7 +1117,10 @@ spec:
       regex: namespace
     scheme: https
     tlsConfig:
-      caFile: /etc/prometheus/configmaps/serving-certs-ca-bundle/service-ca.crt
+      ca:
+        configMap:
+          key: service-ca.crt
+          name: openshift-service-ca.crt
       insecureSkipVerify: false
       serverName: sriov-network-metrics-exporter-service.sriov.svc
   namespaceSelector:
