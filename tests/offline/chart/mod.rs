@@ -3,6 +3,7 @@
 pub(crate) mod bundle;
 mod cleanup_jobs;
 mod documents;
+mod exporter;
 mod footprint;
 mod hardened;
 mod matrix;

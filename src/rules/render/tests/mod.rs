@@ -3,6 +3,7 @@
 mod copies;
 mod daemons;
 mod every_object;
+mod exporter;
 mod golden;
 mod properties;
 mod settings;
