@@ -57,8 +57,9 @@ pub struct SriovNetworkNodePolicySpec {
     /// Number of virtual functions of each physical function. The operator webhook denies 0.
     #[schemars(range(min = 0))]
     pub num_vfs: i64,
-    /// Priority of the policy, from 0 (highest) to 99 (lowest). The webhook sets 99 if the priority is missing. Without the
-    /// webhook, a missing priority means 0.
+    /// Priority of the policy, from 0 (highest) to 99 (lowest). The webhook sets 99 if a new
+    /// policy has no priority, or if an update removes it. A stored policy without a priority has
+    /// the priority 0.
     #[schemars(range(min = 0, max = 99))]
     pub priority: Option<i64>,
     /// Name of the resource that provides the virtual functions, without the prefix.

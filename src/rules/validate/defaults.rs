@@ -11,17 +11,21 @@ const DEFAULT_PRIORITY: i64 = 99;
 /// Returns the JSON patch (RFC 6902) that sets the defaults of a policy: `priority` is 99, and
 /// `isRdma` is true for InfiniBand links without the driver `vfio-pci`.
 ///
-/// Returns `None` if the policy has all defaults, is being deleted, has an unchanged spec or the
-/// name `default`, or has a spec that the schema of the CRD denies.
+/// An update gets no default that the stored spec lacks too. That policy works without it, for
+/// example with the priority 0, so the default would turn any edit into a change of its VFs.
+///
+/// Returns `None` if the policy needs no default, is being deleted, has the name `default`, or has
+/// a spec that the schema of the CRD denies.
 pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
     let is_policy = subject.kind == ResourceKind::NodePolicy && subject.name != DEFAULT_POLICY_NAME;
-    // Compares the specs without defaults, so that a spec gets a default again after a user has
-    // removed the value.
-    if !is_policy || subject.is_being_deleted || subject.old_spec == Some(subject.spec) {
+    if !is_policy || subject.is_being_deleted {
         return None;
     }
+    let stored = subject.old_spec.and_then(Value::as_object);
+    let lacked = stored.map(policy_defaults).unwrap_or_default();
     let patch: Vec<Value> = policy_defaults(subject.spec.as_object()?)
         .into_iter()
+        .filter(|default| !lacked.contains(default))
         .map(|(key, value)| json!({"op": "add", "path": format!("/spec/{key}"), "value": value}))
         .collect();
     if patch.is_empty() {
@@ -31,7 +35,7 @@ pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
 }
 
 impl ValidationSubject<'_> {
-    /// Returns true if the stored object has the same spec, after both have their defaults.
+    /// Returns true if the stored object has the same spec, or one with the same meaning.
     pub(crate) fn is_unchanged(&self) -> bool {
         let complete = |spec: &Value| complete(self.kind, spec.clone());
         self.old_spec
@@ -39,19 +43,17 @@ impl ValidationSubject<'_> {
     }
 }
 
-/// Returns a spec with the defaults of the CRD and of the webhook.
-pub(crate) fn complete(kind: ResourceKind, mut spec: Value) -> Value {
+/// Returns a spec with the values that the operator reads for its missing fields. They differ from
+/// the defaults of the webhook, which a spec has got before it is compared.
+fn complete(kind: ResourceKind, mut spec: Value) -> Value {
     if let Some(fields) = spec.as_object_mut() {
         match kind {
             ResourceKind::NodePolicy => {
                 fields
                     .entry("deviceType")
                     .or_insert_with(|| "netdevice".into());
-                fields.extend(
-                    policy_defaults(fields)
-                        .into_iter()
-                        .map(|(k, v)| (k.to_owned(), v)),
-                );
+                fields.entry("priority").or_insert(0.into());
+                fields.entry("isRdma").or_insert(false.into());
             }
             ResourceKind::Network => {
                 fields.entry("logLevel").or_insert_with(|| "info".into());
@@ -181,12 +183,41 @@ mod tests {
     }
 
     #[test]
-    fn specs_are_compared_with_their_defaults() {
+    fn an_update_gets_no_default_that_the_stored_policy_lacks() {
+        let rdma = Some(json!([add("/spec/isRdma", true)]));
+        let ib = || json!({"linkType": "ib"});
+        for (stored, mut edited, expected) in [
+            (json!({}), json!({}), None),
+            (ib(), ib(), None),
+            (json!({"linkType": "ib", "isRdma": false}), ib(), None),
+            (json!({}), ib(), rdma.clone()),
+            (json!({"linkType": "ib", "isRdma": true}), ib(), rdma),
+        ] {
+            edited["excludeTopology"] = true.into();
+            let patch = patch_of(&json!({"spec": edited}), Some(&json!({"spec": stored})));
+            assert_eq!(patch, expected, "{stored} {edited}");
+        }
+    }
+
+    #[test]
+    fn a_default_of_the_webhook_changes_a_stored_policy_that_lacks_it() {
+        let stored = json!({"spec": {"linkType": "ib"}});
+        for (field, value) in [("priority", json!(99)), ("isRdma", json!(true))] {
+            let edited = json!({"spec": {"linkType": "ib", field: value}});
+            for (new, old) in [(&edited, &stored), (&stored, &edited)] {
+                let subject = ValidationSubject::new(ResourceKind::NodePolicy, new, Some(old));
+                assert!(!subject.is_unchanged(), "{old} {new}");
+            }
+        }
+    }
+
+    #[test]
+    fn specs_are_compared_by_their_meaning() {
         let node_policy = |spec: Value| complete(ResourceKind::NodePolicy, spec);
         assert_eq!(
             node_policy(json!({"numVfs": 1})),
             node_policy(
-                json!({"numVfs": 1, "priority": 99, "isRdma": false, "deviceType": "netdevice"})
+                json!({"numVfs": 1, "priority": 0, "isRdma": false, "deviceType": "netdevice"})
             )
         );
         assert_ne!(node_policy(json!({})), node_policy(json!({"priority": 1})));

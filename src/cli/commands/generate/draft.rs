@@ -103,7 +103,7 @@ fn check_replacement(
     };
     let content = |object: &Value| {
         let resource = object["metadata"]["annotations"][RESOURCE_ANNOTATION].clone();
-        (with_defaults(object)["spec"].take(), resource)
+        (with_defaults(object, stored)["spec"].take(), resource)
     };
     if stored.is_none_or(|stored| content(stored) == content(object)) {
         return Ok(());

@@ -515,12 +515,14 @@ fn only_a_given_name_replaces_other_content() {
     let first = draft(FAST, cluster(&nodes, &[])).objects;
     let stored: Vec<Value> = first
         .iter()
-        .map(crate::cli::snapshot::api_server::resource_check::with_defaults)
+        .map(|it| crate::cli::snapshot::api_server::resource_check::with_defaults(it, None))
         .collect();
     assert_ne!(stored, first);
     let again = draft(FAST, cluster(&nodes, &stored));
     assert_eq!(again.objects, first);
     assert!(!again.warnings.concat().contains("exists"), "{again:?}");
+    let without_webhook = draft(FAST, cluster(&nodes, &first));
+    assert!(!without_webhook.warnings.concat().contains("exists"));
     let one_node = "--nic enp1s0 --vfs 2 --dpdk --node a";
     let said = "SriovNetworkNodePolicy enp1s0 exists with other content";
     fails(one_node, cluster(&nodes, &first), said);

@@ -59,7 +59,7 @@ pub(super) fn find(state: &ClusterState, file: &Value, webhook: OperatorWebhook)
         return Vec::new();
     };
     let mut alone = if webhook.is_on {
-        with_defaults(file)
+        with_defaults(file, Some(stored))
     } else {
         file.clone()
     };

@@ -168,13 +168,13 @@ fn is_within(field: &str, parent: &str) -> bool {
     field.starts_with(&parent)
 }
 
-/// Returns a custom resource with the defaults of the API server and of the webhook. Other objects
-/// stay as they are.
-pub(crate) fn with_defaults(object: &Value) -> Value {
+/// Returns a custom resource with the defaults that the API server and the webhook give it when it
+/// replaces `stored`. Other objects stay as they are.
+pub(crate) fn with_defaults(object: &Value, stored: Option<&Value>) -> Value {
     let mut object = object.clone();
     if let Some(kind) = object["kind"].as_str().and_then(ResourceKind::parse) {
         Schema::of(kind).complete(&mut object);
-        add_webhook_defaults(kind, &mut object, None);
+        add_webhook_defaults(kind, &mut object, stored);
     }
     object
 }

@@ -34,6 +34,26 @@ fn only_the_webhook_gives_a_policy_the_lowest_priority() {
 }
 
 #[test]
+fn an_edit_keeps_the_priority_of_a_policy_that_was_stored_without_the_webhook() {
+    let (command, state) = dump_with(|items| {
+        each(items, "SriovOperatorConfig", &config(true));
+        items.push(merged(
+            rival(),
+            &json!({"metadata": {"namespace": NAMESPACE}}),
+        ));
+    })
+    .unwrap();
+    for (change, drains) in [
+        (json!({"numVfs": 3}), 1),
+        (json!({"numVfs": 3, "priority": 99}), 0),
+    ] {
+        let edited = merged(rival(), &json!({"spec": change}));
+        let plan = plan_of(state.clone(), &command, &[edited]).unwrap();
+        assert_eq!(plan["summary"]["drain"], drains, "{plan:#}");
+    }
+}
+
+#[test]
 fn a_drain_that_depends_on_a_toggle_is_uncertain() {
     for is_on in [true, false] {
         for files in [[config(!is_on), rival()], [rival(), config(!is_on)]] {

@@ -374,14 +374,14 @@ fn claims_contain_the_supported_nics_of_the_selected_nodes() {
 fn an_unchanged_policy_is_allowed_after_its_nic_has_disappeared() {
     let stored = super::spec(json!({"nicSelector": {"pfNames": ["gone0"]}}));
     let mut touched = stored.clone();
-    touched["priority"] = 99.into();
+    touched["priority"] = 0.into();
     let update = |new: &Value| {
         TestObject::update(ResourceKind::NodePolicy, "p", stored.clone(), new.clone())
             .validation(&world(), &rules())
     };
     assert_allowed(&update(&stored), &[]);
     assert_allowed(&update(&touched), &[]);
-    touched["priority"] = 98.into();
+    touched["priority"] = 99.into();
     assert_denied(&update(&touched), &["gone0"]);
 }
 
