@@ -40,6 +40,7 @@ pub(crate) fn validate(
     let Some(spec) = subject.decode::<SriovOperatorConfigSpec>(&[], validation) else {
         return;
     };
+    warn_about_toggles(subject, validation);
     if spec.disable_drain == Some(true) {
         validation.add_warning(
             "spec.disableDrain: the config daemon changes NICs without a \
@@ -67,6 +68,32 @@ pub(crate) fn validate(
     }
     for warning in spec.features().warnings() {
         validation.add_warning(warning);
+    }
+}
+
+/// Warns about each webhook that an update turns off, or that a new config does not mention.
+fn warn_about_toggles(subject: &ValidationSubject<'_>, validation: &mut Validation) {
+    for (field, webhook, effect) in [
+        (
+            "enableInjector",
+            "injector",
+            "new pods get no VFs unless they request them",
+        ),
+        (
+            "enableOperatorWebhook",
+            "operator webhook",
+            "the cluster stores invalid policies, pools and networks",
+        ),
+    ] {
+        let was_on = subject.old_spec.map(|old| old[field] == true);
+        let cause = match (was_on, subject.spec[field].as_bool()) {
+            (Some(true), Some(false)) => "this update turns it off",
+            (Some(true) | None, None) => "absent means off",
+            _ => continue,
+        };
+        validation.add_warning(format!(
+            "spec.{field}: {cause}; without the {webhook}, {effect}"
+        ));
     }
 }
 

@@ -224,7 +224,11 @@ async fn check_has_the_same_result_as_the_webhook() -> Result<()> {
     let mut many_errors = policy("many", "ens1f0#2-70");
     many_errors["spec"]["resourceName"] = "a.b".into();
     many_errors["spec"]["mtu"] = 9_000.into();
-    let unknown_gate = json!({ "featureGates": { "parallelNics": true } });
+    // The request replaces the config, but `check` applies it, which would keep an omitted toggle.
+    let unknown_gate = json!({
+        "enableInjector": false, "enableOperatorWebhook": true,
+        "featureGates": { "parallelNics": true },
+    });
     let asked = [
         policy("fine", "ens1f0#4-7"),
         policy("nowhere", "ens1f9"),

@@ -9,6 +9,8 @@ spec:
     "A=B": c
   configDaemonNodeSelector:
     "-": x
+  enableInjector: false
+  enableOperatorWebhook: false
 
 # Output:
 # -: SriovOperatorConfig sriov-network-operator/default: denied

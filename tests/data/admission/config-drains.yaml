@@ -5,6 +5,8 @@ metadata:
   namespace: sriov-network-operator
 spec:
   disableDrain: true
+  enableInjector: true
+  enableOperatorWebhook: true
 
 # Output:
 # -: SriovOperatorConfig sriov-network-operator/default: ok

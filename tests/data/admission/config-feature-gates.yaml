@@ -6,6 +6,8 @@ metadata:
 spec:
   featureGates:
     parallelNicConfigs: true
+  enableInjector: true
+  enableOperatorWebhook: true
 
 # Output:
 # -: SriovOperatorConfig sriov-network-operator/default: ok

@@ -5,6 +5,7 @@ metadata:
   namespace: sriov-network-operator
 spec:
   enableInjector: true
+  enableOperatorWebhook: true
 
 # Output:
 # -: SriovOperatorConfig sriov-network-operator/mine: denied

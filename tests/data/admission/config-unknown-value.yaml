@@ -6,6 +6,7 @@ metadata:
 spec:
   configurationMode: Systemd
   enableOperatorWebhook: true
+  enableInjector: true
 
 # Output:
 # -: SriovOperatorConfig sriov-network-operator/default: denied

@@ -12,7 +12,7 @@ use crate::{
 };
 
 fn config(spec: Value) -> TestObject {
-    TestObject::create(ResourceKind::OperatorConfig, "default", spec)
+    TestObject::config(spec)
 }
 
 #[test]
@@ -234,4 +234,36 @@ fn the_systemd_mode_warns_about_the_control_plane_of_openshift() {
     assert!(!warns(openshift, &compact, selecting("rack", "b")));
     assert!(!warns(openshift, &compact, json!({})));
     assert!(!warns(ClusterType::Kubernetes, &compact, systemd()));
+}
+
+#[test]
+fn a_webhook_that_goes_off_or_is_left_out_gets_a_warning() {
+    let [on, off] = [Some(true), Some(false)];
+    for field in ["enableInjector", "enableOperatorWebhook"] {
+        let new = |toggle: Option<bool>| config(json!({field: toggle}));
+        let update = |old: Option<bool>, toggle| TestObject {
+            old: Some(config(json!({field: old, "logLevel": 1})).object),
+            ..new(toggle)
+        };
+        for (object, expected) in [
+            (update(on, off), Some("this update turns it off")),
+            (update(on, None), Some("absent means off")),
+            (new(None), Some("absent means off")),
+            (new(off), None),
+            (new(on), None),
+            (update(on, on), None),
+            (update(None, on), None),
+            (update(off, off), None),
+            (update(off, None), None),
+            (update(None, None), None),
+        ] {
+            let warnings = object.validation(&world(), &rules()).warnings();
+            let causes: Vec<_> = warnings
+                .iter()
+                .filter_map(|it| it.split(';').next())
+                .collect();
+            let expected = Vec::from_iter(expected.map(|cause| format!("spec.{field}: {cause}")));
+            assert_eq!(causes, expected, "{:?} {}", object.old, object.object);
+        }
+    }
 }

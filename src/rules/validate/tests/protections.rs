@@ -26,7 +26,7 @@ fn pool_of(role: &str) -> TestObject {
 }
 
 fn config(spec: Value) -> TestObject {
-    TestObject::create(ResourceKind::OperatorConfig, "default", spec)
+    TestObject::config(spec)
 }
 
 /// Returns a cluster with these objects, two workers, and a node without a config daemon.

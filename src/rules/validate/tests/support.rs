@@ -1,6 +1,6 @@
 //! The recorded cluster, and functions that validate an object and check the result.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(crate) use crate::testing::NAMESPACE;
 use crate::{
@@ -49,6 +49,13 @@ impl TestObject {
             object: custom_resource_in(NAMESPACE, kind.as_str(), name, spec),
             old: None,
         }
+    }
+
+    /// Creates a new config with both webhooks, unless `changes` removes them.
+    pub(crate) fn config(changes: impl Into<Value>) -> Self {
+        let mut spec = json!({"enableInjector": true, "enableOperatorWebhook": true});
+        json_patch::merge(&mut spec, &changes.into());
+        Self::create(ResourceKind::OperatorConfig, "default", spec)
     }
 
     pub(crate) fn update(kind: ResourceKind, name: &str, old: Value, new: Value) -> Self {

@@ -325,3 +325,24 @@ fn each_accepted_order_of_the_documents_gives_the_same_warnings() {
         prop_assert_eq!(of_plan(state, &orders[0]), of_plan(state, &orders[1]));
     });
 }
+
+#[test]
+fn check_and_plan_name_each_webhook_that_goes_off() {
+    // `kubectl apply` removes only the fields that it has applied before.
+    let state = cluster(true, &[config(true)]);
+    for (file, said) in [
+        (config(false), "this update turns it off"),
+        (
+            object(CONFIG, "default", json!({"logLevel": 1})),
+            "absent means off",
+        ),
+    ] {
+        let files = [file];
+        for warnings in [of_plan(&state, &files), of_check(&state, &files).unwrap()] {
+            for field in ["enableInjector", "enableOperatorWebhook"] {
+                let said = format!("spec.{field}: {said}");
+                assert!(warnings.iter().any(|it| it.contains(&said)), "{warnings:?}");
+            }
+        }
+    }
+}

@@ -189,10 +189,8 @@ fn a_field_without_an_effect_causes_a_warning() {
         &["the policy \"default\" has no effect"],
     );
 
-    let config = |cluster: &Cluster, spec: Value| {
-        TestObject::create(ResourceKind::OperatorConfig, "default", spec)
-            .validation(cluster, &rules())
-    };
+    let config =
+        |cluster: &Cluster, spec: Value| TestObject::config(spec).validation(cluster, &rules());
     let with_bridge = world_with("old", bridge(json!({})));
     assert_allowed(
         &config(&with_bridge, json!({})),
