@@ -42,7 +42,9 @@ pub(crate) const FAILURE_COUNTERS: [&str; 2] = [
     "service.beta.openshift.io/serving-cert-generation-error-num",
     "service.alpha.openshift.io/serving-cert-generation-error-num",
 ];
-const ORIGINATING_SERVICE: &str = "service.beta.openshift.io/originating-service-name";
+/// The annotations of a Secret with the name and the UID of the Service for which it was issued.
+pub(crate) const ORIGINATING_SERVICE: &str = "service.beta.openshift.io/originating-service-name";
+pub(crate) const ORIGINATING_UID: &str = "service.beta.openshift.io/originating-service-uid";
 /// The webhook configurations.
 pub(crate) const CONFIGURATIONS: [(Kind, &str); 3] = [
     (MUTATING, "sriov-operator-webhook-config"),
@@ -238,27 +240,38 @@ pub(crate) fn asks_service_ca(service: &Value, secret_name: &str) -> bool {
     })
 }
 
-/// Returns true if the service CA creates the Secret now. Counts a failure if it has not created
-/// the `live` one.
+/// Returns the metadata of the Secret if the service CA creates it now. Counts a failure if it has
+/// not created the `live` one for the Service with the present UID.
 async fn answer_request(
     admin: &User,
     name: &str,
     secret_name: &str,
     live: Option<&Value>,
-) -> Result<bool> {
+) -> Result<Option<Value>> {
     let service = admin.get(SERVICE, name).await?.unwrap_or_default();
+    let uid = &service["metadata"]["uid"];
+    // Most tests run no garbage collector, which deletes the Secret after its Service.
+    let owner = live.and_then(|live| live.pointer("/metadata/ownerReferences/0"));
+    if owner.is_some_and(|owner| owner["kind"] == SERVICE.name && owner["uid"] != *uid) {
+        return admin.delete(SECRET, secret_name).await.map(|()| None);
+    }
     let annotations = &service["metadata"]["annotations"];
     let counter = FAILURE_COUNTERS
         .iter()
         .find_map(|key| annotations[key].as_str());
     let failures: u8 = counter.unwrap_or("0").parse()?;
     if !asks_service_ca(&service, secret_name) || failures >= 10 {
-        return Ok(false);
+        return Ok(None);
     }
-    if live.is_some_and(|live| live["metadata"]["annotations"][ORIGINATING_SERVICE] != name) {
+    if live.is_some_and(|live| live["metadata"]["annotations"][ORIGINATING_UID] != *uid) {
         set_failures(admin, name, Some(failures + 1)).await?;
     }
-    Ok(live.is_none())
+    Ok(live.is_none().then(|| {
+        json!({
+            "annotations": { ORIGINATING_SERVICE: name, ORIGINATING_UID: uid },
+            "ownerReferences": [{ "apiVersion": "v1", "kind": SERVICE.name, "name": name, "uid": uid }],
+        })
+    }))
 }
 
 /// Writes or removes the counters of the service CA.
@@ -280,13 +293,14 @@ async fn issue_into(
         text(live, "/data/ca.crt") == STANDARD.encode(issuer.bundle())
             && !text(live, "/data/tls.key").is_empty()
     });
-    let wanted = match role {
+    let metadata = match role {
         Role::ServiceCa => answer_request(admin, service, secret_name, live.as_ref()).await?,
-        _ => !is_mine,
+        _ if is_mine => None,
+        _ => Some(json!({ "annotations": { "cert-manager.io/certificate-name": secret_name } })),
     };
-    if !wanted {
+    let Some(metadata) = metadata else {
         return Ok(());
-    }
+    };
     let manager = match role {
         Role::ServiceCa => "service-ca-operator",
         _ => "cert-manager-certificates-issuing",
@@ -297,11 +311,7 @@ async fn issue_into(
         &issuer.issue(service)?,
         &issuer.bundle(),
     );
-    let (mark, of) = match role {
-        Role::ServiceCa => (ORIGINATING_SERVICE, service),
-        _ => ("cert-manager.io/certificate-name", secret_name),
-    };
-    content["metadata"]["annotations"] = json!({ mark: of });
+    json_patch::merge(&mut content["metadata"], &metadata);
     let path = format!(
         "{}/{secret_name}?fieldManager={manager}&force=true",
         SECRET.collection(None)

@@ -55,30 +55,32 @@ impl SecretReconciler {
         Ok(true)
     }
 
-    /// Returns true if the Secret of `endpoint` exists.
-    pub(crate) fn has_secret(&self, endpoint: &TlsEndpoint) -> bool {
-        self.secret(&endpoint.secret).is_some()
-    }
-
     /// Returns true if the Secret of `endpoint` exists, and OpenShift's service CA cannot write it.
-    pub(crate) fn is_taken_from_service_ca(&self, endpoint: &TlsEndpoint) -> bool {
+    pub(crate) fn is_taken_from_service_ca(
+        &self,
+        endpoint: &TlsEndpoint,
+        service_uid: Option<&str>,
+    ) -> bool {
         let secret = self.secret(&endpoint.secret);
-        secret.is_some_and(|secret| !object::is_of_service_ca(&secret))
+        secret.is_some_and(|secret| !object::is_of_service_ca(&secret, service_uid))
     }
 
     /// Checks that OpenShift's service CA can create the Secret of `endpoint`.
     ///
     /// # Errors
-    /// If another client has created the Secret, or if a request fails.
+    /// If another client has created the Secret, if it was created for another Service, or if a
+    /// request fails.
     pub async fn check_service_ca(
         &self,
         endpoint: &TlsEndpoint,
+        service_uid: Option<&str>,
         input: SecretInput<'_>,
     ) -> Result<(), SecretError> {
         self.refresh().await?;
         match self.secret(&endpoint.secret) {
             Some(secret)
-                if !is_owned_by(&secret, input.owner) && !object::is_of_service_ca(&secret) =>
+                if !is_owned_by(&secret, input.owner)
+                    && !object::is_of_service_ca(&secret, service_uid) =>
             {
                 Err(SecretError::NotOfServiceCa {
                     namespace: self.namespace.clone(),

@@ -7,6 +7,7 @@ use k8s_openapi::{
     api::core::v1::Secret,
     apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
 };
+use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use crate::{
@@ -32,10 +33,11 @@ pub(super) const SERVING_KEYS: [&str; 3] = [TLS_CRT, TLS_KEY, CA_CRT];
 const TLS: &str = "kubernetes.io/tls";
 const OPAQUE: &str = "Opaque";
 
-/// The annotations of the Secrets that OpenShift's service CA creates, in new and in old versions.
-const ORIGINATING_SERVICE: [&str; 2] = [
-    "service.beta.openshift.io/originating-service-name",
-    "service.alpha.openshift.io/originating-service-name",
+/// The annotations in which OpenShift's service CA records the Service of a Secret, in new and in
+/// old versions.
+const ORIGINATING_SERVICE_UID: [&str; 2] = [
+    "service.beta.openshift.io/originating-service-uid",
+    "service.alpha.openshift.io/originating-service-uid",
 ];
 
 /// Returns whether the operator manages a Secret: it has the label, `owner` is its controller, or
@@ -86,22 +88,16 @@ pub(super) fn cas_of_cert_manager(
 
 /// Returns whether cert-manager has written a Secret.
 pub(super) fn is_annotated_by_cert_manager(secret: &Secret) -> bool {
-    has_annotation(secret, CERT_MANAGER_CERTIFICATE)
+    secret.annotations().contains_key(CERT_MANAGER_CERTIFICATE)
 }
 
-fn has_annotation(secret: &Secret, key: &str) -> bool {
-    secret
-        .metadata
-        .annotations
-        .as_ref()
-        .is_some_and(|annotations| annotations.contains_key(key))
-}
-
-/// Returns whether OpenShift's service CA has created a Secret, and cert-manager has not written to
-/// it since.
-pub(super) fn is_of_service_ca(secret: &Secret) -> bool {
-    let mut annotations = ORIGINATING_SERVICE.into_iter();
-    annotations.any(|key| has_annotation(secret, key)) && !is_annotated_by_cert_manager(secret)
+/// Returns whether OpenShift's service CA has created a Secret for the Service with this UID, and
+/// cert-manager has not written to it since. A Service that does not exist yet gets a new UID.
+pub(super) fn is_of_service_ca(secret: &Secret, service_uid: Option<&str>) -> bool {
+    let mut origins = ORIGINATING_SERVICE_UID
+        .iter()
+        .filter_map(|key| secret.annotations().get(*key));
+    origins.any(|uid| Some(uid.as_str()) == service_uid) && !is_annotated_by_cert_manager(secret)
 }
 
 /// The data of a Secret. Empty if there is no Secret, or if it has no data.

@@ -124,11 +124,11 @@ pub enum SecretError {
         /// Namespace of the Secret.
         namespace: String,
     },
-    /// OpenShift's service CA has not created a serving Secret.
+    /// OpenShift's service CA has not created a serving Secret for the present Service.
     #[error(
         "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that \
-         it has created. To let the service CA create a new one, delete it. Until then, the \
-         certificate in it stays in use"
+         it has created for the present Service, which excludes restored ones. To let the service \
+         CA create a new one, delete it. Until then, the certificate in it stays in use"
     )]
     NotOfServiceCa {
         /// Namespace of the Secret.

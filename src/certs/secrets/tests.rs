@@ -461,16 +461,18 @@ async fn the_service_ca_cannot_use_a_secret_of_others() {
     };
     let room = async || {
         sleep(Duration::from_millis(10)).await;
-        reconciler.check_service_ca(&endpoints[0], input).await
+        reconciler
+            .check_service_ca(&endpoints[0], Some("present"), input)
+            .await
     };
     assert!(room().await.is_ok(), "no Secret exists");
-    let annotate = |key: &str| {
+    let annotate = |key: &str, value: &str| {
         change(&api, OPERATOR, |secret| {
             let annotations = secret.metadata.annotations.get_or_insert_default();
-            annotations.insert(key.into(), "any".into());
+            annotations.insert(key.into(), value.into());
         });
     };
-    annotate("note");
+    annotate("note", "any");
     let error = room().await.unwrap_err();
     assert!(!error.is_transient());
     let text = error.to_string();
@@ -478,9 +480,21 @@ async fn the_service_ca_cannot_use_a_secret_of_others() {
         text.contains(OPERATOR) && text.contains("delete it"),
         "{text}"
     );
-    annotate("service.beta.openshift.io/originating-service-name");
-    assert!(room().await.is_ok(), "the service CA has created it");
-    annotate("cert-manager.io/certificate-name");
+    annotate("service.beta.openshift.io/originating-service-name", "any");
+    for stage in ["alpha", "beta"] {
+        let key = format!("service.{stage}.openshift.io/originating-service-uid");
+        annotate(&key, "present");
+        assert!(room().await.is_ok(), "the service CA has created it");
+        let without_service = reconciler.check_service_ca(&endpoints[0], None, input);
+        assert!(without_service.await.is_err());
+        annotate(&key, "former");
+        assert!(room().await.is_err(), "it was restored");
+    }
+    annotate(
+        "service.beta.openshift.io/originating-service-uid",
+        "present",
+    );
+    annotate("cert-manager.io/certificate-name", "any");
     assert!(room().await.is_err(), "cert-manager has written to it");
 }
 

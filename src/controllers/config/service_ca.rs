@@ -1,9 +1,10 @@
 //! Decides which Services may ask OpenShift's service CA for a certificate.
 //!
-//! The service CA cannot write to a Secret that it has not created. It counts each failure in an
-//! annotation of the Service. From OpenShift 4.20, it ignores a Service with ten failures, even
-//! after the Secret is gone.
+//! The service CA cannot write to a Secret that it has not created for the present Service, which
+//! it knows by its UID. It counts each failure in an annotation of the Service. From OpenShift
+//! 4.20, it ignores a Service with ten failures, even after the Secret is gone.
 
+use k8s_openapi::api::core::v1::Service;
 use kube::ResourceExt as _;
 
 use super::report::KeyReport;
@@ -54,21 +55,32 @@ impl ServiceCaCheck<'_> {
     ) -> TakenSecrets {
         let mut taken = TakenSecrets::default();
         for (component, endpoint) in endpoints {
-            let checked = self.secrets.check_service_ca(endpoint, self.input).await;
+            let ServiceName { name, namespace } = &endpoint.service;
+            let live = self.services.get(namespace, name);
+            let service = live.as_ref().and_then(|live| live.as_service());
+            let uid = service.and_then(|service| service.metadata.uid.as_deref());
+            let checked = self
+                .secrets
+                .check_service_ca(endpoint, uid, self.input)
+                .await;
             // A finalizer or a failed deletion can keep the operator's own Secret too.
-            if self.secrets.is_taken_from_service_ca(endpoint) {
+            if self.secrets.is_taken_from_service_ca(endpoint, uid) {
                 taken.components.push(component);
             }
             let is_blocked = checked.is_err() && self.is_new_to_service_ca(component);
             taken.blocked.extend(is_blocked.then_some(component));
+            if !component.is_enabled(config) {
+                continue;
+            }
             match checked {
-                _ if !component.is_enabled(config) => {}
                 Err(error @ SecretError::NotOfServiceCa { .. }) if !is_blocked => {
                     report.add_warning(error.to_string());
                 }
                 Err(error) => report.add_secret_error(&error),
-                Ok(()) if self.secrets.has_secret(endpoint) => {}
-                Ok(()) => self.report_counter(&endpoint.service, report),
+                Ok(()) => {}
+            }
+            if service.is_some_and(is_given_up) {
+                report_counter(&endpoint.service, report);
             }
         }
         taken
@@ -84,28 +96,25 @@ impl ServiceCaCheck<'_> {
             .collect();
         component.is_webhook() && (live.is_empty() || live.iter().any(|it| !it.asks_service_ca))
     }
+}
 
-    /// Names the repair if the service CA has given up a Service.
-    fn report_counter(&self, service: &ServiceName, report: &mut KeyReport) {
-        let ServiceName { name, namespace } = service;
-        let live = self.services.get(namespace, name);
-        let failures = live.as_ref().and_then(|live| {
-            let annotations = live.as_service()?.annotations();
-            let counter = FAILURE_COUNTERS
-                .iter()
-                .find_map(|key| annotations.get(*key));
-            counter?.parse::<u32>().ok()
-        });
-        if failures >= Some(MAX_FAILURES) {
-            let [beta, alpha] = FAILURE_COUNTERS;
-            report.add_lasting_error(
-                "certificates",
-                format!(
-                    "OpenShift's service CA has given up Service {name} after {MAX_FAILURES} \
-                     failures. To let it try again, run kubectl -n {namespace} annotate service \
-                     {name} {beta}- {alpha}-"
-                ),
-            );
-        }
-    }
+/// Returns true if the service CA ignores a Service. It then replaces no certificate either.
+fn is_given_up(service: &Service) -> bool {
+    let counter = FAILURE_COUNTERS
+        .iter()
+        .find_map(|key| service.annotations().get(*key));
+    counter.and_then(|count| count.parse().ok()) >= Some(MAX_FAILURES)
+}
+
+/// Names the repair of a Service that the service CA has given up.
+fn report_counter(service: &ServiceName, report: &mut KeyReport) {
+    let ServiceName { name, namespace } = service;
+    let [beta, alpha] = FAILURE_COUNTERS;
+    report.add_lasting_error(
+        "certificates",
+        format!(
+            "OpenShift's service CA has given up Service {name} after {MAX_FAILURES} failures. To \
+             let it try again, run kubectl -n {namespace} annotate service {name} {beta}- {alpha}-"
+        ),
+    );
 }

@@ -728,7 +728,9 @@ async fn other_modes_left_nothing(scene: &Scene, mode: Mode, expected: Option<&s
     }
     for (service, name) in ENDPOINTS {
         let metadata = &admin.must_get(SECRET, name).await?["metadata"];
-        let marked = !metadata["labels"].is_null() || !metadata["ownerReferences"].is_null();
+        // The service CA makes the Service an owner of its Secret.
+        let mut owners = metadata["ownerReferences"].as_array().into_iter().flatten();
+        let marked = !metadata["labels"].is_null() || owners.any(|it| it["kind"] != SERVICE.name);
         ensure!(
             marked == (mode == Mode::SelfSigned),
             "{name} is marked: {metadata}"

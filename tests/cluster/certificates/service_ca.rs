@@ -7,8 +7,8 @@ use serde_json::json;
 
 use super::modes::{Mode, both_answer, says};
 use crate::support::issuer::{
-    ENDPOINTS, EXPORTER, FAILURE_COUNTERS, Issuer, Role, StandIn, asks_service_ca, secret,
-    set_failures,
+    ENDPOINTS, EXPORTER, FAILURE_COUNTERS, Issuer, ORIGINATING_SERVICE, ORIGINATING_UID, Role,
+    StandIn, asks_service_ca, secret, set_failures,
 };
 use crate::support::kinds::{SECRET, SERVICE};
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
@@ -34,10 +34,15 @@ async fn start_on_openshift(scene: &mut Scene) -> Result<()> {
 /// Waits for the Secret of the service CA, and checks that no attempt has failed.
 async fn is_issued(scene: &Scene, (service, name): (&str, &str)) -> Result<()> {
     eventually(PATIENCE, &format!("a new Secret {name}"), async || {
+        let service = scene.admin().must_get(SERVICE, service).await?;
         let live = scene.admin().must_get(SECRET, name).await?;
         let metadata = &live["metadata"];
-        let origin = &metadata["annotations"]["service.beta.openshift.io/originating-service-name"];
-        ensure!(origin == service, "it is the Secret {}", metadata["uid"]);
+        let origin = &metadata["annotations"][ORIGINATING_UID];
+        ensure!(
+            *origin == service["metadata"]["uid"],
+            "it is the Secret {}",
+            metadata["uid"]
+        );
         Ok(())
     })
     .await?;
@@ -50,12 +55,25 @@ async fn is_issued(scene: &Scene, (service, name): (&str, &str)) -> Result<()> {
 #[tokio::test]
 async fn a_new_installation_asks_for_no_certificate_while_an_older_secret_has_the_name()
 -> Result<()> {
+    names_older_secrets(false).await
+}
+
+#[tokio::test]
+async fn the_conditions_name_the_restored_secrets_of_the_service_ca() -> Result<()> {
+    names_older_secrets(true).await
+}
+
+async fn names_older_secrets(are_restored: bool) -> Result<()> {
     let mut scene = with_exporter_images().await?;
     let admin = &scene.admin().clone();
     let [operator, injector] = ENDPOINTS;
     let former = Issuer::new("former")?;
     for (service, name) in [operator, injector, EXPORTER] {
-        let older = secret(name, "Opaque", &former.issue(service)?, &former.bundle());
+        let mut older = secret(name, "Opaque", &former.issue(service)?, &former.bundle());
+        if are_restored {
+            older["metadata"]["annotations"] =
+                json!({ ORIGINATING_SERVICE: service, ORIGINATING_UID: "former" });
+        }
         admin.create(&older).await?;
     }
     let _stand_in = StandIn::start(admin, Role::ServiceCa, Issuer::new("service-ca")?);
@@ -88,7 +106,8 @@ async fn a_new_installation_asks_for_no_certificate_while_an_older_secret_has_th
     both_answer(&scene).await?;
 
     // A registered webhook keeps working, but withdraws its request.
-    let foreign = json!({ "metadata": { "annotations": null } });
+    let annotations = are_restored.then(|| json!({ ORIGINATING_UID: "former" }));
+    let foreign = json!({ "metadata": { "annotations": annotations } });
     admin.merge(SECRET, operator.1, &foreign).await?;
     says(&scene, "Degraded", &[operator.1, "delete it"]).await?;
     let asks = async |expected: bool| {
@@ -124,9 +143,15 @@ async fn the_exporter_gets_a_certificate_after_a_change_of_the_mode_and_after_te
     is_issued(&scene, EXPORTER).await?;
 
     set_failures(admin, service, Some(10)).await?;
-    admin.delete(SECRET, name).await?;
     let [beta, alpha] = FAILURE_COUNTERS;
     let repair = format!("annotate service {service} {beta}- {alpha}-");
+    says(&scene, "Ready", &["False", &repair]).await?;
+    let restored = json!({ "metadata": { "annotations": { ORIGINATING_UID: "former" } } });
+    admin.merge(SECRET, name, &restored).await?;
+    says(&scene, "Degraded", &[name, "delete it"]).await?;
+    says(&scene, "Ready", &["False", &repair]).await?;
+    admin.delete(SECRET, name).await?;
+    says(&scene, "Degraded", &["False"]).await?;
     says(&scene, "Ready", &["False", &repair]).await?;
     set_failures(admin, service, None).await?;
     is_issued(&scene, EXPORTER).await?;
