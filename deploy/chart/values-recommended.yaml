@@ -1,5 +1,5 @@
-# Values for a new installation: `helm install -f deploy/chart/values-recommended.yaml`. The defaults of the chart are those of the
-# upstream chart, so that a migration changes nothing.
+# Values for a new installation: `helm install -f deploy/chart/values-recommended.yaml`.
+# The chart has other defaults, so that a migration from the upstream chart changes nothing.
 
 sriovOperatorConfig:
   # Without the SriovOperatorConfig, the operator deploys no component.

@@ -89,8 +89,11 @@ operator:
     # -- Let another controller drain the nodes.
     enabled: false
   admissionControllers:
-    # -- Enable both webhooks in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy` creates. The toggles below `sriovOperatorConfig` override this value.
-    enabled: false
+    # -- Turn both webhooks on or off in the `SriovOperatorConfig` that `sriovOperatorConfig.deploy`
+    # creates. The toggles below `sriovOperatorConfig` override this value. With `null`, a new
+    # config has both webhooks, and an existing one keeps its toggles. Argo CD and `helm template`
+    # do not see the existing config, so they turn both on.
+    enabled: null
     # -- Pods that are denied while the injector does not answer. Empty: those that would lack their VFs. `true`: all pods with a network annotation. `false`: none.
     requireInjector: null
     # -- The pods that serve the webhooks: `in-process` (the operator) or `dedicated` (DaemonSets of the same image).

@@ -6,6 +6,7 @@ and only the first call does the work. It sets these fields of the context:
   .IgnoredValues   the keys that have no effect, each with the reason
   .UnknownValues   those of them that the chart does not have
   .OmitsDeploy     true if the values do not mention sriovOperatorConfig.deploy
+  .OmitsWebhooks   true if the values do not mention operator.admissionControllers.enabled
 */}}
 {{- define "sriov-operator.readValues" -}}
 {{- if not (hasKey . "IgnoredValues") -}}
@@ -14,6 +15,7 @@ and only the first call does the work. It sets these fields of the context:
 {{- $_ := set . "IgnoredValues" dict -}}
 {{- $_ := set . "UnknownValues" list -}}
 {{- $_ := set . "OmitsDeploy" (kindIs "invalid" (.Values.sriovOperatorConfig | default dict).deploy) -}}
+{{- $_ := set . "OmitsWebhooks" (kindIs "invalid" ((.Values.operator | default dict).admissionControllers | default dict).enabled) -}}
 {{- range $group := list "networkPolicy" "flowControl" "monitoring" "cleanup" -}}
 {{- if not (get $.Values $group) -}}
 {{- fail (printf "%s is empty. Remove the key from your values, or use --reset-then-reuse-values instead of --reuse-values" $group) -}}
@@ -182,14 +184,36 @@ would replace these pods. A tag can mislead, and most old config daemons exit wi
 {{- end -}}
 {{- end -}}
 
-{{/* Gives each toggle of a webhook the common value, unless the config of the chart has its own. */}}
+{{/*
+Gives each toggle of a webhook the common value, unless the config of the chart has its own. A
+toggle that no value sets stays as it is in the cluster, and is true in a new config.
+*/}}
 {{- define "sriov-operator.readToggles" -}}
 {{- $config := .Values.sriovOperatorConfig -}}
 {{- range list "enableInjector" "enableOperatorWebhook" -}}
 {{- if not (and $config.deploy (kindIs "bool" (index $config .))) -}}
-{{- $_ := set $config . $.Values.operator.admissionControllers.enabled -}}
+{{- $isOn := $.Values.operator.admissionControllers.enabled -}}
+{{- if and $config.deploy $.OmitsWebhooks -}}
+{{- $live := include "sriov-operator.liveConfig" $ | fromJson -}}
+{{- $isOn = or (empty $live) (dig "spec" . false $live) -}}
+{{- end -}}
+{{- $_ := set $config . $isOn -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/*
+The config in the cluster as JSON, or an empty mapping. A lookup fails without the CRD. With
+"helm template --dry-run=server", lookups work, but Helm 3 does not tell the kinds of the cluster.
+*/}}
+{{- define "sriov-operator.liveConfig" -}}
+{{- $hasCrd := .Capabilities.APIVersions.Has "sriovnetwork.openshift.io/v1/SriovOperatorConfig" -}}
+{{- if not (.Capabilities.APIVersions.Has "apps/v1/Deployment") -}}
+{{- $hasCrd = lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "sriovoperatorconfigs.sriovnetwork.openshift.io" -}}
+{{- end -}}
+{{- if $hasCrd -}}
+{{- lookup "sriovnetwork.openshift.io/v1" "SriovOperatorConfig" .Release.Namespace "default" | toJson -}}
+{{- else -}}{}{{- end -}}
 {{- end -}}
 
 {{/* Turns off the switches of the certificates that another value overrules. The order is that of the upstream chart. */}}

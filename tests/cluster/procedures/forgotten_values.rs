@@ -1,16 +1,18 @@
-//! An upgrade does not drop the config because it lacks the earlier values.
+//! An upgrade does not drop the config or change a toggle because it lacks the earlier values.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
+use crate::offline::docs::pages::commands;
 use crate::support::account::{Account, all_verbs};
 use crate::support::cluster::Cluster;
-use crate::support::helm::{Helm, RELEASE};
+use crate::support::helm::{Helm, Objects, RELEASE};
 use crate::support::kinds::{CONFIG, DEPLOYMENT};
 use crate::support::shell::Shell;
 use crate::support::{NAMESPACE, world};
 
 const WITH_CONFIG: &str = "--set sriovOperatorConfig.deploy=true";
+const BOTH: &str = "operator.admissionControllers.enabled";
 const FORGETFUL: &str = "--set operator.replicas=3";
 
 /// A cluster with a release, but without a running operator.
@@ -45,6 +47,29 @@ impl Installation {
         Ok(config["metadata"]["uid"].clone())
     }
 
+    /// Checks `enableInjector` and `enableOperatorWebhook` in the cluster.
+    async fn has_toggles(&self, expected: [bool; 2]) -> Result<()> {
+        let config = self.cluster.admin().must_get(CONFIG, "default").await?;
+        ensure!(toggles(&config) == expected, "{}", config["spec"]);
+        Ok(())
+    }
+
+    /// Returns the toggles that the documented preview of an upgrade gives to `diff`.
+    async fn previewed_toggles(&self) -> Result<[bool; 2]> {
+        let script = commands("e2e:diff-chart")?.replace("| kubectl", "| tee preview | kubectl");
+        // Exit code 1 of `diff` means that it has found differences.
+        self.shell
+            .run(&format!(
+                "{} || [[ ${{PIPESTATUS[*]}} == '0 0 1' ]]",
+                script.trim_end()
+            ))
+            .await?;
+        let preview = std::fs::read_to_string(self.shell.home().join("preview"))?;
+        Ok(toggles(
+            Objects::parse(&preview)?.get(CONFIG.name, "default")?,
+        ))
+    }
+
     async fn keeps_config(&self, flags: &str) -> Result<()> {
         let before = self.config_uid().await?;
         self.upgrade(flags).await?;
@@ -69,6 +94,60 @@ impl Installation {
         let admin = self.cluster.admin();
         admin.merge(DEPLOYMENT, RELEASE, &patch).await.map(drop)
     }
+}
+
+fn toggles(config: &Value) -> [bool; 2] {
+    ["enableInjector", "enableOperatorWebhook"].map(|key| config["spec"][key] == true)
+}
+
+async fn only_a_value_changes_a_toggle(helm: Helm) -> Result<()> {
+    let mut release = Installation::missing(helm).await?;
+    // Version 0.9.0 and the upstream chart have the default `false`.
+    let copy = "cp -RL deploy/chart earlier
+        sed -i '/^  admissionControllers:/,/enabled:/s/enabled: null/enabled: false/' earlier/values.yaml";
+    release.shell.run(copy).await?;
+    for (values, expected) in [
+        (WITH_CONFIG.to_owned(), [false, false]),
+        (format!("{WITH_CONFIG},{BOTH}=true"), [true, true]),
+        (
+            format!("{WITH_CONFIG},sriovOperatorConfig.enableInjector=true"),
+            [true, false],
+        ),
+    ] {
+        for flags in ["--reset-then-reuse-values", WITH_CONFIG] {
+            release.chart = "earlier";
+            release.upgrade(&values).await?;
+            release.has_toggles(expected).await?;
+            release.chart = "deploy/chart";
+            let notes = release.upgrade(flags).await?;
+            release.has_toggles(expected).await?;
+            ensure!(
+                notes.contains(" off, so ") == expected.contains(&false),
+                "{notes}"
+            );
+        }
+        ensure!(release.previewed_toggles().await? == expected, "{values}");
+    }
+
+    // An upgrade neither undoes a patch nor conflicts with it. An absent toggle is off.
+    let patch = json!({ "spec": { "enableInjector": null, "enableOperatorWebhook": true } });
+    release
+        .cluster
+        .admin()
+        .merge(CONFIG, "default", &patch)
+        .await?;
+    release.upgrade(WITH_CONFIG).await?;
+    release.has_toggles([false, true]).await
+}
+
+#[tokio::test]
+async fn helm_3_changes_a_toggle_only_for_a_value() -> Result<()> {
+    only_a_value_changes_a_toggle(Helm::Three).await
+}
+
+#[tokio::test]
+async fn helm_4_changes_a_toggle_only_for_a_value() -> Result<()> {
+    only_a_value_changes_a_toggle(Helm::Four).await
 }
 
 async fn only_an_explicit_value_deletes_the_config(helm: Helm) -> Result<()> {
@@ -172,9 +251,9 @@ async fn each_upgrade_that_the_notes_advise_keeps_the_config_and_the_image() -> 
     let mut first = None;
     for values in [
         String::new(),
-        WITH_CONFIG.to_owned(),
-        format!("{WITH_CONFIG},sriovOperatorConfig.enableInjector=true"),
-        format!("{WITH_CONFIG},sriovOperatorConfig.enableOperatorWebhook=true"),
+        format!("{WITH_CONFIG},{BOTH}=false"),
+        format!("{WITH_CONFIG},sriovOperatorConfig.enableInjector=false"),
+        format!("{WITH_CONFIG},sriovOperatorConfig.enableOperatorWebhook=false"),
     ] {
         let flags = format!("{values} --set images.operator={image}");
         let notes = release.upgrade(&flags).await?;

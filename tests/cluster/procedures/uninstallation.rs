@@ -159,9 +159,9 @@ async fn both_jobs_act_for_helm_and_the_last_one_not_for_a_later_release() -> Re
             "annotations": { "cert-manager.io/certificate-name": "operator-webhook-cert" },
         },
     });
-    let install = format!(
-        "{HELM} install {RELEASE} deploy/chart {CERT_MANAGER} --set sriovOperatorConfig.deploy=true"
-    );
+    // No cert-manager runs, so the webhooks would get no certificate.
+    let config = "sriovOperatorConfig.deploy=true,operator.admissionControllers.enabled=false";
+    let install = format!("{HELM} install {RELEASE} deploy/chart {CERT_MANAGER} --set {config}");
     let mut old = None;
     for is_interrupted in [true, false] {
         release.run(&install).await?;

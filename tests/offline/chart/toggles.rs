@@ -9,7 +9,7 @@ use crate::support::helm::{Helm, chart, render};
 const INJECTOR: &str = "sriovOperatorConfig.enableInjector";
 const OPERATOR: &str = "sriovOperatorConfig.enableOperatorWebhook";
 
-fn toggles(common: bool, own: [Option<bool>; 2]) -> Value {
+fn toggles(common: Option<bool>, own: [Option<bool>; 2]) -> Value {
     values([
         ("sriovOperatorConfig.deploy", json!(true)),
         ("operator.admissionControllers.enabled", json!(common)),
@@ -27,11 +27,19 @@ fn the_config_the_notes_and_the_certificates_follow_each_toggle() -> Result<()> 
         "webhooks are off",
     ];
     for (common, own, expected, note) in [
-        (true, [None, None], [true, true], ""),
-        (true, [Some(false), None], [false, true], texts[0]),
-        (false, [None, Some(true)], [false, true], texts[0]),
-        (false, [Some(true), None], [true, false], texts[1]),
-        (true, [Some(false), Some(false)], [false, false], texts[2]),
+        (None, [None, None], [true, true], ""),
+        (None, [None, Some(false)], [true, false], texts[1]),
+        (Some(false), [None, None], [false, false], texts[2]),
+        (Some(true), [None, None], [true, true], ""),
+        (Some(true), [Some(false), None], [false, true], texts[0]),
+        (Some(false), [None, Some(true)], [false, true], texts[0]),
+        (Some(false), [Some(true), None], [true, false], texts[1]),
+        (
+            Some(true),
+            [Some(false), Some(false)],
+            [false, false],
+            texts[2],
+        ),
     ] {
         let mut values = toggles(common, own);
         let notes = notes(&values)?;

@@ -162,8 +162,8 @@ fn every_shared_value_can_be_empty() -> Result<()> {
             ensure!(
                 objects.get("SriovOperatorConfig", "default")?["spec"]
                     == json!({
-                        "enableInjector": false,
-                        "enableOperatorWebhook": false,
+                        "enableInjector": empty.is_null(),
+                        "enableOperatorWebhook": empty.is_null(),
                         "logLevel": 0,
                         "disableDrain": false,
                         "configurationMode": "daemon",
@@ -271,14 +271,10 @@ fn the_notes_say_if_the_image_has_no_registry() -> Result<()> {
 }
 
 #[test]
-fn the_notes_say_that_the_webhooks_are_off_unless_the_values_are_the_recommended_ones() -> Result<()>
-{
-    for values in [
-        json!({}),
-        json!({ "sriovOperatorConfig": { "deploy": true } }),
-    ] {
-        ensure!(notes(&values)?.contains("webhooks are off"), "{values}");
-    }
+fn the_notes_say_that_the_webhooks_are_off_unless_the_chart_creates_the_config() -> Result<()> {
+    ensure!(notes(&json!({}))?.contains("webhooks are off"));
+    let with_config = notes(&json!({ "sriovOperatorConfig": { "deploy": true } }))?;
+    ensure!(!with_config.contains(" off, so "), "{with_config}");
     let file = std::fs::read_to_string(format!("{}/values-recommended.yaml", chart()))?;
     let recommended: Value = serde_saphyr::from_str(&file)?;
     let notes = notes(&recommended)?;
