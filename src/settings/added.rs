@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use serde::Serialize;
 
 use super::values::{List, boolean, directory, duration, list, named_nic, port};
@@ -23,7 +23,8 @@ pub(crate) struct AddedSettings {
     /// annotation, and with false, none. By default, these are the pods that would lack their VFs,
     /// unless you set --injector-failure-policy. Other pods follow that policy.
     #[arg(long, env, value_name = "BOOLEAN", value_parser = boolean)]
-    #[arg(action = ArgAction::Set, help_heading = "Injector")]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(help_heading = "Injector")]
     pub(crate) require_injector: Option<bool>,
     /// Time for which a node keeps its settings, its pool and its holds after the key of a label
     /// has disappeared. Policies and pools have the same time to return after a new installation.

@@ -325,7 +325,7 @@ spec: {enableInjector: true, enableOperatorWebhook: true}
             "--cluster-type=openshift",
             "--namespace=elsewhere",
             "--injector-timeout=7s",
-            "--require-injector=true",
+            "--require-injector",
         ];
         let (objects, notes) = render(CONFIG, &arguments).unwrap();
         let injector = objects
