@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 
 use crate::support::chart;
@@ -102,6 +102,40 @@ async fn a_policy_gets_its_defaults() -> Result<()> {
     ensure!(stored["spec"]["priority"] == 99);
     ensure!(stored["spec"]["deviceType"] == "netdevice");
     ensure!(stored["spec"]["isRdma"] == false);
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_edit_adds_no_priority_to_a_policy_that_was_stored_without_the_webhook() -> Result<()> {
+    let scene = Scene::installed().await?;
+    let mut older = policy("nics");
+    // `register` sends a policy for the first NIC.
+    older["spec"]["nicSelector"]["pfNames"] = json!(["ens2f0"]);
+    scene.admin().create(&older).await?;
+    let scene = scene.register().await?;
+    let edit = json!({ "spec": { "excludeTopology": true } });
+    let stored = scene.admin().merge(POLICY, "nics", &edit).await?;
+    ensure!(stored["spec"]["priority"].is_null(), "{stored}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_update_that_turns_a_webhook_off_gets_one_warning() -> Result<()> {
+    let scene = Scene::registered().await?;
+    for field in ["enableInjector", "enableOperatorWebhook"] {
+        for (off, said) in [(Some(false), "turns it off"), (None, "absent means off")] {
+            let mut config = scene.admin().must_get(CONFIG, "default").await?;
+            json_patch::merge(&mut config["spec"], &json!({ field: off }));
+            let answer = scene.admin().ask_update(&config).await?;
+            let [warning] = &answer.warnings[..] else {
+                bail!("{answer:?}");
+            };
+            ensure!(
+                answer.allowed() && warning.contains(field) && warning.contains(said),
+                "{answer:?}"
+            );
+        }
+    }
     Ok(())
 }
 
