@@ -529,8 +529,9 @@ spec:
                 type: integer
               priority:
                 description: |-
-                  Priority of the policy, from 0 (highest) to 99 (lowest). The webhook sets 99 if the priority is missing. Without the
-                  webhook, a missing priority means 0.
+                  Priority of the policy, from 0 (highest) to 99 (lowest). The webhook sets 99 if a new
+                  policy has no priority, or if an update removes it. A stored policy without a priority has
+                  the priority 0.
                 maximum: 99
                 minimum: 0
                 type: integer
