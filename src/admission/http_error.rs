@@ -54,7 +54,7 @@ pub(super) enum HttpError {
     NotPrivate,
     #[error("the server is shutting down; try again with another replica")]
     Stopping,
-    #[error("internal error: {0}")]
+    #[error("{0}")]
     Internal(String),
     #[error("no decision within the deadline of the request")]
     Deadline,

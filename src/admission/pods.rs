@@ -22,7 +22,6 @@ use crate::{
         inject::{self, Injection, KnownClaims, KnownNads, Nads, NeededClaims, PodReview},
         render::INJECTOR_PATH,
     },
-    settings::FailurePolicy,
 };
 
 /// The time for which a review waits for a list of the networks.
@@ -50,21 +49,13 @@ fn shorten(wait: Duration, deadline: Option<Instant>) -> Duration {
 pub struct PodWebhook {
     stores: Arc<PodStores>,
     multus_namespace: String,
-    failure_policy: Box<dyn Fn() -> FailurePolicy + Send + Sync>,
 }
 
 impl PodWebhook {
-    /// Creates the webhook. `failure_policy` returns the failure policy of the registered webhook
-    /// configuration.
-    pub fn new(
-        stores: Arc<PodStores>,
-        multus_namespace: String,
-        failure_policy: impl Fn() -> FailurePolicy + Send + Sync + 'static,
-    ) -> Self {
+    pub fn new(stores: Arc<PodStores>, multus_namespace: String) -> Self {
         Self {
             stores,
             multus_namespace,
-            failure_policy: Box::new(failure_policy),
         }
     }
 
@@ -232,8 +223,8 @@ impl AdmissionWebhook for PodWebhook {
         self.inject(request, Some(deadline)).boxed()
     }
 
-    fn failure_policy(&self) -> FailurePolicy {
-        (self.failure_policy)()
+    fn fails_call_after_bug(&self) -> bool {
+        true
     }
 }
 

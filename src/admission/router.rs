@@ -49,7 +49,6 @@ use crate::{
         text::{panic_message, quote, shorten},
     },
     observe::metrics::Metrics,
-    settings::FailurePolicy,
 };
 
 /// The longest reason of a denial in the log, in bytes. The response contains the whole reason.
@@ -302,7 +301,9 @@ impl WebhookRoute {
         {
             Ok(answer) => answer,
             Err(TurnError::Late) => Err(HttpError::Deadline),
-            Err(TurnError::Panicked) => Err(HttpError::Internal("the review panicked".to_owned())),
+            Err(TurnError::Panicked) => Err(HttpError::Internal(
+                "internal error: the review panicked".to_owned(),
+            )),
         }
     }
 
@@ -388,7 +389,7 @@ impl WebhookRoute {
                     );
                 }
                 let message = format!("internal error of sriov-operator: {reason}");
-                Ok(self.decide_by_policy(request, "handler", &message))
+                self.answer_after_bug(request, "handler", &message)
             }
             Err(panic) => {
                 let reason = panic_message(panic.as_ref());
@@ -399,30 +400,29 @@ impl WebhookRoute {
                     );
                 }
                 let message = "internal error of sriov-operator; see the log of the operator";
-                Ok(self.decide_by_policy(request, "panic", message))
+                self.answer_after_bug(request, "panic", message)
             }
         }
     }
 
-    /// Decides by the failure policy, like the API server after a failed call, but with a message
-    /// for the user.
-    fn decide_by_policy(
+    fn answer_after_bug(
         &self,
         request: &AdmissionRequest<'_>,
         bug: &'static str,
         message: &str,
-    ) -> Decision {
+    ) -> Result<Decision, HttpError> {
         self.metrics.record_bug(bug);
         let message = format!("{message} (request {})", quote(&request.uid));
-        match self.webhook.failure_policy() {
+        if self.webhook.fails_call_after_bug() {
+            return Err(HttpError::Internal(message));
+        }
+        Ok(match request.operation {
             // No webhook ever denies a deletion.
-            FailurePolicy::Fail if request.operation != Operation::Delete => {
-                Decision::deny(Denial::internal(message))
-            }
-            FailurePolicy::Fail | FailurePolicy::Ignore => {
+            Operation::Delete => {
                 Decision::allow_with(None, vec![format!("allowed without changes: {message}")])
             }
-        }
+            _ => Decision::deny(Denial::internal(message)),
+        })
     }
 
     /// Denies an invalid review without a call of the webhook.
@@ -498,6 +498,9 @@ fn client(request: &http::Request<Body>) -> IpAddr {
 }
 
 fn encode(uid: &str, decision: &Decision) -> Result<Vec<u8>, HttpError> {
-    answer::encode(uid, decision)
-        .map_err(|error| HttpError::Internal(format!("failed to write the response: {error}")))
+    answer::encode(uid, decision).map_err(|error| {
+        HttpError::Internal(format!(
+            "internal error: failed to write the response: {error}"
+        ))
+    })
 }

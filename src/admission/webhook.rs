@@ -8,7 +8,6 @@ use super::{
     private_path::PrivatePath,
     review::AdmissionRequest,
 };
-use crate::settings::FailurePolicy;
 
 /// A decision, or the reason why there is none.
 pub type DecisionResult = Result<Decision, DecisionError>;
@@ -42,9 +41,9 @@ pub trait AdmissionWebhook: Send + Sync {
         false
     }
 
-    /// Returns the failure policy of the webhook configuration, which can change while the process
-    /// runs.
-    fn failure_policy(&self) -> FailurePolicy {
-        FailurePolicy::Fail
+    /// Returns true if a bug must fail the call, so that the API server applies the failure policy
+    /// of the entry that has called. Otherwise, a bug denies each request but a deletion.
+    fn fails_call_after_bug(&self) -> bool {
+        false
     }
 }

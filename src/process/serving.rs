@@ -39,7 +39,7 @@ use crate::{
         self, ListenerMetrics, ServerOptions, ServerShutdown,
         tls::{self, SharedTlsConfig},
     },
-    settings::{AdmissionSettings, BindAddress, CertificateMode, FailurePolicy, tls::TlsOptions},
+    settings::{AdmissionSettings, BindAddress, CertificateMode, tls::TlsOptions},
 };
 
 /// The admission part of a process.
@@ -164,9 +164,7 @@ fn webhooks(
     }
     if let Some(pods) = &process.stores.pods {
         let multus_namespace = admission.injector.multus_namespace.clone();
-        let published = published.clone();
-        let policy = move || injector_failure_policy(&published);
-        let webhook = PodWebhook::new(Arc::clone(pods), multus_namespace, policy);
+        let webhook = PodWebhook::new(Arc::clone(pods), multus_namespace);
         webhooks.push(Arc::new(webhook));
     }
     webhooks
@@ -290,13 +288,4 @@ async fn follow_path(private: Arc<PrivatePath>, published: PublishedWebhooks) {
         private.set_live(path, Instant::now());
     };
     published.follow(update).await;
-}
-
-/// Returns the failure policy of the live webhook configuration of the injector, and `Ignore` if
-/// there is none.
-fn injector_failure_policy(published: &PublishedWebhooks) -> FailurePolicy {
-    match published.get(WebhookConfiguration::Injector) {
-        Some(registered) if !registered.ignores_failures => FailurePolicy::Fail,
-        _ => FailurePolicy::Ignore,
-    }
 }

@@ -82,7 +82,7 @@ async fn requests_need_a_known_path_the_method_post_and_json() {
 async fn a_webhook_that_is_not_served_has_no_path() {
     let pods = Arc::new(TestWebhook {
         path: "/mutate",
-        policy: FailurePolicy::Fail,
+        fails_call: false,
     });
     let webhooks = Webhooks {
         router: router(
@@ -144,8 +144,8 @@ async fn an_invalid_request_with_a_uid_is_denied() {
 }
 
 #[tokio::test]
-async fn after_a_panic_the_failure_policy_decides() {
-    let webhooks_that_fail = webhooks(ReviewLimits::default(), FailurePolicy::Fail);
+async fn a_panic_denies_the_request() {
+    let webhooks_that_fail = usual();
     for path in PATHS {
         let answer = webhooks_that_fail.ask(path, &review_of("panic")).await;
         let response = answer.response();
@@ -158,21 +158,10 @@ async fn after_a_panic_the_failure_policy_decides() {
     let text = webhooks_that_fail.metrics.encode().unwrap();
     let counted = r#"sriov_operator_admission_errors_total{webhook="/mutate",error="panic"} 1"#;
     assert!(text.contains(counted), "{text}");
-
-    let lenient = webhooks(ReviewLimits::default(), FailurePolicy::Ignore);
-    let answer = lenient.ask("/mutate", &review_of("panic")).await;
-    assert_eq!(answer.response()["allowed"], true);
-    assert!(
-        answer.response()["warnings"][0]
-            .as_str()
-            .unwrap()
-            .contains("internal error")
-    );
-    assert!(answer.response().get("patch").is_none());
 }
 
 #[tokio::test]
-async fn after_a_bug_the_failure_policy_decides() {
+async fn a_bug_denies_the_request() {
     let strict = usual();
     let answer = strict.ask("/mutate", &review_of("bug")).await;
     let response = answer.response();
@@ -188,11 +177,18 @@ async fn after_a_bug_the_failure_policy_decides() {
     assert!(text.contains(counted), "{text}");
     let former = r#"sriov_operator_admission_faults_total{webhook="/mutate",fault="handler"} 1"#;
     assert!(text.contains(former), "{text}");
+}
 
-    let lenient = webhooks(ReviewLimits::default(), FailurePolicy::Ignore);
-    let answer = lenient.ask("/mutate", &review_of("bug")).await;
-    assert_eq!(answer.response()["allowed"], true);
-    assert!(answer.response()["warnings"][0].is_string());
+#[tokio::test]
+async fn after_a_bug_of_the_injector_the_failure_policy_of_each_entry_decides() {
+    let injector = serve(ReviewLimits::default(), true);
+    for name in ["bug", "panic"] {
+        let answer = injector.ask("/mutate", &review_of(name)).await;
+        let message = answer.http_error(500);
+        assert!(message.starts_with("internal error"), "{message}");
+        assert!(message.contains("u-1"), "{message}");
+        assert_eq!(answer.retries_after(), None);
+    }
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ async fn a_review_that_is_too_large_is_denied() {
         review_bytes: 20_000,
         ..ReviewLimits::default()
     };
-    let webhooks = webhooks(limits, FailurePolicy::Fail);
+    let webhooks = webhooks(limits);
     let body = review(&json!({"uid": "u-1", "zobject": "x".repeat(30_000)})).to_string();
     let size = body.len().to_string();
     let with_length = webhooks.post("/mutate", body.clone()).await;
@@ -114,7 +114,7 @@ async fn with_too_many_reviews_the_client_must_try_again() {
         reviews: 1,
         ..ReviewLimits::default()
     };
-    let webhooks = Arc::new(webhooks(limits, FailurePolicy::Fail));
+    let webhooks = Arc::new(webhooks(limits));
     let busy = tokio::spawn({
         let webhooks = Arc::clone(&webhooks);
         async move { webhooks.ask("/mutate", &review_of("hang")).await.code }
@@ -152,7 +152,7 @@ async fn the_memory_of_all_bodies_is_limited() {
         body_bytes: 2048,
         ..ReviewLimits::default()
     };
-    let webhooks = webhooks(limits, FailurePolicy::Fail);
+    let webhooks = webhooks(limits);
     webhooks.ask("/mutate", &review_of("x")).await.response();
     let answer = webhooks.post("/mutate", vec![b' '; 4096]).await;
     answer.http_error(429);
@@ -188,7 +188,7 @@ async fn clients_cannot_take_the_memory_from_others() {
         body_bytes: 100_000,
         ..ReviewLimits::default()
     };
-    let webhooks = Arc::new(webhooks(limits, FailurePolicy::Fail));
+    let webhooks = Arc::new(webhooks(limits));
     let mut held = hold(&webhooks, 1, 10_000);
     tokio::time::sleep(Duration::from_millis(50)).await;
     let review = review_of("x").to_string();
@@ -216,7 +216,7 @@ async fn a_long_response_counts_until_the_client_has_received_it() {
         response_bytes: 200_000,
         ..ReviewLimits::default()
     };
-    let webhooks = webhooks(limits, FailurePolicy::Fail);
+    let webhooks = webhooks(limits);
     let request = HttpRequest::post("/mutate")
         .header("content-type", "application/json")
         .body(Body::from(review_of("long").to_string()))

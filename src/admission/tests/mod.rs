@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
 use super::*;
-use crate::{observe::metrics::Metrics, settings::FailurePolicy};
+use crate::observe::metrics::Metrics;
 
 const PATHS: [&str; 3] = [
     "/mutating-custom-resource",
@@ -32,7 +32,7 @@ const PATHS: [&str; 3] = [
 /// A webhook whose behavior depends on the name of the object.
 struct TestWebhook {
     path: &'static str,
-    policy: FailurePolicy,
+    fails_call: bool,
 }
 
 impl TestWebhook {
@@ -65,8 +65,8 @@ impl AdmissionWebhook for TestWebhook {
         self.decide_by_name(request).boxed()
     }
 
-    fn failure_policy(&self) -> FailurePolicy {
-        self.policy
+    fn fails_call_after_bug(&self) -> bool {
+        self.fails_call
     }
 }
 
@@ -77,9 +77,13 @@ struct Webhooks {
     metrics: Arc<Metrics>,
 }
 
-fn webhooks(limits: ReviewLimits, policy: FailurePolicy) -> Webhooks {
+fn webhooks(limits: ReviewLimits) -> Webhooks {
+    serve(limits, false)
+}
+
+fn serve(limits: ReviewLimits, fails_call: bool) -> Webhooks {
     let served =
-        PATHS.map(|path| Arc::new(TestWebhook { path, policy }) as Arc<dyn AdmissionWebhook>);
+        PATHS.map(|path| Arc::new(TestWebhook { path, fails_call }) as Arc<dyn AdmissionWebhook>);
     let stop = CancellationToken::new();
     let metrics = Arc::new(Metrics::new());
     Webhooks {
@@ -90,7 +94,7 @@ fn webhooks(limits: ReviewLimits, policy: FailurePolicy) -> Webhooks {
 }
 
 fn usual() -> Webhooks {
-    webhooks(ReviewLimits::default(), FailurePolicy::Fail)
+    webhooks(ReviewLimits::default())
 }
 
 fn review(request: &Value) -> Value {

@@ -18,7 +18,7 @@ const PLAIN: &str = "/validating-custom-resource";
 const PRIVATE: &str = "/validating-custom-resource/private";
 
 /// Creates the webhooks, and the task that fills their caches from `api`.
-fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'static, ()>) {
+fn webhooks_for(api: &FakeApi) -> (Webhooks, BoxFuture<'static, ()>) {
     let (reflectors, run) = Reflectors::new(api.client());
     let caches = Caches::new(reflectors, NAMESPACE);
     let cluster = ClusterStores::new(&caches);
@@ -37,7 +37,7 @@ fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'s
     let served: [Arc<dyn AdmissionWebhook>; 3] = [
         Arc::new(DefaultingWebhook),
         Arc::new(ValidatingWebhook::new(cluster, rules, private)),
-        Arc::new(PodWebhook::new(pods, "kube-system".into(), move || policy)),
+        Arc::new(PodWebhook::new(pods, "kube-system".into())),
     ];
     let webhooks = Webhooks {
         router: router(
@@ -52,7 +52,7 @@ fn webhooks_for(api: &FakeApi, policy: FailurePolicy) -> (Webhooks, BoxFuture<'s
 }
 
 async fn filled(api: &FakeApi) -> Webhooks {
-    let (webhooks, run) = webhooks_for(api, FailurePolicy::Fail);
+    let (webhooks, run) = webhooks_for(api);
     tokio::spawn(run);
     tokio::time::sleep(Duration::from_secs(2)).await;
     webhooks
@@ -271,7 +271,7 @@ async fn only_the_private_path_judges_an_object_of_the_operators_namespace() {
 
 #[tokio::test]
 async fn requests_that_need_a_cache_fail_until_the_cache_is_filled() {
-    let (webhooks, _never_run) = webhooks_for(&FakeApi::default(), FailurePolicy::Ignore);
+    let (webhooks, _never_run) = webhooks_for(&FakeApi::default());
     for (path, review) in [("/mutate", pod("net")), (PRIVATE, node_policy(4))] {
         let answer = webhooks.ask(path, &review).await;
         assert!(answer.http_error(503).contains("not listed yet"));
