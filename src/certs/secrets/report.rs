@@ -128,7 +128,8 @@ pub enum SecretError {
     #[error(
         "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that \
          it has created for the present Service, which excludes restored ones. To let the service \
-         CA create a new one, delete it. Until then, the certificate in it stays in use"
+         CA create a new one, delete it. Until then, its certificate stays in use, but a \
+         webhook that is not registered stays off"
     )]
     NotOfServiceCa {
         /// Namespace of the Secret.
