@@ -205,6 +205,9 @@ async fn the_plain_path_stays_until_no_old_server_is_left() -> Result<()> {
         admin.create(&pod).await?;
     }
     scene.remove(&endpoint);
+    // The operator creates a missing configuration again.
+    admin.delete(VALIDATING, CONFIGURATION).await?;
+    eventually(PATIENCE, "a new configuration", &is_plain).await?;
     let load = Load::start(&admin, 50).await?;
     throughout(BEYOND_THE_WAIT, "a pod of another revision", &is_plain).await?;
 

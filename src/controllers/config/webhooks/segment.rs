@@ -57,11 +57,12 @@ impl WebhookPlanner {
             let can_change = match service {
                 None => live.is_none(),
                 // A new configuration must not be open for some seconds without a cause.
-                Some(service) if live.is_none() => !self.has_old_server(webhook, service).await,
+                Some(service) if live.is_none() => {
+                    self.has_only_new_servers(webhook, service).await
+                }
                 Some(service) => {
                     let is_quiet = matches!(plan.step, BackendStep::Moved | BackendStep::Done)
-                        && self.has_one_revision(service).await
-                        && !self.has_old_server(webhook, service).await;
+                        && self.has_only_new_servers(webhook, service).await;
                     let since = state.quiet_since.unwrap_or_else(Instant::now);
                     state.quiet_since = is_quiet.then_some(since);
                     is_quiet && since.elapsed() >= QUIET_TIME
@@ -71,6 +72,14 @@ impl WebhookPlanner {
             plan.requeue_within(RETRY_INTERVAL);
         }
         plan.private_segment.clone_from(&state.segment);
+    }
+
+    async fn has_only_new_servers(
+        &self,
+        webhook: &DeployedWebhook<'_>,
+        service: &LiveService,
+    ) -> bool {
+        self.has_one_revision(service).await && !self.has_old_server(webhook, service).await
     }
 
     /// Returns true if a server of the Service does not know the private path.
