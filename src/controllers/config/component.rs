@@ -213,6 +213,12 @@ impl ComponentDeployer {
         let deployed = daemon
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
+        // The required entry can call a second time, and the upstream injector would then add its
+        // volume twice.
+        let vf_networks = self
+            .networks
+            .current()
+            .filter(|_| !webhook.can_reach_upstream);
         let input = RenderInput {
             has_control_plane_nodes: cluster.read(|cluster| cluster.nodes().has_control_plane()),
             default_nodes: &cluster.read(|cluster| default_daemon_nodes(cluster.nodes(), deployed)),
@@ -225,7 +231,7 @@ impl ComponentDeployer {
             injector_registration: &injector,
             private_segment: webhook.private_segment.as_deref(),
             control_switches: &loaded.control_switches,
-            vf_networks: &self.networks.current().unwrap_or_default(),
+            vf_networks: &vf_networks.unwrap_or_default(),
         };
         let mut desired = component.render(renderer, &input, &self.owners(config))?;
         if let (DesiredComponent::On(rendered), Some(namespace)) =

@@ -2,7 +2,7 @@
 
 pub(crate) mod injection;
 mod missing_vfs;
-mod outage;
+pub(crate) mod outage;
 mod privacy;
 mod reachability;
 mod registration;

@@ -17,7 +17,7 @@ const CONFIGURATION: &str = "network-resources-injector-config";
 const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
 const FAST: &str = "openshift.io/fast_nics";
 
-fn definition(name: &str, resource: &str) -> Value {
+pub(crate) fn definition(name: &str, resource: &str) -> Value {
     let Kind {
         api_version,
         name: kind,
@@ -46,7 +46,7 @@ fn with_init_container(restart_policy: Option<&str>) -> Value {
 }
 
 /// Waits until the conditions of the required entry pass a test. Returns the generation.
-async fn has_conditions(admin: &User, test: impl Fn(&str) -> bool) -> Result<u64> {
+pub(crate) async fn has_conditions(admin: &User, test: impl Fn(&str) -> bool) -> Result<u64> {
     eventually(PATIENCE, "the required entry", async || {
         let live = admin.must_get(MUTATING, CONFIGURATION).await?;
         let conditions = live["webhooks"][2]["matchConditions"].to_string();

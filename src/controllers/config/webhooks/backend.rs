@@ -60,6 +60,13 @@ impl From<&Service> for LiveService {
     }
 }
 
+impl LiveService {
+    /// Returns true if the Service leads to the pods of the upstream operator.
+    pub(super) const fn is_upstream(&self) -> bool {
+        !self.is_in_process && !self.has_port_name
+    }
+}
+
 /// Reads the Services and the backends of both webhooks.
 pub(super) struct Backends {
     namespace: String,
@@ -107,7 +114,7 @@ impl Backends {
     /// Returns whether a Service leads to another backend than the wanted one.
     pub(super) fn is_other(&self, service: &LiveService) -> bool {
         let wants_in_process = self.daemon_sets.is_none();
-        service.is_in_process != wants_in_process || !(wants_in_process || service.has_port_name)
+        service.is_in_process != wants_in_process || service.is_upstream()
     }
 
     /// Returns whether no node can run a pod of the wanted DaemonSet. In this case, no pod reports

@@ -32,7 +32,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use self::{
-    backend::Backends,
+    backend::{Backends, LiveService},
     next_step::{NewBackend, NextStep, StepInput, next_step},
     plan::{BackendStep, find_configuration},
     registration::DeployedWebhook,
@@ -234,6 +234,9 @@ impl WebhookPlanner {
         });
         let is_own = webhook.ca_bundle.is_own();
         plan.follow(step, is_own);
+        state.was_upstream = old_backend.is_some_and(LiveService::is_upstream)
+            || (state.was_upstream && plan.step == BackendStep::Moved);
+        plan.can_reach_upstream = state.was_upstream;
         // If the operator writes the bundles, the next apply removes the CAs.
         if step == NextStep::RemoveOldCas
             && (is_own || self.remove_cas(webhook.component, &inherited, plan).await)

@@ -23,6 +23,8 @@ pub(crate) struct WebhookPlan {
     /// The configurations that cannot be created yet.
     pub(super) unregistered: Vec<WebhookConfiguration>,
     pub(super) step: BackendStep,
+    /// True while a call can still reach a server of the upstream operator.
+    pub(crate) can_reach_upstream: bool,
     /// The last segment of the private path. `None` while the plain path must stay.
     pub(crate) private_segment: Option<String>,
     /// The problem of the webhook, for the condition `Ready`.

@@ -17,6 +17,8 @@ pub(super) struct WebhookState {
     accepted_since: Option<Instant>,
     /// The time when the Service changed to another backend.
     pub(super) moved_at: Option<Instant>,
+    /// True if the old backend is that of the upstream operator, and still answers calls.
+    pub(super) was_upstream: bool,
     /// True if a call through the Service has succeeded, or if the webhook configurations existed
     /// before.
     pub(super) is_reachable: bool,
