@@ -9,7 +9,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 use sriov_operator::cli::{Cli, KubectlPlugin};
 use sriov_operator::observe::metrics::Metrics;
 
@@ -203,8 +203,19 @@ fn template_variables_stay() -> Result<()> {
             "apiVersion: sriovnetwork.openshift.io/v1\nkind: SriovOperatorConfig\nspec: {spec}"
         ),
     )?;
+    // A template sees only the fields of a DaemonSet that the user has set.
+    let resources = json!({"requests": {}, "limits": {}});
+    let pods = json!({
+        "tolerations": [], "priorityClassName": "high",
+        "resources": resources, "otherResources": resources,
+    });
+    let daemon_sets = json!({
+        "configDaemon": pods, "devicePlugin": pods, "injector": pods, "metricsExporter": pods,
+        "operatorWebhook": pods,
+    });
     let output = Command::new(binary()?)
         .env_clear()
+        .env("DAEMON_SETS", daemon_sets.to_string())
         .env("TEMPLATES_DIR", directory.path())
         .args(["render", "--platform=openshift", "-o=json", "-f"])
         .arg(config)

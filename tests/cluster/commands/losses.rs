@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::reader::reader;
+use crate::offline::released_names::ensure_fields_kept;
 use crate::support::kinds::{CRD, NETWORK, NODE, POLICY, POOL};
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
@@ -96,7 +97,7 @@ async fn the_losses_of_a_migration_come_first() -> Result<()> {
     let outcome = cli::run(&reader, &["diff", "-o=json", "-f", &file]).await?;
     let report: Value = serde_json::from_str(&outcome.out)?;
     ensure!(report["losses"].as_array().map(Vec::len) == Some(3));
-    Ok(())
+    ensure_fields_kept("diff", &report)
 }
 
 #[tokio::test]

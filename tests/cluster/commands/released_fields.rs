@@ -120,6 +120,9 @@ async fn the_json_fields_about_risky_changes_stay() -> Result<()> {
     let mut intel = policy("intel", "ens1f0");
     world::load(admin, &[intel.clone(), network, router, offload]).await?;
 
+    let mut dpdk = intel.clone();
+    dpdk["spec"]["deviceType"] = "vfio-pci".into();
+    let dpdk = write(&scene, "dpdk.json", &[dpdk])?;
     intel["spec"]["resourceName"] = "renamed".into();
     let renamed = write(&scene, "renamed.json", &[intel])?;
     let pool = json!({"rdmaMode": "exclusive", "maxUnavailable": 0, "nodeSelector": {}});
@@ -130,9 +133,11 @@ async fn the_json_fields_about_risky_changes_stay() -> Result<()> {
     )?;
     let config = world::config(&json!({"disableDrain": true}));
     let unlimited = write(&scene, "unlimited.json", &[config])?;
-    let commands: [&[&str]; 6] = [
+    let commands: [&[&str]; 8] = [
         &["status"],
+        &["vfs"],
         &["check", &renamed],
+        &["plan", &dpdk],
         &["plan", "--delete", "intel"],
         &["plan", "--delete", "pool/offload"],
         &["plan", &blocked],

@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::harness::{Rollout, WORKER, policy};
+use crate::offline::released_names::ensure_fields_kept;
 use crate::support::{
     NAMESPACE, cli,
     config_daemons::{COMPLETE, CURRENT, DESIRED, DRAIN, DaemonBehavior, IDLE, annotation},
@@ -226,6 +227,7 @@ async fn the_plan_of_a_revert_names_exactly_the_nodes_that_lose_pods() -> Result
             .run_command(&["plan", "-f", &path, "-o", "json"])
             .await?;
         let plan: Value = serde_json::from_str(&plan)?;
+        ensure_fields_kept("plan", &plan)?;
         let nodes_with = |test: fn(&Value) -> bool| -> BTreeSet<String> {
             let nodes = plan["nodes"].as_array().into_iter().flatten();
             nodes

@@ -80,6 +80,9 @@ async fn a_test_that_does_not_end_leaves_no_pod() -> Result<()> {
     let late = cli::run(&kubeconfig, &[&arguments[..], &["--timeout=1s"]].concat()).await?;
     ensure!(late.code == Some(1), "{late:?}");
     ensure!(late.out.contains("was waiting for a node"), "{late:?}");
+    let as_json = [&arguments[..], &["--timeout=1s", "-o=json"]].concat();
+    let late: Value = serde_json::from_str(&cli::run(&kubeconfig, &as_json).await?.out)?;
+    ensure!(late["failure"]["cause"].is_string(), "{late}");
     let unknown = cli::run(&kubeconfig, &["verify", "slow"]).await?;
     ensure!(unknown.code == Some(2), "{unknown:?}");
     ensure!(unknown.err.contains("no network slow"), "{unknown:?}");
