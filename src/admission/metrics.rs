@@ -17,7 +17,6 @@ pub(super) struct WebhookMetrics {
     requests: LabeledMetric<Counter, 2>,
     decisions: LabeledMetric<Counter, 3>,
     bugs: LabeledMetric<Counter, 2>,
-    former_bugs: LabeledMetric<Counter, 2>,
 }
 
 impl WebhookMetrics {
@@ -35,7 +34,6 @@ impl WebhookMetrics {
             requests: metrics.webhook_requests.clone(),
             decisions: metrics.decisions.clone(),
             bugs: metrics.bugs.clone(),
-            former_bugs: metrics.former_bugs.clone(),
         }
     }
 
@@ -66,6 +64,5 @@ impl WebhookMetrics {
     /// (`panic`).
     pub(super) fn record_bug(&self, kind: &'static str) {
         self.bugs.with([self.webhook, kind]).inc();
-        self.former_bugs.with([self.webhook, kind]).inc();
     }
 }

@@ -77,8 +77,6 @@ metrics! {
         "Decisions about objects, by operation and outcome";
     pub bugs: Counter[webhook, error], "sriov_operator_admission_errors",
         "Requests without a decision because of a bug in the operator";
-    pub former_bugs: Counter[webhook, fault], "sriov_operator_admission_faults",
-        "Former name of `sriov_operator_admission_errors_total`";
 
     pub certificate_expiry: Timestamp[certificate],
         "sriov_operator_certificate_expiry_timestamp_seconds",
@@ -121,8 +119,6 @@ metrics! {
     pub store_ignored: Counter[store], "sriov_operator_store_ignored",
         "Versions of objects that a store ignored, completely or in part, because they were \
          malformed";
-    pub former_store_ignored: Counter[store], "sriov_operator_store_set_aside",
-        "Former name of `sriov_operator_store_ignored_total`";
 
     pub(crate) objects: Gauge[kind, ready], "sriov_operator_objects",
         "Custom resources by the status of their condition `Ready`";

@@ -34,7 +34,6 @@ fn export_cache(cache: &CacheStatus, metrics: &Metrics) {
     let objects = i64::try_from(cache.objects).unwrap_or(i64::MAX);
     metrics.store_objects.with(store()).set(objects);
     set(&metrics.store_ignored.with(store()), cache.ignored);
-    set(&metrics.former_store_ignored.with(store()), cache.ignored);
     // The watch of an optional kind rests after the deletion of its CRD, which is no failure.
     let is_resting = cache.lasting_error.is_none()
         && cache.error.as_ref().is_some_and(CallError::is_unknown_kind);

@@ -175,8 +175,6 @@ async fn a_bug_denies_the_request() {
     let text = strict.metrics.encode().unwrap();
     let counted = r#"sriov_operator_admission_errors_total{webhook="/mutate",error="handler"} 1"#;
     assert!(text.contains(counted), "{text}");
-    let former = r#"sriov_operator_admission_faults_total{webhook="/mutate",fault="handler"} 1"#;
-    assert!(text.contains(former), "{text}");
 }
 
 #[tokio::test]

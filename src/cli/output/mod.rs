@@ -1,7 +1,6 @@
 //! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text
 //! from files and from the cluster can neither break a line nor control the terminal.
 
-pub(crate) mod former_names;
 mod program;
 pub(crate) mod progress;
 mod report;

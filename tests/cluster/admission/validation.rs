@@ -204,10 +204,8 @@ async fn invalid_stored_objects_are_ignored() -> Result<()> {
         ("sriovnetworknodepolicies", "broken"),
         ("configmaps/supported-nic-ids", "upper_case"),
     ] {
-        for counter in ["ignored", "set_aside"] {
-            let metric = format!("sriov_operator_store_{counter}_total{{store=\"{store}\"}} 1\n");
-            ensure!(metrics.contains(&metric), "no {metric} in {metrics}");
-        }
+        let metric = format!("sriov_operator_store_ignored_total{{store=\"{store}\"}} 1\n");
+        ensure!(metrics.contains(&metric), "no {metric} in {metrics}");
         let lines = log
             .lines()
             .filter(|line| line.contains("ignoring malformed object") && line.contains(name));

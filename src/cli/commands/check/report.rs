@@ -32,10 +32,8 @@ pub(crate) struct CheckReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<String>,
     /// The number of objects in the files that admission does not review.
-    #[serde(flatten, serialize_with = "crate::cli::output::former_names::skipped")]
     skipped: usize,
     /// The malformed objects of the cluster, which were ignored.
-    #[serde(flatten, serialize_with = "crate::cli::output::former_names::ignored")]
     ignored: Vec<String>,
     /// The files with a document that is no Kubernetes object.
     pub(super) ignored_files: Vec<IgnoredFile>,

@@ -40,7 +40,6 @@ pub(crate) struct CertificateDetails {
     /// The time when the operator renews the certificate.
     pub(crate) renewal: Option<Timestamp>,
     /// The reason why the API server does not accept the certificate.
-    #[serde(flatten, serialize_with = "crate::cli::output::former_names::error")]
     pub(crate) error: Option<String>,
     /// The issuer of cert-manager, if it also signs for other namespaces.
     #[serde(skip)]
@@ -213,19 +212,6 @@ mod tests {
             assert_eq!(before.error, None);
             let later = details(&secret, endpoint, &bundles, after(end.not_after, HOUR));
             assert!(later.error.unwrap().contains("expired at"));
-        }
-    }
-
-    #[test]
-    fn the_error_also_has_its_former_name() {
-        for error in [None, Some("expired".to_owned())] {
-            let details = CertificateDetails {
-                error: error.clone(),
-                ..CertificateDetails::default()
-            };
-            let json = serde_json::json!(details);
-            let expected = serde_json::json!(error);
-            assert_eq!([json.get("error"), json.get("fault")], [Some(&expected); 2]);
         }
     }
 }

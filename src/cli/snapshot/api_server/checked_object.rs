@@ -23,7 +23,6 @@ pub(crate) struct CheckedObject {
     /// Empty if the API server generates the name.
     pub(crate) name: String,
     pub(crate) allowed: bool,
-    #[serde(flatten, serialize_with = "crate::cli::output::former_names::errors")]
     pub(crate) errors: Vec<ObjectError>,
     pub(crate) warnings: Vec<String>,
     /// The NICs and virtual functions that a policy uses.

@@ -132,14 +132,11 @@ fn dev_mode_allows_unsupported_nics() {
 }
 
 #[test]
-fn renamed_fields_also_have_their_former_names() {
+fn the_json_has_errors_and_ignored_and_skipped_objects() {
     let malformed = json!({"kind": "Node", "metadata": {"name": "x", "labels": 5}});
     let json = json(&report(&[policy("a", "ens9f9"), malformed]));
-    let object = &json["objects"][0];
-    assert!(object["faults"][0].is_object() && json["setAside"][0].is_string());
-    assert_eq!(object["faults"], object["errors"]);
-    assert_eq!(json["setAside"], json["ignored"]);
-    assert_eq!([&json["notJudged"], &json["skipped"]], [1, 1]);
+    assert!(json["objects"][0]["errors"][0].is_object() && json["ignored"][0].is_string());
+    assert_eq!(json["skipped"], 1);
 }
 
 #[test]
