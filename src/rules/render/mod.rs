@@ -14,7 +14,6 @@ mod conditions;
 mod context;
 mod definition;
 mod error;
-mod former_variables;
 mod images;
 pub(crate) mod inventory;
 pub mod machine_config;
@@ -135,9 +134,6 @@ impl Component {
         };
         let mut context = input.context(&renderer.added)?;
         context.extend(own.values);
-        if let Some(read) = renderer.copied_variables(self.name()) {
-            former_variables::add(self, input, read, &mut context);
-        }
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
             if object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {

@@ -23,9 +23,6 @@ pub struct Renderer {
     files: BTreeMap<String, Vec<String>>,
     /// The templates that are not built in.
     copied: BTreeSet<String>,
-    /// The paths of the variables that the templates of each directory read. Empty for the built-in
-    /// templates.
-    copied_variables: BTreeMap<String, BTreeSet<String>>,
     /// The settings that the released `RenderInput` lacks.
     pub(super) added: AddedSettings,
 }
@@ -43,7 +40,6 @@ impl Renderer {
             environment,
             files: by_directory(names),
             copied: BTreeSet::new(),
-            copied_variables: BTreeMap::new(),
             added: AddedSettings::default(),
         })
     }
@@ -64,14 +60,6 @@ impl Renderer {
             renderer.copied.insert(name);
         }
         for (directory, copied) in by_directory(renderer.copied.iter().cloned().collect()) {
-            let variables = copied
-                .iter()
-                .filter_map(|file| renderer.environment.get_template(file).ok())
-                .flat_map(|template| template.undeclared_variables(true))
-                .collect();
-            renderer
-                .copied_variables
-                .insert(directory.clone(), variables);
             let files = renderer.files.entry(directory).or_default();
             if !copied.iter().any(|file| files.contains(file)) {
                 files.clear();
@@ -87,12 +75,6 @@ impl Renderer {
     pub(crate) fn with_settings(mut self, added: &AddedSettings) -> Self {
         self.added = added.clone();
         self
-    }
-
-    /// Returns the paths of the variables that the templates of a component read, unless they are
-    /// the built-in ones.
-    pub(super) fn copied_variables(&self, directory: &str) -> Option<&BTreeSet<String>> {
-        self.copied_variables.get(directory)
     }
 
     /// Renders the templates of a component, without the label and the owner.

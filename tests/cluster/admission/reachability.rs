@@ -98,12 +98,25 @@ async fn unreachable_webhooks_show_until_they_are_repaired() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_webhooks_of_copied_templates_are_not_tested() -> Result<()> {
+async fn the_webhooks_of_templates_without_test_entries_are_not_tested() -> Result<()> {
     let mut scene = Scene::installed().await?;
-    let copy = manifests::root().join("tests/data/templates/0.1.0");
+    let copy = tempfile::tempdir()?;
+    for (component, file) in [
+        ("injector", "080-mutating.yaml"),
+        ("operator-webhook", "080-mutating.yaml"),
+        ("operator-webhook", "090-validating.yaml"),
+    ] {
+        let built_in = manifests::root().join("templates").join(component);
+        let template = std::fs::read_to_string(built_in.join(file))?;
+        let entries = template.split("\n  - name: ");
+        let kept: Vec<&str> = entries.filter(|it| !it.starts_with("dry-run.")).collect();
+        let folder = copy.path().join(component);
+        std::fs::create_dir_all(&folder)?;
+        std::fs::write(folder.join(file), kept.join("\n  - name: "))?;
+    }
     scene
         .operator
-        .set("TEMPLATES_DIR", &copy.display().to_string());
+        .set("TEMPLATES_DIR", &copy.path().display().to_string());
     let scene = scene.register().await?;
     let degraded = stores(&scene, "NotTested", "has no test entry").await?;
     ensure!(degraded["status"] == "False", "{degraded}");

@@ -1,49 +1,9 @@
-//! Copies of the templates of earlier versions, as users pass them with `--templates-dir`.
+//! Copies of the templates, as users pass them with `--templates-dir`.
 
 use std::path::Path;
 
 use super::*;
 use crate::process::load_renderer;
-
-/// Returns the values of an object that come from variables, and that no version has changed.
-fn variable_parts(object: &Value) -> Value {
-    let containers = ["initContainers", "containers"].map(|list| {
-        let parts = pod(object)[list]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(|container| {
-                let arguments: Vec<&str> = container["args"]
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .filter_map(Value::as_str)
-                    .map(str::trim_end)
-                    .filter(|it| !it.starts_with("--allow-paths"))
-                    .collect();
-                json!([container["image"], arguments])
-            });
-        parts.collect::<Value>()
-    });
-    let environment =
-        (object["metadata"]["name"] == CONFIG_DAEMON).then(|| &pod(object)["containers"][0]["env"]);
-    let pod = ["nodeSelector", "imagePullSecrets", "volumes"].map(|field| &pod(object)[field]);
-    // A copy has the plain path.
-    let webhook = ["clientConfig", "failurePolicy", "timeoutSeconds"].map(|field| {
-        object["webhooks"][0][field]
-            .to_string()
-            .replace("/private", "")
-    });
-    json!([
-        object["metadata"]["annotations"],
-        object["spec"]["selector"],
-        object["spec"]["egress"],
-        containers,
-        environment,
-        pod,
-        webhook
-    ])
-}
 
 fn objects(
     outcomes: Vec<(Component, Result<DesiredComponent, ComponentError>)>,
@@ -61,61 +21,18 @@ fn objects(
         .collect()
 }
 
-fn copy(version: &str) -> Renderer {
-    let copies = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/templates");
-    load_renderer(Some(&copies.join(version))).unwrap()
-}
-
-/// Replaces the kubelet's socket by its directory. The copies of the exporter have these paths in
-/// their own text, so no value can change them.
-fn with_socket_directory(object: &Value) -> Value {
-    let text = object.to_string();
-    let text = text.replace("/host/kubelet.sock", "/host/pod-resources/kubelet.sock");
-    let text = text.replace(r#"/kubelet.sock","type":"Socket"#, r#"","type":"Directory"#);
-    text.parse().unwrap()
-}
-
-/// Removes the configuration of the exporter's proxy, which the copies do not have.
-fn without_proxy_config(object: &Value) -> Value {
-    let mut object = object.clone();
-    for list in ["volumes", "containers/1/args"] {
-        let list = object.pointer_mut(&format!("/spec/template/spec/{list}"));
-        if let Some(Value::Array(items)) = list {
-            items.retain(|it| !it.to_string().contains("kube-rbac-proxy"));
-        }
-    }
-    object
+/// Reads the folder of the built-in templates like the copy of a user.
+fn full_copy() -> Renderer {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("templates");
+    load_renderer(Some(&directory)).unwrap()
 }
 
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_copy_gets_the_values_of_the_built_in_templates() {
-    for version in ["early", "0.1.0"] {
-        let renderer = copy(version);
-        for (variant, world) in variants::all() {
-            let copied = objects(world.all_with(&renderer));
-            let built_in = objects(world.all());
-            assert!(copied.len() >= 3, "{version} {variant}");
-            for (name, object) in &copied {
-                assert_eq!(
-                    variable_parts(&with_socket_directory(object)),
-                    variable_parts(&without_proxy_config(&built_in[name])),
-                    "{version} {variant} {name}"
-                );
-            }
-        }
-    }
-}
-
-#[test]
-fn an_early_service_leads_to_the_port_of_its_server() {
-    for (serving, port) in [("in-process", 7443), ("dedicated", 6443)] {
-        let world = World::new()
-            .with("WEBHOOK_BIND_ADDRESS", ":7443")
-            .with("ADMISSION_SERVING", serving);
-        let objects = objects(world.all_with(&copy("early")));
-        let service = &objects[&format!("\"Service\" \"{OPERATOR_SERVICE}\"")];
-        assert_eq!(service["spec"]["ports"][0]["targetPort"], port);
+    let renderer = full_copy();
+    for (variant, world) in variants::all() {
+        assert_eq!(world.all_with(&renderer), world.all(), "{variant}");
     }
 }
 
@@ -174,7 +91,7 @@ fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
 
 #[test]
 fn a_required_injector_has_one_more_entry_with_all_templates() {
-    for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
+    for mut renderer in [Renderer::embedded().unwrap(), full_copy()] {
         let mut world = World::new();
         let default = injector_entries(&world, &renderer);
         renderer.added.require_injector = Some(false);
@@ -207,7 +124,7 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
 
 #[test]
 fn another_service_port_replaces_each_default_port_with_all_templates() {
-    for mut renderer in [Renderer::embedded().unwrap(), copy("early"), copy("0.1.0")] {
+    for mut renderer in [Renderer::embedded().unwrap(), full_copy()] {
         let world = World::new();
         let text = |renderer: &Renderer| {
             serde_json::to_string(&objects(world.all_with(renderer))).unwrap()
