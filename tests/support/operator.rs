@@ -16,7 +16,7 @@ use super::helm::environment;
 use super::kinds::text;
 use super::probe::Probe;
 use super::process::{Launch, Process, tail};
-use super::proxy::{Pod, service_port};
+use super::proxy::{Pod, SERVICE_PORT};
 use super::user::User;
 use super::wait::{PATIENCE, eventually};
 use super::{NAMESPACE, SERVICE_ACCOUNT};
@@ -121,7 +121,7 @@ impl Operator {
             ("NAMESPACE", NAMESPACE),
             ("CLUSTER_TYPE", "kubernetes"),
             ("RESOURCE_PREFIX", "openshift.io"),
-            (PORT_VARIABLE, &service_port().to_string()),
+            (PORT_VARIABLE, &SERVICE_PORT.to_string()),
         ] {
             environment.push((name.to_owned(), value.to_owned()));
         }

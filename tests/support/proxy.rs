@@ -31,16 +31,8 @@ const RETRY_PERIOD: Duration = Duration::from_millis(200);
 
 /// The port of the Services of the webhooks in an installation. Only root can listen on it.
 const DEFAULT_PORT: u16 = 443;
-const UNPRIVILEGED_PORT: u16 = 17_443;
-
-/// Returns the port of the Services of the webhooks. The releases up to 0.4.0 know only the default
-/// port, and an upgrade must not change it.
-pub(crate) fn service_port() -> u16 {
-    match std::env::var_os("PREVIOUS_OPERATOR") {
-        Some(_) => DEFAULT_PORT,
-        None => UNPRIVILEGED_PORT,
-    }
-}
+/// The port of the Services of the webhooks in the tests.
+pub(crate) const SERVICE_PORT: u16 = 17_443;
 
 /// A pod as Services see it.
 #[derive(Clone)]
@@ -184,7 +176,7 @@ fn described(service: &Service) -> Option<(SocketAddr, IntOrString, BTreeMap<Str
     let port = spec.ports.as_ref()?.first()?;
     let number = u16::try_from(port.port)
         .ok()
-        .filter(|number| [DEFAULT_PORT, UNPRIVILEGED_PORT].contains(number))?;
+        .filter(|number| [DEFAULT_PORT, SERVICE_PORT].contains(number))?;
     let listen = SocketAddrV4::new(address, number).into();
     let target = port.target_port.clone()?;
     Some((listen, target, spec.selector.clone().unwrap_or_default()))

@@ -19,7 +19,7 @@ use crate::support::kinds::{
 };
 use crate::support::old_webhook::{DENIAL, OldWebhook};
 use crate::support::operator::Operator;
-use crate::support::proxy::service_port;
+use crate::support::proxy::SERVICE_PORT;
 use crate::support::scene::{BOTH_WEBHOOKS, PATIENCE, Scene, both_webhooks};
 use crate::support::user::{DeniedBy, User};
 use crate::support::wait::eventually;
@@ -50,10 +50,10 @@ pub(crate) async fn create_upstream_objects(
     for mut object in objects {
         if let Some(webhook) = object.pointer_mut("/webhooks/0/clientConfig") {
             webhook["caBundle"] = base64::engine::general_purpose::STANDARD.encode(ca).into();
-            webhook["service"]["port"] = service_port().into();
+            webhook["service"]["port"] = SERVICE_PORT.into();
         }
         if let Some(port) = object.pointer_mut("/spec/ports/0/port") {
-            *port = service_port().into();
+            *port = SERVICE_PORT.into();
         }
         stored.push(create_like_upstream(admin, object, owner).await?);
     }
