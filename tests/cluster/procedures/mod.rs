@@ -17,4 +17,3 @@ mod release;
 mod restore;
 mod toggles;
 mod uninstallation;
-mod upgrade;

@@ -1,5 +1,5 @@
 //! Compares the admission policies of the cluster with those of the chart. The Operator Lifecycle
-//! Manager does not install them, and `kubectl apply` does not delete those of an earlier release.
+//! Manager does not install them.
 
 use kube::{ResourceExt, api::PartialObjectMeta};
 
@@ -21,36 +21,9 @@ const NAMES: [&str; 9] = [
     "supported-nics.sriovnetwork.openshift.io",
     "webhooks.sriovnetwork.openshift.io",
 ];
-/// The policy of the releases up to 0.4.0 that makes each aggregated API server list Services.
-const HARMFUL: &str = "service-addresses.sriovnetwork.openshift.io";
 
-#[derive(Clone, Debug, Default)]
-pub(crate) struct AdmissionPolicies {
-    /// The policies that are missing, or that have no effect because their binding is missing.
-    pub(super) missing: Vec<&'static str>,
-    pub(super) has_harmful: bool,
-}
-
-impl AdmissionPolicies {
-    /// Returns the warning about the harmful policy, and its remedy.
-    pub(super) fn warning(&self) -> Option<(String, String)> {
-        self.has_harmful.then(|| {
-            (
-                format!(
-                    "the admission policy {HARMFUL} of an earlier release stops aggregated API \
-                 servers, such as that of Calico. Delete it, and then restart each such server \
-                 that is not ready"
-                ),
-                format!(
-                    "kubectl delete --ignore-not-found \
-                 validatingadmissionpolicy,validatingadmissionpolicybinding {HARMFUL}"
-                ),
-            )
-        })
-    }
-}
-
-pub(super) async fn read(reader: &FactReader<'_>) -> Readable<AdmissionPolicies> {
+/// Returns the policies that are missing, or that have no effect because their binding is missing.
+pub(super) async fn read_missing(reader: &FactReader<'_>) -> Readable<Vec<&'static str>> {
     let read = async |plural: &str| {
         let all = Collection::new(format!("{GROUP_PATH}/{plural}")).metadata_only();
         reader.list::<PartialObjectMeta>(&all).await
@@ -63,10 +36,7 @@ pub(super) async fn read(reader: &FactReader<'_>) -> Readable<AdmissionPolicies>
     policies.and_then(|policies| {
         bindings.map(|bindings| {
             let is_missing = |name: &&str| !has(&policies, name) || !has(&bindings, name);
-            AdmissionPolicies {
-                missing: NAMES.into_iter().filter(is_missing).collect(),
-                has_harmful: has(&policies, HARMFUL),
-            }
+            NAMES.into_iter().filter(is_missing).collect()
         })
     })
 }

@@ -14,7 +14,7 @@ use kube::api::{DynamicObject, PartialObjectMeta};
 use serde_json::Value;
 
 use super::{
-    admission_policies::{self, AdmissionPolicies},
+    admission_policies,
     dry_run::{self, WebhookTestStatus},
     networks::{ListedNad, ListedNetwork},
     replicas::{self, NodeLabels},
@@ -81,7 +81,7 @@ pub(crate) struct StatusObjects {
     pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
     pub(crate) webhook_test: Option<WebhookTestStatus>,
-    pub(crate) admission_policies: Readable<AdmissionPolicies>,
+    pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
     /// The networks of all namespaces.
     pub(crate) networks: BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     /// The `NetworkAttachmentDefinition`s of all namespaces.
@@ -127,7 +127,7 @@ impl StatusObjects {
     pub(super) fn other_parts(&self) -> Vec<NamedPart> {
         let mut parts = vec![
             named("the NetworkPolicies", &self.network_policies),
-            named("the admission policies", &self.admission_policies),
+            named("the admission policies", &self.missing_admission_policies),
             named("the NetworkAttachmentDefinitions", &self.nads),
             named("the supported NICs", &self.supported_nics),
             named("the held nodes", &self.held_nodes),
@@ -183,7 +183,7 @@ pub(crate) async fn gather(
         services,
         secrets,
         configurations,
-        admission_policies,
+        missing_admission_policies,
         networks,
         nads,
         machine_pools,
@@ -200,7 +200,7 @@ pub(crate) async fn gather(
         reader.list_own(),
         join_all(secrets),
         join_all(configurations),
-        admission_policies::read(reader),
+        admission_policies::read_missing(reader),
         join_all(networks),
         reader.list(&nads),
         reader.list(&pools),
@@ -237,7 +237,7 @@ pub(crate) async fn gather(
         supported_nics: kept.one(Part::SupportedNics).await,
         secrets: secrets.into_iter().collect(),
         configurations: configurations.into_iter().collect(),
-        admission_policies,
+        missing_admission_policies,
         networks: networks.into_iter().collect(),
         nads,
         machine_pools,

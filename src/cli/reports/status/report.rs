@@ -8,7 +8,6 @@ use kube::ResourceExt;
 use serde::Serialize;
 
 use super::{
-    admission_policies::AdmissionPolicies,
     certificates::{self, CertificateStatus},
     components::{self, ComponentStatus},
     drain_warning,
@@ -125,7 +124,6 @@ impl StatusReport {
         let reasons = parts
             .iter()
             .filter_map(|(_, part)| part.reason().map(str::to_owned));
-        let admission_policies = gathered.admission_policies.read();
         let cluster = protections::cluster_of(gathered);
         let gaps = cluster.read().map(|it| protections::warnings(gathered, it));
         Self {
@@ -137,10 +135,7 @@ impl StatusReport {
             leader: lease.map(|lease| lease.as_ref().map(LeaderStatus::new)),
             webhook_access: webhooks::access(gathered),
             replicas_on_every_node: replicas::can_run_on_every_node(&gathered.deployments),
-            missing_admission_policies: gathered
-                .admission_policies
-                .as_ref()
-                .map(|it| it.missing.clone()),
+            missing_admission_policies: gathered.missing_admission_policies.clone(),
             mirror_pods: pods.map(|pods| MirrorPod::all(pods, &gathered.namespace)),
             components: components::all(gathered),
             webhooks: webhooks::all(gathered),
@@ -173,7 +168,6 @@ impl StatusReport {
                     let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);
                     (what, job.delete_command())
                 }))
-                .chain(admission_policies.and_then(AdmissionPolicies::warning))
                 .chain(webhooks::plain_path_warning(gathered))
                 .chain(drain_warning::find(gathered))
                 .chain(gaps.unwrap_or_default())

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{StatusObjects, StatusReport, admission_policies::AdmissionPolicies};
+use super::{StatusObjects, StatusReport};
 use crate::{
     api::CA_SECRET,
     base::time::after,
@@ -105,7 +105,7 @@ fn world() -> StatusObjects {
         cleanup_jobs: Vec::new(),
         supported_nics: Readable::Read(Some(object(json!({"data": {"a": "8086 158b 154c"}})))),
         held_nodes: Readable::Read(Vec::new()),
-        admission_policies: Readable::Read(AdmissionPolicies::default()),
+        missing_admission_policies: Readable::Read(Vec::new()),
         now: now(),
         namespace: "sriov".to_owned(),
         secret_names: SecretNames {

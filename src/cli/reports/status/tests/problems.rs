@@ -296,14 +296,9 @@ fn a_list_of_all_namespaces_that_fails() {
 fn missing_admission_policies() {
     one_problem(
         &["bindings are missing: a, b", "docs/install/openshift.md"],
-        |world| {
-            world.admission_policies = Readable::Read(AdmissionPolicies {
-                missing: vec!["a", "b"],
-                has_harmful: false,
-            });
-        },
+        |world| world.missing_admission_policies = Readable::Read(vec!["a", "b"]),
     );
-    let unknown = problems(|world| world.admission_policies = denied());
+    let unknown = problems(|world| world.missing_admission_policies = denied());
     assert_eq!(unknown, [""; 0]);
 }
 
