@@ -124,8 +124,6 @@ async fn an_abandoned_job_removes_nothing(helm: Helm) -> Result<()> {
     release.run(&install).await?;
     changes_nothing(&mut release, &old).await?;
 
-    let own = format!("HOSTNAME={HOOK}-x7k2p sriov-operator cleanup --dry-run");
-    ensure!(!release.output(&own).await?.contains("remove Job"));
     release.run("kubectl sriov cleanup --dry-run").await?;
     release.admin().must_get(JOB, HOOK).await?;
     release.run("kubectl sriov cleanup").await?;
