@@ -40,8 +40,8 @@ use crate::{
 };
 
 const EXTENSION: &str = "the cluster outgrows the ConfigMap device-plugin-config, so each device \
-    plugin restarts once to mount further ConfigMaps. Afterwards, you cannot return to a release \
-    before 0.3.0";
+    plugin restarts once to mount further ConfigMaps. Afterwards, you cannot return to the \
+    upstream operator";
 
 /// The future of all nodes.
 pub(crate) struct ClusterPreview {
