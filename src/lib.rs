@@ -56,7 +56,6 @@ pub mod caches;
 pub mod certs;
 #[doc(hidden)]
 pub mod cli;
-mod compat;
 #[doc(hidden)]
 pub mod controllers;
 #[doc(hidden)]
@@ -77,6 +76,3 @@ pub mod settings;
 mod simulation;
 #[cfg(test)]
 mod testing;
-
-#[doc(hidden)]
-pub use compat::top_level::*;

@@ -9,10 +9,11 @@ use schemars::{JsonSchema, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
 
 use super::{
-    DecodedPolicy, GROUP, OVSNetwork, OVSNetworkSpec, PolicySpec, SriovIBNetwork,
-    SriovIBNetworkSpec, SriovNetwork, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
-    SriovNetworkNodeStateStatus, SriovNetworkPoolConfig, SriovNetworkPoolConfigSpec,
-    SriovNetworkSpec, SriovOperatorConfig, SriovOperatorConfigSpec, VERSION,
+    GROUP, OVSNetwork, OVSNetworkSpec, SriovIBNetwork, SriovIBNetworkSpec, SriovNetwork,
+    SriovNetworkNodePolicy, SriovNetworkNodePolicySpec, SriovNetworkNodeState,
+    SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus, SriovNetworkPoolConfig,
+    SriovNetworkPoolConfigSpec, SriovNetworkSpec, SriovOperatorConfig, SriovOperatorConfigSpec,
+    VERSION,
     condition::{ConditionsStatus, MatchedNodesStatus},
     operator_config::SriovOperatorConfigStatus,
 };
@@ -105,7 +106,7 @@ pub fn all() -> Vec<Value> {
             &["sriovibnet"],
             &[READY, AGE, RESOURCE, NETWORK_NAMESPACE],
         ),
-        crd::<DecodedPolicy, PolicySpec, MatchedNodesStatus>(
+        crd::<SriovNetworkNodePolicy, SriovNetworkNodePolicySpec, MatchedNodesStatus>(
             "Creates virtual functions on the selected NICs of the selected nodes, and offers them as a resource.",
             &["sriovpolicy", "snnp"],
             &[MATCHED_NODES_COLUMNS.as_slice(), &POLICY_SPEC_COLUMNS].concat(),

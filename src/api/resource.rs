@@ -5,29 +5,25 @@
 
 /// Declares a namespaced custom resource `$kind` with its plural, its spec and its status type.
 ///
-/// A missing spec becomes the default, because the CRDs do not require a spec. The form
-/// `pub(crate) Name as Kind` declares a private type for a released kind.
+/// A missing spec becomes the default, because the CRDs do not require a spec.
 macro_rules! custom_resource {
     ($(#[$doc:meta])* $kind:ident, $plural:literal, $spec:ty, $status:ty) => {
-        custom_resource!($(#[$doc])* pub $kind as $kind, $plural, $spec, $status);
-    };
-    ($(#[$doc:meta])* $visibility:vis $name:ident as $kind:ident, $plural:literal, $spec:ty, $status:ty) => {
         $(#[$doc])*
         #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
         #[serde(rename_all = "camelCase")]
-        $visibility struct $name {
+        pub struct $kind {
             /// The API version and the kind. `None` for items of a list.
             #[serde(flatten, default)]
-            $visibility types: Option<kube::core::TypeMeta>,
+            pub types: Option<kube::core::TypeMeta>,
             #[serde(default)]
-            $visibility metadata: kube::core::ObjectMeta,
+            pub metadata: kube::core::ObjectMeta,
             #[serde(default)]
-            $visibility spec: $spec,
+            pub spec: $spec,
             #[serde(default, skip_serializing_if = "Option::is_none")]
-            $visibility status: Option<$status>,
+            pub status: Option<$status>,
         }
 
-        impl kube::Resource for $name {
+        impl kube::Resource for $kind {
             type DynamicType = ();
             type Scope = kube::core::NamespaceResourceScope;
 

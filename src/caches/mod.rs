@@ -8,7 +8,7 @@
 //! To watch another kind: define the part of it that is used in `rules`, and add a function to
 //! [`Caches`].
 
-mod annotated;
+mod annotation_warnings;
 mod claims;
 mod cluster;
 mod index;
@@ -25,7 +25,6 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 
-pub(crate) use self::annotated::{CachedPolicy, CachedPool};
 pub use crate::k8s::{
     cache::{Cache, CacheChange, CacheStatus, Cached},
     object::ObjectKey,

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde::de::DeserializeOwned;
 
 use super::{
-    annotated::{Annotated, CachedPolicy, CachedPool},
+    annotation_warnings::{decode_policy, decode_pool},
     nad_collection::nad_collection,
     shared_parts::SharedParts,
 };
@@ -26,14 +26,14 @@ use crate::{
         model::{
             NamespaceSummary, NodeSummary,
             platform::{ApiServerConfig, Infrastructure},
+            pool::Pool,
             supported_nics::{self, SupportedNics},
         },
         network::{NetworkKind, RESOURCE_ANNOTATION, StoredNad, stored_network::StoredNetwork},
         render::{
             CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, plugin_volume::PluginVolume,
         },
-        rollout::stored::NodeStateSummary,
-        validate::ResourceKind,
+        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
     },
 };
 
@@ -48,6 +48,13 @@ impl Cache<SriovOperatorConfig> {
     pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.current()
             .filter(|config| config.metadata.deletion_timestamp.is_none())
+    }
+}
+
+impl Cache<StoredPool> {
+    /// Returns the pools that select nodes.
+    pub(crate) fn selecting_nodes(&self) -> Vec<Pool> {
+        self.read(|pools| pools.values().filter_map(|it| it.nodes.clone()).collect())
     }
 }
 
@@ -120,9 +127,8 @@ impl Caches {
 
     /// The `SriovNetworkNodePolicy` objects of the operator's namespace, without the terminating
     /// ones whose only finalizer is `foregroundDeletion`.
-    pub(crate) fn policy_cache(&self) -> Cache<CachedPolicy> {
-        let decode = |text: &str| Annotated::decode(ResourceKind::NodePolicy, text);
-        self.get_with(self.policy_collection(), decode)
+    pub(crate) fn policies(&self) -> Cache<StoredPolicy> {
+        self.get_with(self.policy_collection(), decode_policy)
     }
 
     /// Returns the policies that are in force. Argo CD deletes in the foreground, and creates the
@@ -134,9 +140,8 @@ impl Caches {
     }
 
     /// The `SriovNetworkPoolConfig`s of the operator's namespace.
-    pub(crate) fn pool_cache(&self) -> Cache<CachedPool> {
-        let decode = |text: &str| Annotated::decode(ResourceKind::PoolConfig, text);
-        self.get_with(self.pool_collection(), decode)
+    pub(crate) fn pools(&self) -> Cache<StoredPool> {
+        self.get_with(self.pool_collection(), decode_pool)
     }
 
     pub(crate) fn pool_collection(&self) -> Collection {

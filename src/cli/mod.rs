@@ -215,21 +215,3 @@ fn complete(arguments: &[OsString]) -> Result<ExitCode> {
     output::print(&mut output::stdout(), &completions)?;
     Ok(ExitCode::SUCCESS)
 }
-
-// The public paths of release 0.1.0.
-#[doc(hidden)]
-pub mod check {
-    pub mod schema {
-        pub use crate::cli::snapshot::api_server::schema::Schema;
-    }
-}
-
-#[doc(hidden)]
-pub mod config_daemon {
-    pub use crate::rules::node::config_daemon::known_errors;
-}
-
-#[doc(hidden)]
-pub mod images {
-    pub use crate::cli::snapshot::files::images::DeployedImage;
-}

@@ -1,6 +1,6 @@
 //! The trait that each controller implements, and the parts of the process that a controller gets.
 
-use std::{fmt::Debug, hash::Hash, ops::Deref, sync::Arc, time::Duration};
+use std::{fmt::Debug, hash::Hash, sync::Arc, time::Duration};
 
 use futures::future;
 use kube::Client;
@@ -8,7 +8,6 @@ use tokio::sync::watch;
 
 use super::{
     failures::ReconcileFailures,
-    inputs::ControllerInputs,
     node_delays::NodeDelays,
     node_table::{NodeTable, SharedNodeTable},
     queue::ReconcileOutcome,
@@ -20,10 +19,10 @@ use crate::{
     k8s::events::Events,
     observe::{health::HealthChecks, metrics::Metrics},
     rules::{inject::LoadedControlSwitches, render::Renderer},
-    settings::{AddedSettings, Settings},
+    settings::Settings,
 };
 
-/// The parts of the process that a caller of the library gives the controllers.
+/// The parts of the process that the controllers share.
 #[derive(Clone)]
 pub struct ControllerContext {
     pub client: Client,
@@ -51,15 +50,7 @@ pub struct ControllerContext {
     pub readiness: Arc<HealthChecks>,
     /// The `ConfigMap` `nri-control-switches`.
     pub control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
-}
-
-/// Everything that the controllers of a process share. New parts go here, because callers of the
-/// library build [`ControllerContext`].
-#[derive(Clone)]
-pub(crate) struct OperatorContext {
-    pub(crate) released: ControllerContext,
-    pub(crate) added: Arc<AddedSettings>,
-    pub(crate) shared: SharedState,
+    pub shared: SharedState,
 }
 
 /// The state that several controllers read and write. Clones share it.
@@ -73,15 +64,7 @@ pub(crate) struct SharedState {
     table: SharedNodeTable,
 }
 
-impl OperatorContext {
-    pub(crate) fn new(released: ControllerContext, added: AddedSettings) -> Self {
-        Self {
-            released,
-            added: Arc::new(added),
-            shared: SharedState::default(),
-        }
-    }
-
+impl ControllerContext {
     /// Returns the table of the nodes. The controllers of one leadership share it, so keep it until
     /// the leadership ends.
     pub(super) fn node_table(&self) -> Arc<NodeTable> {
@@ -91,22 +74,10 @@ impl OperatorContext {
     }
 }
 
-impl Deref for OperatorContext {
-    type Target = ControllerContext;
-
-    fn deref(&self) -> &ControllerContext {
-        &self.released
-    }
-}
-
 /// One controller, for one leadership.
 pub trait Controller: Sized + Send + Sync + 'static {
     /// The subject of a reconcile, such as one object or one node.
     type Key: Clone + Debug + Eq + Hash + Ord + Send + Sync + 'static;
-
-    /// The parts of the process that the controller uses. A released controller has
-    /// [`ControllerContext`] here, and the operator starts it with its own function `new`.
-    type Context: Send + Sync + 'static;
 
     /// The name in logs and in the label `controller` of metrics.
     const NAME: &'static str;
@@ -122,11 +93,8 @@ pub trait Controller: Sized + Send + Sync + 'static {
     const LONGEST_RETRY: Duration = Duration::from_secs(30);
 
     /// True if the first reconcile waits until all caches are filled. Otherwise, the controller has
-    /// to check [`ControllerInputs::lists`].
+    /// to check `ControllerInputs::lists`.
     const WAITS_FOR_LISTS: bool = true;
-
-    /// Creates the controller at the beginning of a leadership. `inputs` connects it to the caches.
-    fn start(context: &Self::Context, inputs: &mut ControllerInputs<Self::Key>) -> Self;
 
     /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as
     /// long as this replica is the leader.

@@ -27,9 +27,10 @@ use tokio::{
 };
 
 use super::controller::Error;
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{Cache, CachedPolicy, CachedPool, Caches},
+    caches::{Cache, Caches},
     k8s::{cache::Subscription, health::WatchHealth},
     rules::{model::pool::Pool, rollout::hold::rollout_settings},
 };
@@ -43,8 +44,8 @@ const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
 /// The lists of one controller.
 pub(super) struct HoldLists {
     config: Cache<SriovOperatorConfig>,
-    pools: Cache<CachedPool>,
-    policies: Cache<CachedPolicy>,
+    pools: Cache<StoredPool>,
+    policies: Cache<StoredPolicy>,
     /// True if a hold or a pool has changed since the last list of the policies.
     have_holds_changed: Arc<AtomicBool>,
     rounds: Mutex<ListRounds>,
@@ -89,7 +90,7 @@ pub(super) struct ListTicket {
 impl HoldLists {
     pub(super) fn new(caches: &Caches) -> Self {
         let config = caches.config();
-        let pools = caches.pool_cache();
+        let pools = caches.pools();
         // A hold can have ended just before this leadership.
         let have_holds_changed = Arc::new(AtomicBool::new(true));
         let [of_config, of_pools] = [(); 2].map(|()| Arc::clone(&have_holds_changed));
@@ -105,7 +106,7 @@ impl HoldLists {
         Self {
             config,
             pools,
-            policies: caches.policy_cache(),
+            policies: caches.policies(),
             have_holds_changed,
             rounds: Mutex::default(),
             requested: Notify::new(),

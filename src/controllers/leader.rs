@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, debug, info, info_span, warn};
 
 use super::{
-    controller::{Controller, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     failures::ReconcileFailures,
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
@@ -49,7 +49,7 @@ pub(super) struct NewLeader {
 
 impl NewLeader {
     /// Call this when the leadership begins.
-    pub(super) fn new(context: &OperatorContext) -> Self {
+    pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             since: Instant::now(),
             settle_time: context.settings.leader_settle_time,
@@ -101,7 +101,7 @@ impl NewLeader {
 
 /// Runs a controller while this replica is the leader, until `shutdown`. `start` creates the
 /// controller for each leadership. Without a period, only changes trigger reconciles.
-pub(crate) async fn run_started_by<C: Controller>(
+pub(crate) async fn run<C: Controller>(
     start: impl Fn(&mut ControllerInputs<C::Key>) -> C,
     mut leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
@@ -232,11 +232,6 @@ async fn reconcile<C: Controller>(
 
 #[cfg(test)]
 mod tests {
-    #![allow(
-        clippy::disallowed_methods,
-        reason = "these tests call a released function"
-    )]
-
     use std::{
         sync::atomic::{AtomicBool, Ordering},
         time::Duration,
@@ -262,21 +257,9 @@ mod tests {
 
     impl Controller for Recorder {
         type Key = Box<str>;
-        type Context = (Reflectors, Reconciled);
         const NAME: &'static str = "recorder";
         const DUTY: &'static str = "record";
         const WORKERS: usize = 1;
-
-        fn start(
-            (reflectors, reconciled): &Self::Context,
-            inputs: &mut ControllerInputs<Box<str>>,
-        ) -> Self {
-            let things = reflectors.cache(Collection::new(THINGS));
-            Self {
-                things: inputs.watch(things, |change, queue| queue.add(change.key.name.clone())),
-                reconciled: Arc::clone(reconciled),
-            }
-        }
 
         fn keys(&self) -> Vec<Box<str>> {
             self.things.names()
@@ -295,14 +278,9 @@ mod tests {
 
     impl Controller for DeniedWriter {
         type Key = u8;
-        type Context = ();
         const NAME: &'static str = "writer";
         const DUTY: &'static str = "write";
         const WORKERS: usize = 1;
-
-        fn start((): &(), _: &mut ControllerInputs<u8>) -> Self {
-            Self::default()
-        }
 
         fn is_suspended(&self, _: &u8) -> bool {
             self.0.load(Ordering::SeqCst)
@@ -343,12 +321,22 @@ mod tests {
         let reconciled = Reconciled::default();
         let (leads, leadership) = watch::channel(Leadership::Following);
         let shutdown = CancellationToken::new();
-        let context = (reflectors, Arc::clone(&reconciled));
-        let controller = crate::controllers::run::<Recorder>(
-            context,
+        let recorded = Arc::clone(&reconciled);
+        let start = move |inputs: &mut ControllerInputs<Box<str>>| {
+            let things = reflectors.cache(Collection::new(THINGS));
+            Recorder {
+                things: inputs.watch(things, |change, queue| queue.add(change.key.name.clone())),
+                reconciled: Arc::clone(&recorded),
+            }
+        };
+        let failures = ReconcileFailures::default();
+        let controller = run(
+            start,
             leadership,
             Arc::default(),
+            failures,
             shutdown.clone(),
+            Some(PERIOD),
         );
         let watches = tokio::spawn(watches);
         let controller = tokio::spawn(controller);
@@ -384,15 +372,9 @@ mod tests {
 
     impl Controller for Contested {
         type Key = ();
-        type Context = Instant;
         const NAME: &'static str = "contested";
         const DUTY: &'static str = "drain nodes";
         const WORKERS: usize = 1;
-
-        fn start(until: &Instant, inputs: &mut ControllerInputs<()>) -> Self {
-            inputs.queue().add(());
-            Self(*until)
-        }
 
         async fn reconcile(&self, (): &()) -> Result<ReconcileOutcome, Error> {
             if Instant::now() < self.0 {
@@ -408,10 +390,13 @@ mod tests {
             let metrics = Arc::new(Metrics::new());
             let failures = ReconcileFailures::default();
             let (_leads, leadership) = watch::channel(Leadership::Leading);
-            let controller = tokio::spawn(run_started_by(
+            let controller = tokio::spawn(run(
                 {
-                    let context = Instant::now() + Duration::from_secs(seconds);
-                    move |inputs| Contested::start(&context, inputs)
+                    let until = Instant::now() + Duration::from_secs(seconds);
+                    move |inputs: &mut ControllerInputs<()>| {
+                        inputs.queue().add(());
+                        Contested(until)
+                    }
                 },
                 leadership,
                 Arc::clone(&metrics),

@@ -4,8 +4,8 @@
 //! caches -> changes -> keys -> Queue -> reconcile(key): look at the caches -> pure plan -> calls -> record the answers
 //! ```
 //!
-//! [`Controller::start`] names the caches that a controller reads, and the keys that a change
-//! concerns. [`Controller::reconcile`] handles one key. `run_started_by` does the rest:
+//! The function `new` of a controller names the caches that it reads, and the keys that a change
+//! concerns. [`Controller::reconcile`] handles one key. `run` does the rest:
 //!
 //! - It runs the controller while this replica is the leader, after the caches are filled.
 //! - It reconciles different keys side by side, but never one key twice at a time. After a failure,
@@ -52,25 +52,22 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::{condition_metrics::ConditionMetrics, config::ConfigController};
+pub(crate) use self::{
+    controller::SharedState,
+    leader::{PERIOD, run},
+};
 pub use self::{
     controller::{Controller, ControllerContext, Error},
     inputs::{ControllerInputs, FirstLists},
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };
-pub(crate) use self::{
-    controller::{OperatorContext, SharedState},
-    failures::ReconcileFailures,
-    leader::{PERIOD, run_started_by},
-};
-#[doc(hidden)]
-pub use crate::compat::controllers::{run, tasks};
 use crate::k8s::lease::Leadership;
 
 /// Returns the controllers, each with its name and the task that runs it until `shutdown`. If the
 /// cluster has another installation, only the controller of the config runs.
-pub(crate) fn all_tasks(
-    context: &OperatorContext,
+pub(crate) fn tasks(
+    context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
 ) -> Vec<NamedTask> {
@@ -93,10 +90,10 @@ pub(crate) fn all_tasks(
     tasks
 }
 
-/// Returns [`all_tasks`] except that of the config. Without a period, only changes trigger
+/// Returns [`tasks`] except that of the config. Without a period, only changes trigger
 /// reconciles.
 pub(crate) fn tasks_with_period(
-    context: &OperatorContext,
+    context: &ControllerContext,
     leadership: &watch::Receiver<Leadership>,
     shutdown: &CancellationToken,
     period: Option<Duration>,
@@ -108,20 +105,17 @@ pub(crate) fn tasks_with_period(
         task(pools::PoolController::new, arguments),
         task(drain::DrainController::new, arguments),
         task(rollout_status::RolloutStatusController::new, arguments),
-        task(
-            resource_metrics::ResourceMetricsController::start,
-            arguments,
-        ),
+        task(resource_metrics::ResourceMetricsController::new, arguments),
     ];
     if !context.settings.components.dra_driver_image.is_empty() {
-        tasks.push(task(dra::DraController::start, arguments));
+        tasks.push(task(dra::DraController::new, arguments));
     }
     tasks
 }
 
 /// Returns the task of the controller that `start` creates for each leadership.
 fn task<C: Controller>(
-    start: impl Fn(&OperatorContext, &mut ControllerInputs<C::Key>) -> C + Send + 'static,
+    start: impl Fn(&ControllerContext, &mut ControllerInputs<C::Key>) -> C + Send + 'static,
     (context, leadership, shutdown, period): TaskArguments<'_>,
 ) -> NamedTask {
     let metrics = Arc::clone(&context.metrics);
@@ -129,13 +123,13 @@ fn task<C: Controller>(
     let context = context.clone();
     let start = move |inputs: &mut _| start(&context, inputs);
     let (leadership, shutdown) = (leadership.clone(), shutdown.clone());
-    let run = run_started_by(start, leadership, metrics, failures, shutdown, period);
+    let run = run(start, leadership, metrics, failures, shutdown, period);
     (C::NAME, run.boxed())
 }
 
 type NamedTask = (&'static str, BoxFuture<'static, ()>);
 type TaskArguments<'a> = (
-    &'a OperatorContext,
+    &'a ControllerContext,
     &'a watch::Receiver<Leadership>,
     &'a CancellationToken,
     Option<Duration>,

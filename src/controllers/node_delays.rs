@@ -73,14 +73,14 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::rules::rollout::hold::{Hold, HoldDecision, HoldReason, WaitReason};
+    use crate::rules::rollout::hold::{HoldDecision, NodeWait, WaitReason};
 
     #[test]
     fn a_new_hold_is_reported_once_and_counted() {
         let delays = NodeDelays::default();
-        let paused = WaitReason::Held(HoldReason::Paused);
-        let hold = Hold {
-            reason: HoldReason::Paused,
+        let paused = WaitReason::Paused;
+        let hold = NodeWait {
+            reason: WaitReason::Paused,
             text: "x".into(),
         };
         let decisions = [("held", HoldDecision::Hold { hold, pool: None })].into();

@@ -16,8 +16,6 @@ use super::{
     responses::clean_response,
     transport::{connector::http_client, exec::ExecLogin, oidc::OidcLogin},
 };
-#[doc(hidden)]
-pub use crate::compat::k8s::create_client;
 
 /// A source of tokens that expire.
 pub(crate) enum Login {
@@ -36,7 +34,7 @@ impl Login {
 
 /// Creates a client whose requests and responses are decodable, whatever text a user has put into
 /// an object. It can send the token of a login.
-pub(crate) fn create_client_with_login(config: &Config, login: Option<Login>) -> Result<Client> {
+pub(crate) fn create_client(config: &Config, login: Option<Login>) -> Result<Client> {
     let retry = RetryLayer::new(RetryPolicy::server_retry());
     let login = login.map(Arc::new).map(|login| {
         AsyncFilterLayer::new(move |mut request: Request<Body>| {

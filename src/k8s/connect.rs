@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::{
     call::call_within,
-    client::{Login, create_client_with_login},
+    client::{Login, create_client},
     overrides::Overrides,
     transport::{exec::ExecLogin, kubeconfig, oidc::OidcLogin, proxy::find_proxy},
 };
@@ -162,7 +162,7 @@ impl Target {
     }
 
     fn into_client(self) -> Result<Client> {
-        let client = create_client_with_login(&self.config, self.login);
+        let client = create_client(&self.config, self.login);
         client.context("failed to create the client for the API server")
     }
 }
@@ -379,7 +379,7 @@ mod tests {
             }
         });
         let config = Config::new(format!("http://{address}").parse().unwrap());
-        let client = create_client_with_login(&limit_silence(config), None).unwrap();
+        let client = create_client(&limit_silence(config), None).unwrap();
         let asked = Instant::now();
         assert!(client.apiserver_version().await.is_err());
         assert!(asked.elapsed() >= READ_TIMEOUT);

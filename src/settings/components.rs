@@ -10,10 +10,18 @@ use super::{
     admission::{FailurePolicy, deployed_name},
     daemon_sets::{DaemonSetSettings, daemon_sets},
     values::{
-        List, PolicyPort, absolute_path, boolean, dns_label, dns_subdomain, image, labels, list,
-        minutes, network_policy_peers, policy_port, port, positive_duration, webhook_timeout,
+        List, PolicyPort, absolute_path, boolean, directory, dns_label, dns_subdomain, duration,
+        image, labels, list, minutes, named_nic, network_policy_peers, policy_port, port,
+        positive_duration, webhook_timeout,
     },
 };
+
+/// The default of `--missing-label-delay`.
+pub(crate) const MISSING_LABEL_DELAY: Duration = Duration::from_secs(120);
+/// The default of `--kubelet-root-dir`, and of the kubelet's flag `--root-dir`.
+pub(crate) const KUBELET_ROOT_DIR: &str = "/var/lib/kubelet";
+/// The port of the Services of the webhooks in each installation, and in the templates.
+pub(crate) const SERVICE_PORT: u16 = 443;
 
 /// The platform.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
@@ -94,6 +102,35 @@ pub struct ComponentSettings {
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
     #[serde(skip)]
     pub(crate) dra_driver_image: String,
+    /// Pods that are denied while the injector does not answer: with true, all pods with a network
+    /// annotation, and with false, none. By default, these are the pods that would lack their VFs,
+    /// unless you set --injector-failure-policy. Other pods follow that policy.
+    #[arg(long, env, value_name = "BOOLEAN", value_parser = boolean)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(help_heading = "Injector")]
+    pub(crate) require_injector: Option<bool>,
+    /// Time for which a node keeps its settings, its pool and its holds after the key of a label
+    /// has disappeared. Policies and pools have the same time to return after a new installation.
+    /// With 0s, a missing label acts at once.
+    #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
+    #[arg(help_heading = "Rollouts")]
+    pub(crate) missing_label_delay: Duration,
+    /// Directory of the kubelet on the nodes, which is the value of its flag --root-dir.
+    #[arg(long, env, value_name = "PATH", default_value = KUBELET_ROOT_DIR)]
+    #[arg(value_parser = directory)]
+    pub(crate) kubelet_root_dir: String,
+    /// NICs that the operator adds once to the ConfigMap supported-nic-ids, separated by commas,
+    /// such as "X520=8086 154d 10ed". The OLM bundle sets this list, and has the permissions for
+    /// it.
+    #[arg(long, env, value_name = "NICS", default_value = "", value_parser = list(named_nic))]
+    #[arg(help_heading = "OLM")]
+    pub(crate) bundled_nics: List<(String, String)>,
+    /// Port of the Services of the webhooks. Only the demo and the tests change it, because an
+    /// ordinary user cannot listen on the default port.
+    // The name must not end with "port", because the kubelet sets such variables for each Service.
+    #[arg(long, env, hide = true, value_name = "PORT", value_parser = port)]
+    #[arg(default_value_t = SERVICE_PORT, help_heading = "Injector")]
+    pub(crate) port_of_webhook_services: u16,
 
     /// Port of the API server in the NetworkPolicy of the operator webhook, if a DaemonSet serves
     /// the webhook.

@@ -8,7 +8,7 @@ use clap::{
     parser::ValueSource,
 };
 
-use super::{Settings, SettingsError, added::AddedSettings, invalid_setting, without_empty_flags};
+use super::{Settings, SettingsError, invalid_setting, without_empty_flags};
 
 /// The settings that a user gives to a command, as flags. The command accepts all flags and
 /// variables of `sriov-operator run`, and requires none.
@@ -55,13 +55,6 @@ impl Settings {
     /// Reads the settings from these flags only, and not from the process. The last flag of a
     /// setting counts.
     pub fn from_flags(flags: impl IntoIterator<Item = OsString>) -> Result<Self, SettingsError> {
-        Self::with_added(flags).map(|(settings, _)| settings)
-    }
-
-    /// Reads the settings like [`Self::from_flags`], and also returns the added ones.
-    pub(crate) fn with_added(
-        flags: impl IntoIterator<Item = OsString>,
-    ) -> Result<(Self, AddedSettings), SettingsError> {
         let invalid = |error: clap::Error| {
             invalid_setting(&error).unwrap_or_else(|| SettingsError(error.to_string()))
         };
@@ -71,9 +64,7 @@ impl Settings {
             .mut_args(|setting| setting.env(Resettable::Reset))
             .try_get_matches_from(without_empty_flags(flags))
             .map_err(invalid)?;
-        let settings = Self::from_arg_matches(&matches).map_err(invalid)?;
-        let added = AddedSettings::from_arg_matches(&matches).map_err(invalid)?;
-        Ok((settings.checked()?, added))
+        Self::from_arg_matches(&matches).map_err(invalid)?.checked()
     }
 
     /// Returns the variables of all images, for callers that need every component.

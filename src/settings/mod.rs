@@ -1,13 +1,11 @@
 //! The settings of the process: flags and environment variables, read once at start.
 //!
 //! Each setting is one field of a clap struct. The field defines the flag, the variable, the
-//! default, the check and the help text, and `docs/reference/settings.md` is generated from it. To
-//! add a setting, add a field to `AddedSettings`.
+//! default, the check and the help text, and `docs/reference/settings.md` is generated from it.
 //!
 //! A flag wins over its variable. An empty flag or variable counts as not given.
 //! [`Settings::checked`] compares settings that depend on each other.
 
-mod added;
 mod admission;
 mod certificates;
 mod components;
@@ -29,9 +27,6 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
-pub(crate) use added::{
-    AddedSettings, AddedValues, KUBELET_ROOT_DIR, MISSING_LABEL_DELAY, SERVICE_PORT,
-};
 pub use admission::{
     AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
     SecretNames,
@@ -44,6 +39,7 @@ pub use components::{
     AdmissionServing, ClusterType, ComponentSettings, ExporterSecret, Images, InjectorWebhook,
     MetricsExporterSettings,
 };
+pub(crate) use components::{KUBELET_ROOT_DIR, MISSING_LABEL_DELAY, SERVICE_PORT};
 pub use daemon_sets::{DaemonSetSettings, PodSettings, ResourceSettings, Toleration};
 pub use error::SettingsError;
 pub use given::{GivenSettings, flags_among, flags_of_variables};
@@ -57,7 +53,7 @@ pub const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";
 
 /// The settings of `sriov-operator run`.
 #[derive(Clone, Debug, clap::Parser)]
-#[command(args(added::flags()), mut_args(as_setting))]
+#[command(mut_args(as_setting))]
 pub struct Settings {
     #[command(flatten)]
     pub process: ProcessSettings,

@@ -421,3 +421,19 @@ fn a_ca_bundle_is_pem_or_base64_and_files_may_be_joined() {
         assert_eq!(bundles.operator, both);
     }
 }
+
+#[test]
+fn a_bundled_nic_is_a_name_and_three_pci_ids() {
+    let nic = ("X520".to_owned(), "8086 154d 10ed".to_owned());
+    assert_eq!(values::named_nic("X520=8086 154d 10ed"), Ok(nic));
+    for text in [
+        "8086 154d 10ed",
+        "=8086 154d 10ed",
+        "my nic=8086 154d 10ed",
+        "a=8086 154d",
+        "a=8086 154D 10ed",
+        "a=0x8086 154d 10ed",
+    ] {
+        assert!(values::named_nic(text).is_err(), "{text}");
+    }
+}

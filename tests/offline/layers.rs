@@ -52,7 +52,6 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
             let own =
                 own.with_context(|| format!("{module:?} is missing in the table of src/{table}"))?;
             for import in own_paths(module, source, source) {
-                // A path that is in no table is in `compat`, or is a former path.
                 if position(&import).is_some_and(|used| used.is_none_or(|used| used > own)) {
                     wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
                 }
@@ -64,39 +63,6 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
         "a module uses one that is not above it:\n{}",
         wrong.join("\n")
     );
-    Ok(())
-}
-
-/// The test above lets the product name `compat` only in a hidden `pub use`. But the product could
-/// still call a method of `compat`, or a function at its released path.
-#[test]
-fn clippy_bans_each_function_of_compat() -> Result<()> {
-    let settings = fs::read_to_string(root().join("../clippy.toml"))?;
-    let mut count = 0;
-    for file in fs::read_dir(root().join("compat"))? {
-        let file = file?.path();
-        // The product cannot name these modules, because no table of layers has them.
-        if file.ends_with("top_level.rs") {
-            continue;
-        }
-        let mut owner = String::new();
-        for line in without_tests(&fs::read_to_string(file)?).lines() {
-            let name_after = |keyword: &str| {
-                let rest = line.trim_start().strip_prefix(keyword)?;
-                rest.split(|it| !is_in_name(it)).next()
-            };
-            if let Some(name) = name_after("impl ") {
-                owner = format!("::{name}");
-            } else if line == "}" {
-                owner.clear();
-            } else if let Some(name) = name_after("pub fn ").or(name_after("pub async fn ")) {
-                let path = format!("{owner}::{name}\"");
-                ensure!(settings.contains(&path), "clippy.toml does not ban {path}");
-                count += 1;
-            }
-        }
-    }
-    ensure!(count > 0, "compat has no function");
     Ok(())
 }
 
@@ -287,20 +253,13 @@ fn sources() -> Result<BTreeMap<ModulePath, String>> {
         let names = ["tests", "testing", "fake", "fake_api", "simulation"];
         module.iter().any(|part| names.contains(&part.as_str()))
     };
-    sources.retain(|module, _| !test_only(module) && module[0] != "compat");
+    sources.retain(|module, _| !test_only(module));
     Ok(sources)
 }
 
 fn without_tests(source: &str) -> String {
     let code = source.split("#[cfg(test)]\nmod tests {").next();
-    let mut parts = code.unwrap_or_default().split("#[doc(hidden)]\npub use ");
-    let first = parts.next().unwrap_or_default();
-    let rests = parts.filter_map(|part| part.split_once(';'));
-    let code: String = [first]
-        .into_iter()
-        .chain(rests.map(|(_, rest)| rest))
-        .collect();
-    let lines = code.lines();
+    let lines = code.unwrap_or_default().lines();
     lines
         .map(|line| line.split("//").next().unwrap_or_default())
         .collect::<Vec<_>>()

@@ -14,12 +14,9 @@ use tokio::time::Instant;
 use tracing::{Instrument as _, debug_span};
 
 use super::{
-    annotated::{CachedPolicy, CachedPool},
-    index::SharedIndex,
-    network_names::NetworkNames,
-    recent::RecentPolicies,
-    shared::Caches,
+    index::SharedIndex, network_names::NetworkNames, recent::RecentPolicies, shared::Caches,
 };
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
     k8s::{
@@ -62,7 +59,7 @@ pub(crate) type PolicyList = Result<(), StoreUnavailable>;
 pub struct ClusterStores {
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
-    policies: Cache<CachedPolicy>,
+    policies: Cache<StoredPolicy>,
     nics: Cache<SupportedNics>,
     cluster: SharedIndex<Cluster>,
     recent: Arc<RecentPolicies>,
@@ -80,14 +77,14 @@ impl ClusterStores {
         let recent = Arc::new(RecentPolicies::default());
         let nodes = caches.nodes();
         let states = caches.node_states();
-        let policies = caches.policy_cache();
+        let policies = caches.policies();
         let nics = caches.supported_nics();
         let subscriptions = [
             follow_nodes(&nodes, cluster.clone()),
             follow_states(&states, cluster.clone()),
             follow_policies(&policies, cluster.clone(), Arc::clone(&recent)),
             follow_nics(&nics, cluster.clone()),
-            follow_pools(&caches.pool_cache(), cluster.clone()),
+            follow_pools(&caches.pools(), cluster.clone()),
             follow_config(&caches.config(), cluster.clone()),
         ];
         let listed = policies.clone();
@@ -294,7 +291,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
 }
 
 fn follow_policies(
-    policies: &Cache<CachedPolicy>,
+    policies: &Cache<StoredPolicy>,
     cluster: SharedIndex<Cluster>,
     recent: Arc<RecentPolicies>,
 ) -> Subscription {
@@ -334,7 +331,7 @@ fn follow_nics(nics: &Cache<SupportedNics>, cluster: SharedIndex<Cluster>) -> Su
 }
 
 /// Follows the pools. No review waits for their first list, because they only affect warnings.
-fn follow_pools(pools: &Cache<CachedPool>, cluster: SharedIndex<Cluster>) -> Subscription {
+fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Subscription {
     pools.subscribe(move |change| {
         if change.has_changed(|pool| &pool.nodes) {
             let pool = change.after.and_then(|pool| pool.nodes.clone());

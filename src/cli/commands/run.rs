@@ -27,7 +27,7 @@ use crate::{
     rules::model::platform::ApiServerConfig,
     rules::network::NetworkSettings,
     server::tls::SharedTlsConfig,
-    settings::{AddedValues, ClusterType, Settings},
+    settings::{ClusterType, Settings},
 };
 
 /// Run the operator and the admission server.
@@ -39,21 +39,18 @@ use crate::{
 pub(crate) struct RunCommand {
     #[command(flatten)]
     settings: Settings,
-    #[command(flatten)]
-    added: AddedValues,
 }
 
 impl RunCommand {
     /// Runs until a signal or a failure.
     pub(crate) fn run(self) -> Result<()> {
         let settings = self.settings.checked()?;
-        process::runtime()?.block_on(run(Arc::new(settings), self.added))
+        process::runtime()?.block_on(run(Arc::new(settings)))
     }
 }
 
-async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result<()> {
-    let renderer =
-        process::load_renderer(settings.components.templates_dir.as_deref())?.with_settings(&added);
+async fn run(settings: Arc<Settings>) -> Result<()> {
+    let renderer = process::load_renderer(settings.components.templates_dir.as_deref())?;
     let mut process = Process::start(&settings.process, &settings.admission.injector).await?;
     missing::warn_about_images(&settings);
     let client = process.clients.operator.clone();
@@ -62,11 +59,15 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
     if kubernetes_minor.is_some() {
         missing::warn_about_crds(&client).await;
     }
-    add_bundled_nics(&client, &settings.process.namespace, &added.bundled_nics).await?;
+    add_bundled_nics(
+        &client,
+        &settings.process.namespace,
+        &settings.components.bundled_nics,
+    )
+    .await?;
     let pods = process.start_pod_stores(&settings.admission.injector);
     let cluster = process.start_cluster_stores(Installation {
         kubernetes_minor,
-        missing_label_delay: added.missing_label_delay,
         ..(&settings.components).into()
     });
     let networks = NetworkSettings::new(&settings, &settings.process.namespace);
@@ -116,10 +117,10 @@ async fn run(settings: Arc<Settings>, AddedValues(added): AddedValues) -> Result
         published,
         readiness,
         control_switches: pods.watch_control_switches(),
+        shared: controllers::SharedState::default(),
     };
-    let context = controllers::OperatorContext::new(context, added);
     let stopping = process.supervisor.stop_token(ShutdownStage::Writing);
-    for (name, controller) in controllers::all_tasks(&context, &leadership, &stopping) {
+    for (name, controller) in controllers::tasks(&context, &leadership, &stopping) {
         spawn_writer(&mut process, name, controller);
     }
     process.run().await

@@ -58,7 +58,7 @@ impl ConditionMetrics {
         for kind in NetworkKind::ALL {
             self.export_networks(kind, metrics);
         }
-        for reason in WaitReason::all() {
+        for reason in WaitReason::ALL {
             let count = self.delays.read(|tracker| tracker.count_held(reason));
             let count = i64::try_from(count).unwrap_or(i64::MAX);
             metrics.held_nodes.with([reason.as_str()]).set(count);
@@ -81,7 +81,7 @@ impl ConditionMetrics {
         KindCounts::of_cache(
             metrics,
             POLICY.kind,
-            &self.caches.policy_cache(),
+            &self.caches.policies(),
             |counts, key, policy| {
                 if &*key.name == DEFAULT_POLICY_NAME {
                     return;
@@ -106,7 +106,7 @@ impl ConditionMetrics {
         KindCounts::of_cache(
             metrics,
             POOL.kind,
-            &self.caches.pool_cache(),
+            &self.caches.pools(),
             |counts, key, pool| {
                 // A pool with hardware offload has no conditions.
                 let Some(nodes) = &pool.nodes else {

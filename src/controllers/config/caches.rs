@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{Condition, SriovOperatorConfig},
     caches::{Cache, Cached},
-    controllers::{ControllerInputs, OperatorContext},
+    controllers::{ControllerContext, ControllerInputs},
     rules::{
         model::{NamespaceSummary, Nodes},
         render::plugin_volume::is_marked,
@@ -46,7 +46,10 @@ pub(crate) struct ConfigCaches {
 }
 
 impl ConfigCaches {
-    pub(crate) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let caches = &context.caches;
         let namespace = caches.namespace();
         // Dedicated webhook servers run on the control plane.

@@ -27,7 +27,7 @@ use crate::{
         },
         serving::{ServingStatus, ServingStore},
     },
-    controllers::{ControllerContext, OperatorContext},
+    controllers::ControllerContext,
     k8s::apply::LiveObject,
     observe::metrics::Metrics,
     rules::render::{Component, EXPORTER_SERVICE},
@@ -81,10 +81,10 @@ pub(crate) struct IssuedCertificates {
 }
 
 impl CertificateReconciler {
-    pub(crate) fn new(context: &OperatorContext) -> Self {
+    pub(crate) fn new(context: &ControllerContext) -> Self {
         let ControllerContext {
             settings, caches, ..
-        } = &context.released;
+        } = context;
         let names = &settings.admission.secret_names;
         let exporter = &settings.components.metrics_exporter.secret.secret_name;
         let namespace = caches.namespace();

@@ -23,7 +23,7 @@ use crate::{
     },
     caches::node_selector,
     certs::published::WebhookConfiguration,
-    controllers::{ControllerContext, OperatorContext},
+    controllers::ControllerContext,
     k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef, teardown},
     rules::{
         model::daemon_nodes::default_daemon_nodes,
@@ -41,7 +41,7 @@ const PLUGIN_CHECK: Duration = Duration::from_secs(2);
 
 /// Deploys components.
 pub(crate) struct ComponentDeployer {
-    pub(crate) context: OperatorContext,
+    pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) applier: Arc<Applier>,
     pub(crate) order: UpdateOrder,
@@ -96,8 +96,7 @@ impl ComponentDeployer {
                 None
             }
             Err(error) => {
-                let text = component.error_text(&error, &config.spec, &self.context.settings);
-                report.add_lasting_error(component, text);
+                report.add_lasting_error(component, error);
                 None
             }
         };
@@ -204,7 +203,7 @@ impl ComponentDeployer {
             cluster,
             control_switches,
             ..
-        } = &self.context.released;
+        } = &self.context;
         let platform = caches.platform(settings.components.cluster_type);
         let loaded = control_switches.borrow().clone();
         let [mutating, validating, injector] =
@@ -313,7 +312,7 @@ impl ComponentDeployer {
                     self.applier.create_once(&object).await
                 } else {
                     let version = webhook.required_version(&reference);
-                    self.applier.apply_to(&object, version).await
+                    self.applier.apply(&object, version).await
                 };
                 has_created |= matches!(applied, Ok(ApplyOutcome::Created));
                 has_failed |= !matches!(applied, Ok(_) | Err(Error::UnknownKind(_)));

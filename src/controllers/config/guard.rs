@@ -13,7 +13,7 @@ use tracing::warn;
 
 use crate::{
     api::DEVICE_PLUGIN_LABEL,
-    controllers::OperatorContext,
+    controllers::ControllerContext,
     installation::{OtherInstallation, find_other_installation},
     k8s::lease::Leadership,
 };
@@ -49,7 +49,7 @@ struct SearchCause {
 
 /// The guard for one leadership.
 pub(super) struct InstallationGuard {
-    context: OperatorContext,
+    context: ControllerContext,
     /// The leadership that the other controllers see.
     pub(super) others: watch::Sender<Leadership>,
     /// The last verdict, and the uid of the config that it is for.
@@ -57,7 +57,7 @@ pub(super) struct InstallationGuard {
 }
 
 impl InstallationGuard {
-    pub(super) fn new(context: &OperatorContext) -> Self {
+    pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             context: context.clone(),
             others: watch::Sender::new(Leadership::Following),

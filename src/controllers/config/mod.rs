@@ -59,7 +59,7 @@ use self::{
     webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     inputs::{ControllerInputs, FirstLists},
     queue::{Queue, ReconcileOutcome},
 };
@@ -83,7 +83,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The controller for one leadership.
 pub struct ConfigController {
-    context: OperatorContext,
+    context: ControllerContext,
     caches: Arc<ConfigCaches>,
     /// The lists that the operator needs before it deploys a component.
     lists: FirstLists,
@@ -99,13 +99,16 @@ pub struct ConfigController {
 
 impl ConfigController {
     /// Creates the controller at the beginning of a leadership.
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let ControllerContext {
             client,
             settings,
             caches,
             ..
-        } = &context.released;
+        } = context;
         let namespace = &settings.process.namespace;
         let queue = inputs.queue().clone();
         let applier = Arc::new(Applier::watching(
@@ -200,7 +203,6 @@ impl ConfigController {
 
 impl Controller for ConfigController {
     type Key = ConfigKey;
-    type Context = ControllerContext;
     const NAME: &'static str = "sriovoperatorconfig";
     const DUTY: &'static str = "deploy the components";
     // One for each key, so that no key waits for another one.
@@ -208,10 +210,6 @@ impl Controller for ConfigController {
     const LONGEST_RETRY: Duration = Duration::from_secs(10);
     // The condition `Ready` names the missing lists.
     const WAITS_FOR_LISTS: bool = false;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     async fn follow(&self) {
         let add_all = || add_all(&self.queue);

@@ -28,7 +28,7 @@ use crate::{
     },
     caches::Cache,
     controllers::{
-        ControllerContext, OperatorContext, Queue,
+        ControllerContext, Queue,
         node_table::NodeTable,
         pod_health::{ComponentPod, PodCause, PodHealth, component_pods, find_failing},
     },
@@ -112,8 +112,8 @@ pub(crate) struct ComponentPods {
 
 impl ComponentPods {
     /// Watches the pods, and triggers [`ConfigKey::Status`] after a change.
-    pub(crate) fn new(context: &OperatorContext, queue: Queue<ConfigKey>) -> Self {
-        let ControllerContext { client, caches, .. } = &context.released;
+    pub(crate) fn new(context: &ControllerContext, queue: Queue<ConfigKey>) -> Self {
+        let ControllerContext { client, caches, .. } = context;
         let namespace = caches.namespace();
         let cache = component_pods(caches);
         let daemon_sets = caches.daemon_sets();

@@ -23,7 +23,7 @@ use crate::{
         Condition, SriovOperatorConfig, condition::READY, condition_reason, event_reason::Reason,
     },
     base::time,
-    controllers::{ControllerContext, OperatorContext, ReconcileOutcome, calls::ResourceRef},
+    controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
     k8s::{apply::FIELD_MANAGER, call::CallError},
 };
 
@@ -33,7 +33,7 @@ const DEGRADED: &str = "Degraded";
 /// Computes and writes the conditions.
 pub(crate) struct ConfigStatusWriter {
     pub(crate) webhook_tester: Arc<WebhookTester>,
-    pub(crate) context: OperatorContext,
+    pub(crate) context: ControllerContext,
     pub(crate) caches: Arc<ConfigCaches>,
     pub(crate) events: Arc<ConfigEvents>,
     pub(crate) pods: ComponentPods,
@@ -66,7 +66,7 @@ impl ConfigStatusWriter {
             caches,
             control_switches,
             ..
-        } = &self.context.released;
+        } = &self.context;
         let unknown_gates = config.spec.features().warnings();
         self.events
             .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);

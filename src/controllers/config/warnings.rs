@@ -9,11 +9,12 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
     base::{text::ShortList, time},
-    caches::{Cache, CachedPolicy, CachedPool, node_selector},
-    controllers::{OperatorContext, node_table::NodeTable},
+    caches::{Cache, node_selector},
+    controllers::{ControllerContext, node_table::NodeTable},
     rules::{
         model::{
             Cluster, ClusterView,
@@ -36,21 +37,21 @@ const BATCH_DELAY: Duration = Duration::from_millis(250);
 
 /// Finds the warnings, and notices when they change.
 pub(crate) struct ClusterWarnings {
-    context: OperatorContext,
+    context: ControllerContext,
     table: Arc<NodeTable>,
-    policies: Cache<CachedPolicy>,
-    pools: Cache<CachedPool>,
+    policies: Cache<StoredPolicy>,
+    pools: Cache<StoredPool>,
     /// The last result of [`Self::report`], or `None` before the first one.
     reported: Mutex<Option<Vec<String>>>,
 }
 
 impl ClusterWarnings {
-    pub(crate) fn new(context: &OperatorContext) -> Self {
+    pub(crate) fn new(context: &ControllerContext) -> Self {
         Self {
             context: context.clone(),
             table: context.node_table(),
-            policies: context.caches.policy_cache(),
-            pools: context.caches.pool_cache(),
+            policies: context.caches.policies(),
+            pools: context.caches.pools(),
             reported: Mutex::default(),
         }
     }
@@ -263,14 +264,14 @@ mod tests {
             let mut cluster = Cluster::default();
             cluster.insert_node("node", [("rack", "a")], "");
             assert!(!is_scaled_to_zero(&cluster));
-            let policy: crate::api::DecodedPolicy = object(json!({
+            let policy: crate::api::SriovNetworkNodePolicy = object(json!({
                 "metadata": {"name": "fast", "annotations": {WAIT_FOR_NODES: waits}},
                 "spec": {
                     "resourceName": "fast", "numVfs": 4,
                     "nodeSelector": {"rack": rack}, "nicSelector": {"vendor": "8086"},
                 },
             }));
-            cluster.add_policy(&policy).unwrap();
+            cluster.insert_policy(&policy).unwrap();
             assert_eq!(is_scaled_to_zero(&cluster), expected, "{waits} {rack}");
         }
     }

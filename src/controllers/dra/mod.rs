@@ -30,7 +30,7 @@ use self::{
     objects::DriverObjects,
 };
 use super::{
-    controller::{Controller, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     patcher::Patcher,
     queue::{Queue, ReconcileOutcome},
@@ -91,13 +91,42 @@ fn is_dra(node: &NodeSummary) -> bool {
 
 impl Controller for DraController {
     type Key = DraKey;
-    type Context = OperatorContext;
 
     const NAME: &'static str = "dra";
     const DUTY: &'static str = crate::api::condition::DRA_DUTY;
     const WORKERS: usize = 8;
 
-    fn start(context: &OperatorContext, inputs: &mut ControllerInputs<DraKey>) -> Self {
+    fn keys(&self) -> Vec<DraKey> {
+        // The list needs no `DraKey::Offer`, because the reconcile of `Resources` queues them.
+        let nodes = self.dra_nodes().into_iter().chain(self.policies.names());
+        nodes
+            .map(DraKey::Policy)
+            .chain([DraKey::Driver, DraKey::Resources])
+            .collect()
+    }
+
+    async fn reconcile(&self, key: &DraKey) -> Result<ReconcileOutcome, Error> {
+        let config = self.config.installed();
+        let config = config.as_ref().map(|config| &config.body);
+        let done = |()| ReconcileOutcome::Done;
+        let outcome = match key {
+            DraKey::Driver => self.reconcile_driver(config).await,
+            DraKey::Resources => self.reconcile_resources(config).await.map(done),
+            DraKey::Policy(node) => self.reconcile_policy(node, config).await.map(done),
+            DraKey::Offer(node) => self.reconcile_offer(node).await.map(done),
+        };
+        if let (Err(error), Some(config)) = (&outcome, config)
+            && !error.is_outdated()
+        {
+            self.report(config, &error.to_string());
+        }
+        outcome
+    }
+}
+
+impl DraController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &ControllerContext, inputs: &mut ControllerInputs<DraKey>) -> Self {
         let caches = &context.caches;
         let nodes = inputs.watch(caches.nodes(), |change, queue| {
             let name = &change.key.name;
@@ -133,7 +162,7 @@ impl Controller for DraController {
                 queue.add_after(DraKey::Resources, BATCH_DELAY);
             }
         });
-        inputs.watch(caches.policy_cache(), |change, queue| {
+        inputs.watch(caches.policies(), |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add_after(DraKey::Resources, BATCH_DELAY);
             }
@@ -175,7 +204,7 @@ impl Controller for DraController {
             driver_wait: context.shared.driver_wait.clone(),
             compared: Mutex::default(),
             settings: Arc::clone(&context.settings),
-            kubelet_root: context.added.kubelet_root_dir.clone(),
+            kubelet_root: context.settings.components.kubelet_root_dir.clone(),
             namespace: caches.namespace().to_owned(),
             client: context.client.clone(),
             events: context.events.clone(),
@@ -191,35 +220,6 @@ impl Controller for DraController {
         }
     }
 
-    fn keys(&self) -> Vec<DraKey> {
-        // The list needs no `DraKey::Offer`, because the reconcile of `Resources` queues them.
-        let nodes = self.dra_nodes().into_iter().chain(self.policies.names());
-        nodes
-            .map(DraKey::Policy)
-            .chain([DraKey::Driver, DraKey::Resources])
-            .collect()
-    }
-
-    async fn reconcile(&self, key: &DraKey) -> Result<ReconcileOutcome, Error> {
-        let config = self.config.installed();
-        let config = config.as_ref().map(|config| &config.body);
-        let done = |()| ReconcileOutcome::Done;
-        let outcome = match key {
-            DraKey::Driver => self.reconcile_driver(config).await,
-            DraKey::Resources => self.reconcile_resources(config).await.map(done),
-            DraKey::Policy(node) => self.reconcile_policy(node, config).await.map(done),
-            DraKey::Offer(node) => self.reconcile_offer(node).await.map(done),
-        };
-        if let (Err(error), Some(config)) = (&outcome, config)
-            && !error.is_outdated()
-        {
-            self.report(config, &error.to_string());
-        }
-        outcome
-    }
-}
-
-impl DraController {
     fn report(&self, config: &SriovOperatorConfig, note: &str) {
         self.events
             .publish_once(&config.object_ref(&()), Reason::DraDriverFailed, note);

@@ -15,7 +15,7 @@ use crate::{
     },
     base::fingerprint::stable_hash,
     caches::Cache,
-    controllers::{ControllerInputs, Error, OperatorContext, calls::undecodable},
+    controllers::{ControllerContext, ControllerInputs, Error, calls::undecodable},
     k8s::{
         apply::{AdoptedFields, Kind, Mark, adoption_with_copies, patch_params},
         call::{CallSlots, found, patch_as_text, with_uid},
@@ -45,7 +45,7 @@ pub(super) struct DriverObjects {
 impl DriverObjects {
     /// `key` returns the key for a change of the object with this name.
     pub(super) fn watch(
-        context: &OperatorContext,
+        context: &ControllerContext,
         inputs: &mut ControllerInputs<DraKey>,
         slots: &CallSlots,
         kind: Kind,

@@ -13,15 +13,16 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 
 use super::key::{BATCH_DELAY, DrainKey};
+use crate::rules::rollout::stored::StoredPool;
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
-    caches::{Cache, CacheChange, CachedPool, Caches},
-    controllers::{ControllerInputs, OperatorContext, Queue, node_table::VerdictChange},
+    caches::{Cache, CacheChange, Caches},
+    controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
-            hold::{CurrentHolds, Hold, rollout_settings},
+            hold::{CurrentHolds, NodeWait, rollout_settings},
             status::NodePhase,
             stored::NodeStateSummary,
         },
@@ -34,7 +35,7 @@ pub(crate) struct DrainCaches {
     pub(crate) nodes: Cache<NodeSummary>,
     pub(crate) states: Cache<NodeStateSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
-    pub(crate) pools: Cache<CachedPool>,
+    pub(crate) pools: Cache<StoredPool>,
     /// The nodes whose drain waits for an administrator, or for a new spec.
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// The nodes whose request is older than the settings of their config daemon.
@@ -57,12 +58,12 @@ pub(crate) struct OpenShiftCaches {
 
 impl DrainCaches {
     pub(crate) fn new(
-        context: &OperatorContext,
+        context: &ControllerContext,
         inputs: &mut ControllerInputs<DrainKey>,
     ) -> Arc<Self> {
         let caches = &context.caches;
         let budget: Arc<Mutex<DrainBudget>> = Arc::default();
-        let pools = caches.pool_cache();
+        let pools = caches.pools();
         let pools = inputs.watch(pools.clone(), {
             let budget = Arc::clone(&budget);
             move |change, queue| {
@@ -144,7 +145,7 @@ impl DrainCaches {
         node: &str,
         state: &NodeStateSummary,
         now: Timestamp,
-    ) -> (Option<Hold>, Option<Timestamp>) {
+    ) -> (Option<NodeWait>, Option<Timestamp>) {
         let pools = self.pools.selecting_nodes();
         let config = self.config.current();
         let config = rollout_settings(config.as_ref().map(|config| &config.body));
@@ -154,7 +155,7 @@ impl DrainCaches {
             if state.origin.selected_by.awaits_pool(&node.labels, &pools) {
                 let text =
                     "the drain waits, because the pool of the node or a label for it is missing";
-                return Some(Hold::paused(text.to_owned()));
+                return Some(NodeWait::paused(text.to_owned()));
             }
             let (hold, _) = holds.hold(&holds.pools_of(|key| node.labels.get(key)), true)?;
             Some(hold.clone())

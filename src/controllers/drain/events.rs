@@ -11,7 +11,7 @@ use crate::{
     base::text::ShortList,
     caches::Cached,
     controllers::{
-        NodeDelays, OperatorContext, Queue,
+        ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
@@ -30,7 +30,7 @@ pub(crate) struct DrainEvents {
 }
 
 impl DrainEvents {
-    pub(crate) fn new(context: &OperatorContext, queue: &Queue<DrainKey>) -> Self {
+    pub(crate) fn new(context: &ControllerContext, queue: &Queue<DrainKey>) -> Self {
         context.delays.record(RolloutEvent::DrainsRestarted);
         Self {
             events: context.events.clone(),

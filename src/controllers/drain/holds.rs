@@ -13,7 +13,7 @@ use crate::{
         drain::DrainRequest,
         model::NodeSummary,
         rollout::{
-            hold::{Hold, HoldReason},
+            hold::{NodeWait, WaitReason},
             stored::NodeStateSummary,
         },
     },
@@ -48,14 +48,14 @@ impl DrainController {
         node: &NodeSummary,
         state: &NodeStateSummary,
         request: DrainRequest,
-    ) -> Result<(Option<Hold>, ReconcileOutcome), Error> {
+    ) -> Result<(Option<NodeWait>, ReconcileOutcome), Error> {
         let now = time::now();
         let (hold, changes_at) = self.caches.hold(name, state, now);
         let waits = ReconcileOutcome::Done
             .requeue_within(changes_at.map(|at| span(now, at).max(BATCH_DELAY)));
         let is_window = hold
             .as_ref()
-            .is_some_and(|hold| hold.reason == HoldReason::OutsideMaintenanceWindow);
+            .is_some_and(|hold| hold.reason == WaitReason::OutsideMaintenanceWindow);
         let is_repair = is_window
             && request == DrainRequest::Drain
             && !node.is_down

@@ -61,7 +61,7 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     hold_lists::HoldLists,
     inputs::ControllerInputs,
     leader::NewLeader,
@@ -104,7 +104,10 @@ pub struct DrainController {
 
 impl DrainController {
     /// Creates the controller at the beginning of a leadership.
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<DrainKey>,
+    ) -> Self {
         let namespace = context.caches.namespace();
         let table = context.node_table();
         let reader = table.subscribe({
@@ -143,7 +146,7 @@ impl DrainController {
         }));
         // The policies name the resources whose pods a drain evicts. A change can also outdate a
         // request.
-        inputs.watch(context.caches.policy_cache(), |change, queue| {
+        inputs.watch(context.caches.policies(), |change, queue| {
             if change.has_changed(|policy| &policy.parsed) {
                 queue.add_after(DrainKey::Held, BATCH_DELAY);
             }
@@ -181,14 +184,9 @@ impl DrainController {
 
 impl Controller for DrainController {
     type Key = DrainKey;
-    type Context = ControllerContext;
     const NAME: &'static str = "drain";
     const DUTY: &'static str = crate::api::condition::DRAIN_DUTY;
     const WORKERS: usize = 32;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<DrainKey>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     async fn follow(&self) {
         self.lists

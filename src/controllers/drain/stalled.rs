@@ -21,7 +21,7 @@ use crate::{
     },
     caches::Cached,
     controllers::{
-        Error, OperatorContext,
+        ControllerContext, Error,
         node_table::{NodeTable, StateWithVerdict},
     },
     k8s::{
@@ -88,7 +88,7 @@ impl Drop for StalledNodeFinder {
 }
 
 impl StalledNodeFinder {
-    pub(crate) fn new(context: &OperatorContext, caches: &Arc<DrainCaches>) -> Self {
+    pub(crate) fn new(context: &ControllerContext, caches: &Arc<DrainCaches>) -> Self {
         Self {
             caches: Arc::clone(caches),
             client: context.client.clone(),

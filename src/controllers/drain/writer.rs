@@ -14,7 +14,7 @@ use crate::{
     base::time::{self, annotation_text},
     caches::Cached,
     controllers::{
-        Error, OperatorContext,
+        ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
         patcher::{Patcher, for_version},
     },
@@ -56,7 +56,7 @@ pub(crate) struct DrainWriter {
 
 impl DrainWriter {
     pub(crate) fn new(
-        context: &OperatorContext,
+        context: &ControllerContext,
         slots: &CallSlots,
         caches: &Arc<DrainCaches>,
     ) -> Self {

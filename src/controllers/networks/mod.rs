@@ -20,7 +20,7 @@ use tracing::{info, warn};
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
     calls::ResourceRef,
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
@@ -59,15 +59,10 @@ pub struct NetworkController {
 
 impl Controller for NetworkController {
     type Key = NetworkKey;
-    type Context = ControllerContext;
     const NAME: &'static str = "networks";
     const DUTY: &'static str = "create NetworkAttachmentDefinitions";
     // `NamespaceTurns` limits the number of concurrent reconciles.
     const WORKERS: usize = usize::MAX;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<NetworkKey>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     fn keys(&self) -> Vec<NetworkKey> {
         self.caches
@@ -96,7 +91,7 @@ impl Controller for NetworkController {
 impl NetworkController {
     /// Creates the controller at the beginning of a leadership.
     pub(super) fn new(
-        context: &OperatorContext,
+        context: &ControllerContext,
         inputs: &mut ControllerInputs<NetworkKey>,
     ) -> Self {
         let namespace = context.caches.namespace();

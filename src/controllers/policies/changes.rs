@@ -9,9 +9,10 @@ use super::{
     key::{PolicyKey, PolicyQueue},
     waits::WaitTimes,
 };
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{CacheChange, Cached, CachedPolicy, CachedPool, ClusterStores, node_selector},
+    caches::{CacheChange, Cached, ClusterStores, node_selector},
     controllers::node_table::VerdictChange,
     k8s::apply::LiveObject,
     rules::{
@@ -47,7 +48,7 @@ pub(super) fn on_config(change: &CacheChange<'_, SriovOperatorConfig>, queue: &P
 }
 
 pub(super) fn on_pool(
-    change: &CacheChange<'_, CachedPool>,
+    change: &CacheChange<'_, StoredPool>,
     queue: &PolicyQueue,
     waits: &WaitTimes,
 ) {
@@ -59,7 +60,7 @@ pub(super) fn on_pool(
 }
 
 pub(super) fn on_policy(
-    change: &CacheChange<'_, CachedPolicy>,
+    change: &CacheChange<'_, StoredPolicy>,
     queue: &PolicyQueue,
     waits: &WaitTimes,
     cluster: &ClusterStores,
@@ -85,7 +86,7 @@ pub(super) fn on_policy(
 /// Returns the nodes that one of these versions of a policy selects.
 fn nodes_of<'a>(
     cluster: &ClusterStores,
-    versions: impl Iterator<Item = &'a Arc<Cached<CachedPolicy>>>,
+    versions: impl Iterator<Item = &'a Arc<Cached<StoredPolicy>>>,
 ) -> Vec<Box<str>> {
     cluster.read(|cluster| {
         let mut nodes: Vec<Box<str>> = versions

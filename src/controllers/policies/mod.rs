@@ -69,7 +69,7 @@ use self::{
 };
 use super::{
     calls::{NODE_STATE, POLICY, POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     drift::Drift,
     hold_lists::HoldLists,
     inputs::ControllerInputs,
@@ -79,9 +79,10 @@ use super::{
     patcher::Patcher,
     queue::ReconcileOutcome,
 };
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{Cache, Cached, CachedPolicy, CachedPool, ClusterStores},
+    caches::{Cache, Cached, ClusterStores},
     k8s::{
         apply::{Kind, LiveObject},
         call::CallSlots,
@@ -94,7 +95,7 @@ use crate::{
             placement::{daemon_selector, manages_bridges},
         },
         rollout::{
-            hold::HoldReason,
+            hold::WaitReason,
             stored::NodeStateSummary,
             tracker::{ReconcileStep, RolloutEvent},
         },
@@ -114,8 +115,8 @@ pub struct PolicyController {
     _reader: TableReader,
     deleted_states: DeletedStates,
     reports: Mutex<HashMap<Box<str>, NicReports>>,
-    policies: Cache<CachedPolicy>,
-    pools: Cache<CachedPool>,
+    policies: Cache<StoredPolicy>,
+    pools: Cache<StoredPool>,
     daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
     writer: NodeWriter,
@@ -124,7 +125,7 @@ pub struct PolicyController {
     lists: HoldLists,
     delays: NodeDelays,
     /// The pools, or the config, whose annotations hold nodes.
-    holders: Mutex<BTreeMap<HoldSource, HoldReason>>,
+    holders: Mutex<BTreeMap<HoldSource, WaitReason>>,
     trials: TrialStore,
     waits: WaitTimes,
     crds: WatchedCrds,
@@ -142,16 +143,11 @@ pub struct PolicyController {
 
 impl Controller for PolicyController {
     type Key = PolicyKey;
-    type Context = ControllerContext;
 
     const NAME: &'static str = "sriovnetworknodepolicy";
     const DUTY: &'static str = crate::api::condition::POLICY_DUTY;
     // Nodes that wait for a write of the ConfigMap share the write.
     const WORKERS: usize = 256;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     async fn follow(&self) {
         self.lists
@@ -201,7 +197,10 @@ impl Drop for PolicyController {
 
 impl PolicyController {
     /// Creates the controller at the beginning of a leadership.
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<PolicyKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<PolicyKey>,
+    ) -> Self {
         let client = &context.client;
         let caches = &context.caches;
         let namespace = caches.namespace();
@@ -215,7 +214,7 @@ impl PolicyController {
         });
         let waits = WaitTimes::default();
         let config = queue.watch(inputs, caches.config(), on_config);
-        let pools = queue.watch(inputs, caches.pool_cache(), {
+        let pools = queue.watch(inputs, caches.pools(), {
             let waits = waits.clone();
             move |change, queue| on_pool(change, queue, &waits)
         });
@@ -231,7 +230,7 @@ impl PolicyController {
             deleted.record(change);
             on_state(change, queue);
         });
-        let policies = queue.watch(inputs, caches.policy_cache(), {
+        let policies = queue.watch(inputs, caches.policies(), {
             let cluster = Arc::clone(&context.cluster);
             let waits = waits.clone();
             move |change, queue| {

@@ -9,7 +9,7 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::time,
     caches::ClusterStores,
-    controllers::{Error, OperatorContext},
+    controllers::{ControllerContext, Error},
     k8s::{call::CallSlots, collection::Collection},
     rules::{
         drain::reboots::{annotations_for_spec, is_partial_drain},
@@ -27,7 +27,7 @@ pub(super) struct RebootGuard {
 }
 
 impl RebootGuard {
-    pub(super) fn new(context: &OperatorContext, slots: &CallSlots) -> Self {
+    pub(super) fn new(context: &ControllerContext, slots: &CallSlots) -> Self {
         Self {
             client: context.client.clone(),
             slots: slots.clone(),

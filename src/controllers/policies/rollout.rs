@@ -30,9 +30,8 @@ use crate::{
         rollout::{
             change::{next::SpecEffect, origin::SpecOrigin},
             hold::{
-                CanaryMark, Hold, HoldDecision, HoldReason, MarkChange, RolloutDecisions,
-                RolloutInput, RolloutMember, Trials, decide_rollout, hold_new_canaries,
-                rollout_settings,
+                CanaryMark, HoldDecision, MarkChange, NodeWait, RolloutDecisions, RolloutInput,
+                RolloutMember, Trials, WaitReason, decide, hold_new_canaries, rollout_settings,
             },
             judge::{JudgeSettings, NodeHistory},
             stored::{NodeStateSummary, WrittenState},
@@ -111,7 +110,7 @@ impl PolicyController {
             now,
         };
         let mut trials = before.clone();
-        let mut decisions = decide_rollout(&input, &mut trials);
+        let mut decisions = decide(&input, &mut trials);
         // The cluster can change during a request, so decide again after each one.
         let decide_again = ReconcileOutcome::RequeueAfter(Duration::ZERO);
         if !decisions.unclear.is_empty() {
@@ -236,7 +235,7 @@ impl PolicyController {
             member.has_absence = tracked.has_absence();
             member.is_uncompared = is_queued || member.has_absence;
             if let Some(waiting) = tracked.waiting {
-                member.node.change = Some(waiting.change);
+                member.change = Some(waiting.change);
                 member.content = waiting.content;
             }
             has_queued |= is_queued;
@@ -355,7 +354,7 @@ impl PolicyController {
     /// Shares the decisions, and reconciles the nodes that may change.
     fn apply(&self, decisions: &RolloutDecisions<'_>) {
         self.queue.record(RolloutEvent::Decided(&decisions.nodes));
-        let mut holders: BTreeMap<HoldSource, (usize, &Hold)> = BTreeMap::new();
+        let mut holders: BTreeMap<HoldSource, (usize, &NodeWait)> = BTreeMap::new();
         for decision in decisions.nodes.values() {
             if let HoldDecision::Hold { hold, pool } = decision {
                 holders.entry(pool.clone()).or_insert((0, hold)).0 += 1;
@@ -366,8 +365,8 @@ impl PolicyController {
 
     /// Records an Event for each pool, or the config, when its rollout begins to wait and when it
     /// continues.
-    fn record_holders(&self, holders: &BTreeMap<HoldSource, (usize, &Hold)>) {
-        let reasons: BTreeMap<HoldSource, HoldReason> = holders
+    fn record_holders(&self, holders: &BTreeMap<HoldSource, (usize, &NodeWait)>) {
+        let reasons: BTreeMap<HoldSource, WaitReason> = holders
             .iter()
             .map(|(holder, (_, hold))| (holder.clone(), hold.reason))
             .collect();

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{PolicyKey, key::PolicyQueue};
 use crate::{
     caches::{Cache, Cached},
-    controllers::{ControllerInputs, Error, OperatorContext, patcher::Patcher},
+    controllers::{ControllerContext, ControllerInputs, Error, patcher::Patcher},
     k8s::{
         apply::{Kind, post_params},
         call::{CallSlots, call},
@@ -27,7 +27,7 @@ pub(super) struct TrialStore {
 
 impl TrialStore {
     pub(super) fn new(
-        context: &OperatorContext,
+        context: &ControllerContext,
         inputs: &mut ControllerInputs<PolicyKey>,
         queue: &PolicyQueue,
     ) -> Self {

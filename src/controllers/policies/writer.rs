@@ -16,7 +16,7 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::{json_scan::member, text::json_error, time::annotation_text},
     caches::Cached,
-    controllers::{Error, OperatorContext, calls::undecodable, patcher::for_version},
+    controllers::{ControllerContext, Error, calls::undecodable, patcher::for_version},
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
@@ -69,7 +69,7 @@ pub(crate) struct NodeWriter {
 }
 
 impl NodeWriter {
-    pub(crate) fn new(context: &OperatorContext, slots: &CallSlots) -> Self {
+    pub(crate) fn new(context: &ControllerContext, slots: &CallSlots) -> Self {
         let client = &context.client;
         let namespace = context.caches.namespace();
         Self {

@@ -23,15 +23,16 @@ use tracing::info;
 use self::writer::PoolWriter;
 use super::{
     calls::{POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::ReconcileOutcome,
 };
+use crate::rules::rollout::stored::StoredPool;
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
     base::finalizers::FinalizerChange,
-    caches::{Cache, Cached, CachedPool, Caches},
+    caches::{Cache, Cached, Caches},
     k8s::{
         apply::{FieldManagerConflict, LiveObject, RepairReason},
         call::Deletion,
@@ -49,12 +50,12 @@ use crate::{
 };
 
 /// The pools of the operator's namespace by name.
-type StoredPools = BTreeMap<Box<str>, Arc<Cached<CachedPool>>>;
+type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 
 /// The controller of pools with hardware offload.
 pub struct PoolController {
     config: Cache<SriovOperatorConfig>,
-    pools: Cache<CachedPool>,
+    pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,
     writer: PoolWriter,
     events: Events,
@@ -111,14 +112,9 @@ impl OpenShift {
 
 impl Controller for PoolController {
     type Key = ();
-    type Context = ControllerContext;
     const NAME: &'static str = "pools";
     const DUTY: &'static str = "configure OVS hardware offload";
     const WORKERS: usize = 1;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     fn keys(&self) -> Vec<()> {
         vec![()]
@@ -161,9 +157,9 @@ impl Controller for PoolController {
 
 impl PoolController {
     /// Creates the controller at the beginning of a leadership.
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<()>) -> Self {
+    pub(super) fn new(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
         let caches = &context.caches;
-        let pools = inputs.watch(caches.pool_cache(), |change, queue| {
+        let pools = inputs.watch(caches.pools(), |change, queue| {
             if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
                 queue.add(());
             }
@@ -340,7 +336,7 @@ impl PoolController {
         Ok(())
     }
 
-    fn reference(&self, name: &str, pool: &Cached<CachedPool>) -> ObjectReference {
+    fn reference(&self, name: &str, pool: &Cached<StoredPool>) -> ObjectReference {
         let namespace = self.writer.namespace();
         ResourceRef::new(POOL, namespace, name, &pool.uid).for_events()
     }

@@ -5,10 +5,11 @@ use kube::{
     api::{DynamicObject, Patch, PatchParams},
 };
 
+use crate::rules::rollout::stored::StoredPool;
 use crate::{
     api::POOL_FINALIZER,
     base::finalizers::{FinalizerChange, Finalizers},
-    caches::{Cached, CachedPool},
+    caches::Cached,
     controllers::{
         Error,
         calls::{POOL, ResourceRef},
@@ -72,7 +73,7 @@ impl PoolWriter {
     pub(crate) async fn change_finalizer(
         &self,
         name: &str,
-        pool: &Cached<CachedPool>,
+        pool: &Cached<StoredPool>,
         change: FinalizerChange,
     ) -> Result<Option<String>, Error> {
         let current = Finalizers {

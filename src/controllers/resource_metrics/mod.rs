@@ -19,13 +19,14 @@ use parking_lot::Mutex;
 
 use self::{pod_watch::PodWatch, series::ResourceSeries};
 use super::{
-    controller::{Controller, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
+use crate::rules::rollout::stored::StoredPolicy;
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
-    caches::{Cache, CachedPolicy},
+    caches::Cache,
     rules::model::{
         NodeSummary,
         vf_totals::{VfTotals, capacities},
@@ -43,7 +44,7 @@ pub(super) struct ResourceMetricsController {
     prefix: String,
     config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,
-    policies: Cache<CachedPolicy>,
+    policies: Cache<StoredPolicy>,
     queue: Queue<()>,
     /// `None` without the feature gate.
     pods: Mutex<Option<PodWatch>>,
@@ -53,37 +54,9 @@ pub(super) struct ResourceMetricsController {
 
 impl Controller for ResourceMetricsController {
     type Key = ();
-    type Context = OperatorContext;
     const NAME: &'static str = "resource-metrics";
     const DUTY: &'static str = "export the metrics of resources";
     const WORKERS: usize = 1;
-
-    fn start(context: &OperatorContext, inputs: &mut ControllerInputs<()>) -> Self {
-        let caches = &context.caches;
-        Self {
-            client: context.client.clone(),
-            prefix: context.settings.components.resource_prefix.clone(),
-            config: inputs.watch(caches.config(), |change, queue| {
-                if change.has_changed(|config| &config.spec.feature_gates) {
-                    queue.add(());
-                }
-            }),
-            nodes: inputs.watch(caches.nodes(), |change, queue| {
-                if change.has_changed(|node| &node.devices) {
-                    queue.add_after((), BATCH_DELAY);
-                }
-            }),
-            policies: inputs.watch(caches.policy_cache(), |change, queue| {
-                if change.has_changed(|policy| &policy.parsed) {
-                    queue.add_after((), BATCH_DELAY);
-                }
-            }),
-            queue: inputs.queue().clone(),
-            pods: Mutex::default(),
-            capacity: ResourceSeries::new(&context.metrics.resource_capacity),
-            used: ResourceSeries::new(&context.metrics.resource_use),
-        }
-    }
 
     fn keys(&self) -> Vec<()> {
         vec![()]
@@ -107,6 +80,34 @@ impl Controller for ResourceMetricsController {
 }
 
 impl ResourceMetricsController {
+    /// Creates the controller at the beginning of a leadership.
+    pub(super) fn new(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
+        let caches = &context.caches;
+        Self {
+            client: context.client.clone(),
+            prefix: context.settings.components.resource_prefix.clone(),
+            config: inputs.watch(caches.config(), |change, queue| {
+                if change.has_changed(|config| &config.spec.feature_gates) {
+                    queue.add(());
+                }
+            }),
+            nodes: inputs.watch(caches.nodes(), |change, queue| {
+                if change.has_changed(|node| &node.devices) {
+                    queue.add_after((), BATCH_DELAY);
+                }
+            }),
+            policies: inputs.watch(caches.policies(), |change, queue| {
+                if change.has_changed(|policy| &policy.parsed) {
+                    queue.add_after((), BATCH_DELAY);
+                }
+            }),
+            queue: inputs.queue().clone(),
+            pods: Mutex::default(),
+            capacity: ResourceSeries::new(&context.metrics.resource_capacity),
+            used: ResourceSeries::new(&context.metrics.resource_use),
+        }
+    }
+
     /// Starts or stops the watch of the pods, and returns the use of the resources. The use is
     /// empty while it is unknown.
     fn find_use(&self, resources: &VfTotals) -> (VfTotals, ReconcileOutcome) {

@@ -30,17 +30,18 @@ use self::{
 };
 use super::{
     calls::NODE_STATE,
-    controller::{Controller, ControllerContext, Error, OperatorContext},
+    controller::{Controller, ControllerContext, Error},
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
     node_table::{NodeTable, StateWithVerdict, TableReader},
     queue::{Queue, ReconcileOutcome},
 };
+use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
     base::time,
-    caches::{Cache, CachedPolicy, CachedPool, ClusterStores, ObjectKey},
+    caches::{Cache, ClusterStores, ObjectKey},
     k8s::apply::Repairs,
     rules::rollout::{status::StoredConditions, stored::NodeStateSummary, tracker::RolloutTracker},
 };
@@ -84,14 +85,9 @@ pub struct RolloutStatusController {
 
 impl Controller for RolloutStatusController {
     type Key = StatusKey;
-    type Context = ControllerContext;
     const NAME: &'static str = "status";
     const DUTY: &'static str = "report the progress of policies";
     const WORKERS: usize = 8;
-
-    fn start(context: &ControllerContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
-        Self::new(&context.into(), inputs)
-    }
 
     async fn follow(&self) {
         tokio::join!(self.follow_delays(), self.follow_backlog());
@@ -113,13 +109,16 @@ impl Controller for RolloutStatusController {
 
 impl RolloutStatusController {
     /// Creates the controller at the beginning of a leadership.
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<StatusKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<StatusKey>,
+    ) -> Self {
         let caches = &context.caches;
         let table = context.node_table();
         let selecting = SelectingObjects {
             cluster: Arc::clone(&context.cluster),
-            policies: caches.policy_cache(),
-            pools: caches.pool_cache(),
+            policies: caches.policies(),
+            pools: caches.pools(),
         };
         let reader = table.subscribe({
             let selecting = selecting.clone();
@@ -155,7 +154,7 @@ impl RolloutStatusController {
                 }
             }
         });
-        inputs.watch(caches.policy_cache(), {
+        inputs.watch(caches.policies(), {
             let selecting = selecting.clone();
             move |change, queue| {
                 queue.add_after(StatusKey::Policy(change.key.name.clone()), BATCH_DELAY);
@@ -164,7 +163,7 @@ impl RolloutStatusController {
                 }
             }
         });
-        inputs.watch(caches.pool_cache(), |change, queue| {
+        inputs.watch(caches.pools(), |change, queue| {
             queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
         });
         let config = inputs.watch(caches.config(), {
@@ -289,8 +288,8 @@ impl RolloutStatusController {
 #[derive(Clone)]
 struct SelectingObjects {
     cluster: Arc<ClusterStores>,
-    policies: Cache<CachedPolicy>,
-    pools: Cache<CachedPool>,
+    policies: Cache<StoredPolicy>,
+    pools: Cache<StoredPool>,
 }
 
 impl SelectingObjects {

@@ -87,7 +87,7 @@ impl RolloutStatusController {
         let (outcome, written) = written.await?;
         if let Some((version, status)) = written {
             let mut body = policy.body.clone();
-            body.stored.status = status;
+            body.status = status;
             policies.record(&self.object(name), policy.with(version, body));
         }
         Ok(outcome)
@@ -133,7 +133,7 @@ impl RolloutStatusController {
         let (outcome, written) = written.await?;
         if let Some((version, status)) = written {
             let mut body = pool.body.clone();
-            body.stored.status = status;
+            body.status = status;
             pools.record(&self.object(name), pool.with(version, body));
         }
         Ok(outcome)

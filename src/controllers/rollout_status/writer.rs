@@ -10,7 +10,7 @@ use crate::{
     base::json_scan::decode_limited,
     caches::Cached,
     controllers::{
-        Error, OperatorContext,
+        ControllerContext, Error,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::{
@@ -38,7 +38,7 @@ pub(super) struct RolloutStatusWriter {
 }
 
 impl RolloutStatusWriter {
-    pub(super) fn new(context: &OperatorContext) -> Self {
+    pub(super) fn new(context: &ControllerContext) -> Self {
         Self {
             client: context.client.clone(),
             slots: CallSlots::new(CONCURRENT_WRITES),

@@ -157,7 +157,7 @@ impl Applier {
     /// - [`Error::Conflict`]: another field manager keeps breaking the object
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
-    pub async fn apply_to(
+    pub async fn apply(
         &self,
         rendering: &Value,
         version: Option<&str>,

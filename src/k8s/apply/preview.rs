@@ -51,10 +51,10 @@ impl Preview {
 }
 
 impl Applier {
-    /// Returns an object before and after [`Self::apply_to`].
+    /// Returns an object before and after [`Self::apply`].
     ///
     /// # Errors
-    /// The same as those of [`Self::apply_to`], as far as they can be known without a write.
+    /// The same as those of [`Self::apply`], as far as they can be known without a write.
     pub async fn preview(&self, rendering: &Value) -> Result<Preview, Error> {
         let live = self.read_own(rendering).await?;
         let adopted = AdoptedFields::OfUpstream;

@@ -41,8 +41,6 @@ use super::{
     call::{CallError, call, call_within, found},
     collection::Collection,
 };
-#[doc(hidden)]
-pub use crate::compat::k8s::current_holder;
 use crate::{base::time, settings::LeaderElection};
 
 /// The time for which the process waits for its ServiceAccount. Without it, the Lease has no owner

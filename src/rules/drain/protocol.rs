@@ -1,9 +1,6 @@
 //! The protocol between the config daemon and the operator: returns the next step for a node from
 //! its annotations.
 
-#[doc(hidden)]
-pub use crate::compat::node_progress::is_daemon_next;
-
 use super::{DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, REBOOT_REQUIRED};
 
 /// The request of a config daemon.

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     api::{
-        DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, DecodedPolicy, KEEP_STATE_UNTIL,
+        DAEMON_AWAY_UNTIL, DEFAULT_CONFIG_NAME, KEEP_STATE_UNTIL, SriovNetworkNodePolicy,
         SriovNetworkPoolConfigSpec, SriovOperatorConfigSpec, annotations::EXTERNAL_DRAINER,
     },
     base::field_error::decode_field,
@@ -88,8 +88,8 @@ impl Cluster {
                         self.in_progress.remove(name);
                     }
                 }),
-            "SriovNetworkNodePolicy" if is_managed => match DecodedPolicy::decode(object) {
-                Ok(policy) => self.add_policy(&policy),
+            "SriovNetworkNodePolicy" if is_managed => match decode_field::<SriovNetworkNodePolicy>("", object) {
+                Ok(policy) => self.insert_policy(&policy),
                 Err(error) => Err(IgnoredObject {
                     kind: "SriovNetworkNodePolicy",
                     name: name.to_owned(),

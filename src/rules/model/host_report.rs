@@ -1,5 +1,5 @@
-//! The parts of a node's report that only warnings need. They are no fields of [`Nic`], because
-//! that struct is released, and because a link that comes and goes must not change a node's NICs.
+//! The parts of a node's report that only warnings need. They are no fields of [`Nic`], because a
+//! link that comes and goes must not change a node's NICs.
 
 use serde::Deserialize;
 

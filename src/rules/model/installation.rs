@@ -49,7 +49,7 @@ impl From<&ComponentSettings> for Installation {
             has_external_drainer: settings.use_external_drainer,
             networks_in_all_namespaces: settings.networks_in_all_namespaces,
             kubernetes_minor: None,
-            missing_label_delay: MISSING_LABEL_DELAY,
+            missing_label_delay: settings.missing_label_delay,
         }
     }
 }

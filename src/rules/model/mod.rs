@@ -68,7 +68,7 @@ pub use self::{
     nodes::{Node, NodeSelection, Nodes},
 };
 use crate::{
-    api::{DecodedPolicy, node_policy::DEFAULT_POLICY_NAME},
+    api::{SriovNetworkNodePolicy, node_policy::DEFAULT_POLICY_NAME},
     base::field_error::FieldError,
     settings::ClusterType,
 };
@@ -258,9 +258,12 @@ impl Cluster {
 
     /// Adds or replaces a policy of the operator's namespace. An invalid policy also replaces its
     /// older version.
-    pub(crate) fn add_policy(&mut self, policy: &DecodedPolicy) -> Result<(), IgnoredObject> {
+    pub(crate) fn insert_policy(
+        &mut self,
+        policy: &SriovNetworkNodePolicy,
+    ) -> Result<(), IgnoredObject> {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
-        let parsed = ParsedPolicy::of(policy).map(Arc::new);
+        let parsed = ParsedPolicy::new(policy).map(Arc::new);
         let result = parsed.as_ref().map(|_| ()).map_err(|error| IgnoredObject {
             kind: "SriovNetworkNodePolicy",
             name: name.into(),

@@ -7,7 +7,7 @@ use super::nic_selector::NicQuery;
 pub(crate) use crate::api::annotations::WAIT_FOR_NODES;
 use crate::{
     api::{
-        DecodedPolicy, PolicySpec, SriovNetworkNodePolicySpec,
+        SriovNetworkNodePolicy, SriovNetworkNodePolicySpec,
         node_policy::{E_SWITCH_LEGACY, E_SWITCH_SWITCHDEV},
     },
     base::{
@@ -26,20 +26,20 @@ pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with i
 pub struct ParsedPolicy {
     name: Box<str>,
     nics: NicQuery,
-    spec: Box<PolicySpec>,
+    spec: Box<SriovNetworkNodePolicySpec>,
     wait_for_nodes: Result<bool, FieldError>,
     spec_hash: u32,
 }
 
 impl ParsedPolicy {
     /// Parses a stored policy. The policy may break other rules of the webhook.
-    pub(crate) fn of(policy: &DecodedPolicy) -> Result<Self, FieldError> {
+    pub(crate) fn new(policy: &SriovNetworkNodePolicy) -> Result<Self, FieldError> {
         let spec = policy
             .spec
             .as_ref()
             .ok_or_else(|| FieldError::required("spec", "the policy has no spec"))?;
         let name = policy.metadata.name.as_deref().unwrap_or_default();
-        let (parsed, errors) = Self::of_spec(name, spec);
+        let (parsed, errors) = Self::parse(name, spec);
         let wait_for_nodes = policy
             .metadata
             .annotations
@@ -52,7 +52,7 @@ impl ParsedPolicy {
     }
 
     /// Parses a spec. Returns the invalid parts of its NIC selector, and ignores them.
-    pub(crate) fn of_spec(name: &str, spec: &PolicySpec) -> (Self, Vec<FieldError>) {
+    pub(crate) fn parse(name: &str, spec: &SriovNetworkNodePolicySpec) -> (Self, Vec<FieldError>) {
         let (nics, errors) = NicQuery::new(&spec.nic_selector, vf_count(spec));
         let parsed = Self {
             name: name.into(),

@@ -106,16 +106,16 @@ fn node_states_decode_without_unused_fields() {
 #[test]
 fn a_policy_that_becomes_invalid_is_not_applied() {
     let mut cluster = Cluster::default();
-    let policy = |pf: &str| -> DecodedPolicy {
+    let policy = |pf: &str| -> SriovNetworkNodePolicy {
         serde_json::from_value(json!({
             "metadata": {"name": "p"},
             "spec": {"resourceName": "r", "nodeSelector": {}, "numVfs": 1, "nicSelector": {"pfNames": [pf]}},
         }))
         .unwrap()
     };
-    assert_eq!(cluster.add_policy(&policy("ens1")), Ok(()));
+    assert_eq!(cluster.insert_policy(&policy("ens1")), Ok(()));
     assert_eq!(cluster.policy("p").map(|p| p.name()), Some("p"));
-    let ignored = cluster.add_policy(&policy("ens1#3")).unwrap_err();
+    let ignored = cluster.insert_policy(&policy("ens1#3")).unwrap_err();
     assert_eq!(
         ignored.to_string(),
         "SriovNetworkNodePolicy p is ignored: spec.nicSelector.pfNames[0]: Invalid value: \"ens1#3\": has no range after '#'; for one VF write ens1#3-3"
@@ -220,7 +220,7 @@ proptest::proptest! {
             };
             let spec = serde_json::json!({"resourceName": "r", "numVfs": 1, "nodeSelector": selector, "nicSelector": {"vendor": "8086"}});
             let policy = serde_json::json!({"metadata": {"name": name}, "spec": spec});
-            cluster.add_policy(&serde_json::from_value(policy).unwrap()).unwrap();
+            cluster.insert_policy(&serde_json::from_value(policy).unwrap()).unwrap();
             selectors.insert(name, selector);
         }
         let node = cluster.nodes().get("node").unwrap();

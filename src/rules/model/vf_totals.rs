@@ -128,7 +128,7 @@ mod tests {
         ];
         let policies = policies.map(|(name, resource)| {
             let spec = json!({"resourceName": resource, "numVfs": 4, "nodeSelector": {}, "nicSelector": {}});
-            ParsedPolicy::of_spec(name, &from_value(spec).unwrap()).0
+            ParsedPolicy::parse(name, &from_value(spec).unwrap()).0
         });
         let nodes = [
             json!({"a.io/fast": "8", "a.io/gpu": "2", "cpu": "4"}),

@@ -281,7 +281,7 @@ mod tests {
     fn a_pod_that_takes_the_nic_of_a_virtual_machine_changes_no_spec() {
         let filter = "openstack/NetworkID:a";
         let spec = json!({"resourceName": "vm", "numVfs": 1, "nodeSelector": {}, "nicSelector": {"netFilter": filter}});
-        let policy = ParsedPolicy::of_spec("vm", &serde_json::from_value(spec).unwrap()).0;
+        let policy = ParsedPolicy::parse("vm", &serde_json::from_value(spec).unwrap()).0;
         let DaemonPlacement::Selected(mut node) = placement("worker", Some(&config(&json!({}))))
         else {
             panic!("the node is selected");

@@ -10,9 +10,7 @@ use super::ComponentError;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Feature},
     rules::inject::{ControlSwitches, VfNetworks},
-    settings::{
-        AddedSettings, AdmissionServing, ClusterType, FailurePolicy, Settings, tls::TlsOptions,
-    },
+    settings::{AdmissionServing, ClusterType, FailurePolicy, Settings, tls::TlsOptions},
 };
 
 /// The input of rendering.
@@ -87,7 +85,7 @@ impl RenderInput<'_> {
     /// | `namespace` | namespace of the operator |
     /// | `config` | spec of the config, with the field names of the API; absent fields need `default(...)` |
     /// | `gates` | feature gates by name |
-    /// | `settings` | [`ComponentSettings`](crate::settings::ComponentSettings) and [`AddedSettings`] |
+    /// | `settings` | [`ComponentSettings`](crate::settings::ComponentSettings) |
     /// | `certificate_mode` | name of the certificate mode |
     /// | `dedicated` | whether DaemonSets serve the webhooks |
     /// | `openshift`, `hypershift` | whether the cluster is OpenShift, and whether its control plane is hosted |
@@ -95,15 +93,8 @@ impl RenderInput<'_> {
     /// | `dev_mode`, `release_version` | values for annotations and variables |
     /// | `image_pull_secrets` | references to the pull secrets, or none |
     /// | `worker_selector` | node selector of the config, or its default |
-    pub(super) fn context(
-        &self,
-        added: &AddedSettings,
-    ) -> Result<Map<String, Value>, ComponentError> {
+    pub(super) fn context(&self) -> Result<Map<String, Value>, ComponentError> {
         let settings = &self.settings.components;
-        let mut all_settings = to_value(settings)?;
-        if let (Value::Object(all), Value::Object(added)) = (&mut all_settings, to_value(added)?) {
-            all.extend(added);
-        }
         let features = self.config.features();
         let gates: Map<String, Value> = Feature::KNOWN
             .iter()
@@ -118,7 +109,7 @@ impl RenderInput<'_> {
             "namespace": self.settings.process.namespace,
             "config": to_value(self.config)?,
             "gates": gates,
-            "settings": all_settings,
+            "settings": to_value(settings)?,
             "certificate_mode": self.settings.certificate_mode().name(),
             "dedicated": self.is_dedicated(),
             "openshift": self.is_openshift(),

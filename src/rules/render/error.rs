@@ -35,8 +35,9 @@ pub enum RenderError {
 /// other components.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ComponentError {
-    #[error("{variable} is not set, but must name the image of the enabled component")]
-    ImageNotSet { variable: &'static str },
+    /// The variables of the images that are missing.
+    #[error("{}", describe_missing_images(.0))]
+    ImageNotSet(Vec<&'static str>),
     /// The platform does not support the config.
     #[error("{0}")]
     Unsupported(&'static str),
@@ -44,6 +45,16 @@ pub enum ComponentError {
     Context(String),
     #[error(transparent)]
     Render(#[from] RenderError),
+}
+
+fn describe_missing_images(variables: &[&str]) -> String {
+    let (verb, noun) = if variables.len() == 1 {
+        ("is", "image")
+    } else {
+        ("are", "images")
+    };
+    let variables = variables.join(", ");
+    format!("{variables} {verb} not set, but must name the {noun} of the enabled component")
 }
 
 /// A part of the config or of the settings that the operator ignores.

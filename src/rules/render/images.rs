@@ -1,6 +1,6 @@
 //! The images without which a component cannot be deployed.
 
-use super::{Component, ComponentError};
+use super::Component;
 use crate::{
     api::{SriovOperatorConfigSpec, features::Feature},
     settings::{AdmissionServing, Settings},
@@ -46,23 +46,5 @@ impl Component {
         };
         let missing = needed.iter().filter(|(image, _)| image.is_empty());
         missing.map(|(_, variable)| *variable).collect()
-    }
-
-    /// Returns the text of an error of this component. It names all missing images, although the
-    /// released error has room for only one.
-    pub(crate) fn error_text(
-        self,
-        error: &ComponentError,
-        config: &SriovOperatorConfigSpec,
-        settings: &Settings,
-    ) -> String {
-        let missing = self.missing_images(config, settings);
-        if missing.len() < 2 {
-            return error.to_string();
-        }
-        format!(
-            "{} are not set, but must name the images of the enabled component",
-            missing.join(", ")
-        )
     }
 }

@@ -126,21 +126,25 @@ impl Component {
         if !self.is_enabled(input.config) {
             return Ok(DesiredComponent::Off);
         }
-        if let Some(variable) = self.missing_images(input.config, input.settings).first() {
-            return Err(ComponentError::ImageNotSet { variable });
+        let missing = self.missing_images(input.config, input.settings);
+        if !missing.is_empty() {
+            return Err(ComponentError::ImageNotSet(missing));
         }
         let Some(own) = (self.definition().values)(input)? else {
             return Ok(DesiredComponent::Off);
         };
-        let mut context = input.context(&renderer.added)?;
+        let mut context = input.context()?;
         context.extend(own.values);
         let mut objects = renderer.objects(self.name(), &context)?;
         for object in &mut objects {
             if object["metadata"]["name"] == INJECTOR_WEBHOOK_CONFIG {
-                components::add_required_entry(object, input, renderer.added.require_injector);
+                components::add_required_entry(object, input);
             }
             if self.is_webhook() {
-                components::set_service_port(object, renderer.added.port_of_webhook_services);
+                components::set_service_port(
+                    object,
+                    input.settings.components.port_of_webhook_services,
+                );
             }
             objects::set_label_and_owner(object, owners);
         }

@@ -14,7 +14,6 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{RenderError, objects};
-use crate::settings::AddedSettings;
 
 /// Renders the templates of all components.
 pub struct Renderer {
@@ -23,8 +22,6 @@ pub struct Renderer {
     files: BTreeMap<String, Vec<String>>,
     /// The templates that are not built in.
     copied: BTreeSet<String>,
-    /// The settings that the released `RenderInput` lacks.
-    pub(super) added: AddedSettings,
 }
 
 impl Renderer {
@@ -40,7 +37,6 @@ impl Renderer {
             environment,
             files: by_directory(names),
             copied: BTreeSet::new(),
-            added: AddedSettings::default(),
         })
     }
 
@@ -69,12 +65,6 @@ impl Renderer {
             files.dedup();
         }
         Ok(renderer)
-    }
-
-    /// Gives the templates these settings instead of their defaults.
-    pub(crate) fn with_settings(mut self, added: &AddedSettings) -> Self {
-        self.added = added.clone();
-        self
     }
 
     /// Renders the templates of a component, without the label and the owner.

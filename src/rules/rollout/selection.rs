@@ -241,7 +241,7 @@ mod tests {
     ) -> (Vec<&'static str>, String) {
         let spec = policy_spec("ens1", &json!({}));
         let policy = serde_json::from_value(json!({"metadata": {"name": "fast"}, "spec": spec}));
-        let policy = ParsedPolicy::of(&policy.unwrap()).unwrap();
+        let policy = ParsedPolicy::new(&policy.unwrap()).unwrap();
         let group = json!({"policyName": owner, "resourceName": owner, "vfRange": "0-3"});
         let nic = json!({"name": "ens1", "pciAddress": "a", "numVfs": 4, "vfGroups": [group]});
         let nics: Vec<Value> = owner.map(|_| nic).into_iter().collect();

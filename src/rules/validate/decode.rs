@@ -14,16 +14,6 @@ impl ValidationSubject<'_> {
         required: &[(&str, &str)],
         validation: &mut Validation,
     ) -> Option<T> {
-        self.decode_with(required, validation, |spec| decode_spec(spec))
-    }
-
-    /// Does the same for a spec that has its own decoder.
-    pub(crate) fn decode_with<T>(
-        &self,
-        required: &[(&str, &str)],
-        validation: &mut Validation,
-        decode: impl FnOnce(&Value) -> Result<T, FieldError>,
-    ) -> Option<T> {
         let empty = Value::Object(serde_json::Map::new());
         let spec = if self.spec.is_null() {
             &empty
@@ -39,7 +29,7 @@ impl ValidationSubject<'_> {
             validation.add_errors(missing);
             return None;
         }
-        decode(spec)
+        decode_spec(spec)
             .map_err(|error| validation.add_error(error))
             .ok()
     }

@@ -201,9 +201,8 @@ impl Operator {
             serving: Arc::new(ServingStore::new([])),
             readiness: Arc::default(),
             control_switches: watch::channel(Arc::default()).1,
+            shared: controllers::SharedState::default(),
         };
-        let context =
-            controllers::OperatorContext::new(context, crate::settings::AddedSettings::default());
         let mut tasks = JoinSet::new();
         tasks.spawn(watches);
         tasks.spawn(publish);

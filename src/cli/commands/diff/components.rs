@@ -25,7 +25,7 @@ use crate::{
             inventory, plugin_volume::extend_plugin_volume, private_path,
         },
     },
-    settings::{AddedSettings, CertificateMode},
+    settings::CertificateMode,
 };
 
 /// The number of objects that are read at the same time.
@@ -41,11 +41,7 @@ enum ObjectAction {
 }
 
 /// Compares the objects of all components with what the config enables.
-pub(super) async fn compare(
-    cluster: &DiffCluster,
-    added: &AddedSettings,
-    report: &mut DiffReport,
-) -> Result<()> {
+pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<()> {
     let config = cluster.config();
     let settings = &cluster.state.settings;
     let applier = Applier::new(
@@ -63,7 +59,7 @@ pub(super) async fn compare(
                 OPERATOR_CONFIG_FINALIZER,
             ));
         }
-        deployment_steps(cluster, added, config, report).await?
+        deployment_steps(cluster, config, report).await?
     } else {
         report.warnings.push(format!(
             "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}, so the operator deploys nothing",
@@ -104,7 +100,6 @@ pub(super) async fn compare(
 /// Returns what the operator does to deploy the components that the config enables.
 async fn deployment_steps(
     cluster: &DiffCluster,
-    added: &AddedSettings,
     config: &SriovOperatorConfig,
     report: &mut DiffReport,
 ) -> Result<Vec<ObjectAction>> {
@@ -129,8 +124,7 @@ async fn deployment_steps(
             cluster.state.nads.by_name(),
         ),
     };
-    let renderer =
-        load_renderer(settings.components.templates_dir.as_deref())?.with_settings(added);
+    let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
     let namespace = cluster
         .live("Namespace", "", &cluster.connected.namespace)
         .and_then(|it| serde_json::from_value(it.clone()).ok())
@@ -141,8 +135,7 @@ async fn deployment_steps(
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
             Err(error) => {
-                let text = component.error_text(&error, input.config, input.settings);
-                report.warnings.push(format!("{component}: {text}"));
+                report.warnings.push(format!("{component}: {error}"));
                 continue;
             }
         };

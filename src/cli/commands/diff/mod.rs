@@ -135,8 +135,7 @@ impl DiffCommand {
         let connected = self.cluster.connect().await?;
         misplaced::warn_in_preview(&connected, misplaced::ALL_KINDS, &documents).await;
         use_context(&connected, &mut documents);
-        let (settings, added) =
-            operator_settings::resolve_with_added(&connected, &self.settings, &documents).await?;
+        let settings = operator_settings::resolve(&connected, &self.settings, &documents).await?;
         let cluster = Box::pin(DiffCluster::read(
             &connected,
             settings,
@@ -158,7 +157,7 @@ impl DiffCommand {
             report.losses.extend(change.lost_resources);
         }
         workloads::compare(&cluster, &mut report).await;
-        components::compare(&cluster, &added, &mut report).await?;
+        components::compare(&cluster, &mut report).await?;
         nodes::compare(&cluster, &mut report);
         networks::compare(&cluster, &mut report)?;
         pools::compare(&cluster, &mut report).await?;

@@ -35,10 +35,7 @@ use crate::{
             plugin::{PluginFormat, format_config},
         },
         rollout::{
-            change::next::NextChange,
-            hold::{HoldReason, WaitReason},
-            moves::redirect,
-            plugin_map::PluginMaps,
+            change::next::NextChange, hold::WaitReason, moves::redirect, plugin_map::PluginMaps,
         },
     },
 };
@@ -82,7 +79,7 @@ impl Baseline {
     /// Adds the state between the deletions and the files. The config daemon acts on it at once,
     /// unless the rollout is paused.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
-        let paused = Some(WaitReason::Held(HoldReason::Paused));
+        let paused = Some(WaitReason::Paused);
         let preview = ClusterPreview::new(state, time::now());
         let mut effects = NodeEffects::new(state, self);
         let nodes = preview

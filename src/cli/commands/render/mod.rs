@@ -30,9 +30,7 @@ use crate::{
             private_path,
         },
     },
-    settings::{
-        AddedValues, CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings,
-    },
+    settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
 };
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
@@ -63,8 +61,6 @@ pub(crate) struct RenderCommand {
     output: ObjectFormat,
     #[command(flatten)]
     settings: Settings,
-    #[command(flatten)]
-    added: AddedValues,
 }
 
 /// Hides the settings in the help text. `sriov-operator run --help` describes them.
@@ -143,8 +139,7 @@ impl RenderCommand {
             namespace.clone_into(&mut settings.process.namespace);
         }
         let settings = settings.checked()?;
-        let renderer = load_renderer(settings.components.templates_dir.as_deref())?
-            .with_settings(&self.added.0);
+        let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
         let [operator, injector] = registrations(&settings.certificate_mode());
         let input = RenderInput {
             config: &config.spec,
@@ -192,8 +187,7 @@ impl RenderCommand {
                     notes.warnings.extend(warnings.map(ToString::to_string));
                 }
                 Err(error) => {
-                    let text = component.error_text(&error, input.config, input.settings);
-                    notes.errors.push(format!("{component}: {text}"));
+                    notes.errors.push(format!("{component}: {error}"));
                 }
             }
         }

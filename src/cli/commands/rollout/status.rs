@@ -12,8 +12,8 @@ use tokio::time::Instant;
 
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, DecodedPolicy, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodeState,
-        SriovNetworkPoolConfig, SriovOperatorConfig,
+        DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodePolicy,
+        SriovNetworkNodeState, SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     base::time,
     cli::{
@@ -163,7 +163,10 @@ impl RolloutStatusCommand {
                 {namespace}. Create it, or name the namespace of the operator with --namespace"
             )
         })?;
-        let policies = reader.list_own::<DecodedPolicy>().await.required()?;
+        let policies = reader
+            .list_own::<SriovNetworkNodePolicy>()
+            .await
+            .required()?;
         let mut report = RolloutReport::default();
         let policies = by_name(&policies);
         for name in &self.policies {

@@ -34,7 +34,7 @@ use self::{
     report::VerifyReport,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, DecodedPolicy, SriovOperatorConfig},
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovOperatorConfig},
     base::{fingerprint::fingerprint, time},
     cli::{
         output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
@@ -148,7 +148,7 @@ impl VerifyCommand {
         let network = TestedNetwork::find(&cluster, &wanted, preferred).await?;
         let reader = FactReader::new(&cluster);
         self.check_nodes(&reader).await?;
-        let policies = reader.list_own::<DecodedPolicy>().await;
+        let policies = reader.list_own::<SriovNetworkNodePolicy>().await;
         let policies = policies.read().map_or([].as_slice(), Vec::as_slice);
         if let Some(failure) = network.find_userspace_driver(policies) {
             return self.print(&VerifyReport::new(&network, &[], Some(failure)));

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::failure::{FailureCause, TestFailure};
 use crate::{
     api::{
-        API_VERSION, DecodedPolicy,
+        API_VERSION, SriovNetworkNodePolicy,
         condition::{ConditionsStatus, READY},
     },
     base::{
@@ -149,7 +149,10 @@ impl TestedNetwork {
 
     /// Returns a failure if all policies of the resource bind their VFs to a driver without a
     /// network interface.
-    pub(super) fn find_userspace_driver(&self, policies: &[DecodedPolicy]) -> Option<TestFailure> {
+    pub(super) fn find_userspace_driver(
+        &self,
+        policies: &[SriovNetworkNodePolicy],
+    ) -> Option<TestFailure> {
         let own = policies.iter().filter_map(|policy| {
             let spec = policy
                 .spec

@@ -18,7 +18,7 @@ use serde::Deserialize;
 
 use self::report::{VfReport, VfTally};
 use crate::{
-    api::{DecodedPolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
         output::{ReportArgs, ReportFormat},
         snapshot::cluster::{
@@ -104,7 +104,7 @@ impl VfQuery {
             cluster.collection::<SriovNetworkNodeState>(),
             "metadata.name",
         );
-        let policies = cluster.collection::<DecodedPolicy>();
+        let policies = cluster.collection::<SriovNetworkNodePolicy>();
         let all_pods = self.pods();
         let mention = format!("\"{prefix}");
         let has_device = |pod: &RawObject| {
@@ -125,8 +125,8 @@ impl VfQuery {
                     wanted.insert(it.key.name.to_string(), report::wanted_vfs(&state.spec));
                 }
             ),
-            reader.for_each(&policies, |policy: DecodedPolicy| {
-                defined.extend(policy.spec.map(|spec| spec.released.resource_name));
+            reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
+                defined.extend(policy.spec.map(|spec| spec.resource_name));
             }),
             reader.scan(&all_pods, has_device, |_, pod: PodFields| {
                 pods.extend(report::HoldingPod::new(&pod));

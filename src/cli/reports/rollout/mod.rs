@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use crate::{
     api::{
-        Condition, DecodedPolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
+        Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
         condition::{DRAINING, MatchedNodesStatus, NODES_STALLED, READY},
         condition_reason::{
@@ -35,7 +35,7 @@ use crate::{
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
-            hold::{HoldReason, WaitReason},
+            hold::WaitReason,
             moves::{NO_DRIVER, is_used},
             status::{ConditionKind, DaemonReport, NodePhase},
             stored::StoredPool,
@@ -208,7 +208,7 @@ impl RolloutReport {
         }
     }
 
-    pub(crate) fn add_policy(&mut self, policy: &DecodedPolicy) {
+    pub(crate) fn add_policy(&mut self, policy: &SriovNetworkNodePolicy) {
         let name = policy.name_any();
         if name != DEFAULT_POLICY_NAME {
             // Neither a policy without VFs nor one for an empty node pool is `Ready`.
@@ -254,7 +254,7 @@ impl RolloutReport {
         let has_work = status.ready_node_count.unwrap_or_default() < matched;
         let (state, reason) = if ready.status == "True" {
             (RolloutPhase::Complete, None)
-        } else if progressing == Some(HoldReason::CanaryFailed.as_str()) {
+        } else if progressing == Some(WaitReason::CanaryFailed.as_str()) {
             (RolloutPhase::Failed, progressing)
         } else if let Some(degraded) = degraded.filter(|it| it.status == "True") {
             (RolloutPhase::Failed, Some(&*degraded.reason))
@@ -284,7 +284,7 @@ impl RolloutReport {
         &mut self,
         node: &NodeSummary,
         listed: &ListedNodeState,
-        policies: &BTreeMap<String, &DecodedPolicy>,
+        policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
         let Some(read) =
@@ -354,7 +354,7 @@ impl RolloutReport {
 fn find_unfinished(
     read: &NodeWithVerdict,
     state: &SriovNetworkNodeState,
-    policies: &BTreeMap<String, &DecodedPolicy>,
+    policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
 ) -> Option<(RolloutPhase, String, String)> {
     let node = &read.node;
     let verdict = &read.verdict;
@@ -373,7 +373,7 @@ fn find_unfinished(
     }
     if let Some(hold) = &read.hold {
         let phase = match hold.reason {
-            WaitReason::Held(HoldReason::CanaryFailed) => RolloutPhase::Failed,
+            WaitReason::CanaryFailed => RolloutPhase::Failed,
             _ => RolloutPhase::Waiting,
         };
         return Some((
@@ -382,7 +382,7 @@ fn find_unfinished(
             hold.text.to_string(),
         ));
     }
-    let selects_node = |policy: &&DecodedPolicy| {
+    let selects_node = |policy: &&SriovNetworkNodePolicy| {
         let mut labels = policy.spec.iter().flat_map(|spec| &spec.node_selector);
         labels.all(|(key, value)| node.labels.get(key) == Some(value))
     };
@@ -407,6 +407,8 @@ fn find_unfinished(
 }
 
 /// Returns the policies by name, for [`RolloutReport::add_node`].
-pub(crate) fn by_name(policies: &[DecodedPolicy]) -> BTreeMap<String, &DecodedPolicy> {
+pub(crate) fn by_name(
+    policies: &[SriovNetworkNodePolicy],
+) -> BTreeMap<String, &SriovNetworkNodePolicy> {
     policies.iter().map(|it| (it.name_any(), it)).collect()
 }

@@ -1,32 +1,22 @@
 //! Tests the state of a rollout.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "these tests call a released function"
-)]
-
 use serde_json::json;
 
 use super::{RolloutPhase::*, *};
+use crate::rules::rollout::testing::verdict;
 use crate::{
     api::condition_message::Pause,
     cli::{output::Report, snapshot::cluster::node::NodesByName},
-    rules::rollout::status::{DrainPhase, NodeHold, NodeProgress, NodeReadiness, SelectedNodes},
+    rules::rollout::status::{DrainPhase, NodeHold, NodeReadiness, SelectedNodes},
     testing::object,
 };
 
 fn readiness(report: &DaemonReport) -> NodeReadiness {
-    let progress = NodeProgress {
-        name: "a",
-        report,
-        drain: DrainPhase::Idle,
-        stalled_since: None,
-    };
-    progress.readiness()
+    verdict(report, DrainPhase::Idle).readiness()
 }
 
 /// Returns generation 2 of a policy, with the status that the operator writes for these nodes.
-fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> DecodedPolicy {
+fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> SriovNetworkNodePolicy {
     let conditions = nodes.conditions(invalid).into_iter().map(|it| {
         let status = if it.status { "True" } else { "False" };
         let kind = it.kind.name();
@@ -40,7 +30,7 @@ fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> DecodedPolicy {
     }))
 }
 
-fn one_node(report: &DaemonReport, hold: Option<HoldReason>) -> SelectedNodes {
+fn one_node(report: &DaemonReport, hold: Option<WaitReason>) -> SelectedNodes {
     let mut nodes = SelectedNodes::default();
     let hold = hold.map(|reason| NodeHold {
         reason: reason.as_str(),
@@ -50,7 +40,7 @@ fn one_node(report: &DaemonReport, hold: Option<HoldReason>) -> SelectedNodes {
     nodes
 }
 
-fn judge(policy: &DecodedPolicy) -> (RolloutPhase, String) {
+fn judge(policy: &SriovNetworkNodePolicy) -> (RolloutPhase, String) {
     let mut report = RolloutReport::default();
     report.add_policy(policy);
     (report.state, report.objects.remove(0).reason)
@@ -77,10 +67,10 @@ fn a_policy_ends_waits_or_fails_with_its_nodes() {
     ] {
         assert_eq!(judge(&policy(&one_node(&report, None), None)).0, expected);
     }
-    for hold in HoldReason::ALL {
+    for hold in WaitReason::ALL {
         let held = policy(&one_node(&DaemonReport::Applied, Some(hold)), None);
         let state = match hold {
-            HoldReason::CanaryFailed => Failed,
+            WaitReason::CanaryFailed => Failed,
             _ => Waiting,
         };
         assert_eq!(judge(&held), (state, hold.as_str().to_owned()));
@@ -94,14 +84,14 @@ fn a_policy_without_an_effect_fails_unless_this_is_intended() {
     let mut awaiting = unmatched.clone();
     awaiting.status.as_mut().unwrap().conditions[0].reason = "WaitingForNodes".to_owned();
     assert_eq!(judge(&awaiting).0, Complete);
-    let held = one_node(&DaemonReport::Applied, Some(HoldReason::Paused));
+    let held = one_node(&DaemonReport::Applied, Some(WaitReason::Paused));
     let mut refused = policy(&held, Some("too many VFs"));
     let degraded = &mut refused.status.as_mut().unwrap().conditions[2];
     (degraded.status, degraded.reason) = ("True".to_owned(), "PolicyDoesNotFit".to_owned());
     assert_eq!(judge(&refused), (Failed, "PolicyDoesNotFit".to_owned()));
     let mut without_vfs = policy(&one_node(&DaemonReport::Applied, None), Some("no VF"));
     assert_eq!(judge(&without_vfs).0, Failed);
-    without_vfs.spec.as_mut().unwrap().released.num_vfs = 0;
+    without_vfs.spec.as_mut().unwrap().num_vfs = 0;
     assert_eq!(judge(&without_vfs).0, Complete);
 
     let mut report = RolloutReport::default();
@@ -206,7 +196,7 @@ fn each_step_has_one_short_line() {
     let none = NodesByName::new();
     assert_eq!(running.step_lines(&none), ["fast: 7/10 ready"]);
     assert!(running.unexplained_wait(&none).unwrap().contains("3 nodes"));
-    let held = report_of(&one_node(&DaemonReport::Applied, Some(HoldReason::Paused)));
+    let held = report_of(&one_node(&DaemonReport::Applied, Some(WaitReason::Paused)));
     assert_eq!(
         held.step_lines(&none),
         ["fast: 0/1 ready, 1 node waits: the text of the hold"]
@@ -228,7 +218,7 @@ fn only_a_pause_by_the_annotation_gets_the_advice_to_resume() {
     ] {
         let mut nodes = SelectedNodes::default();
         let hold = NodeHold {
-            reason: HoldReason::Paused.as_str(),
+            reason: WaitReason::Paused.as_str(),
             text: &text,
         };
         nodes.add("a", readiness(&DaemonReport::Applied), Some(hold));
@@ -242,7 +232,7 @@ fn only_a_pause_by_the_annotation_gets_the_advice_to_resume() {
 #[test]
 fn a_pool_does_not_repeat_the_message_of_a_policy() {
     let held = policy(
-        &one_node(&DaemonReport::Applied, Some(HoldReason::Paused)),
+        &one_node(&DaemonReport::Applied, Some(WaitReason::Paused)),
         None,
     );
     let mut report = RolloutReport::default();

@@ -21,8 +21,8 @@ use super::{
 };
 use crate::{
     api::{
-        API_VERSION, CA_SECRET, DEVICE_PLUGIN_LABEL, DecodedPolicy, SriovNetworkPoolConfig,
-        SriovOperatorConfig,
+        API_VERSION, CA_SECRET, DEVICE_PLUGIN_LABEL, SriovNetworkNodePolicy,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
     },
     base::time,
     caches::nad_collection,
@@ -67,7 +67,7 @@ pub(crate) struct StatusObjects {
     pub(crate) network_policies: Readable<Vec<NetworkPolicy>>,
     pub(crate) budgets: Readable<Vec<PodDisruptionBudget>>,
     pub(crate) services: Readable<Vec<Service>>,
-    pub(crate) policies: Readable<Vec<DecodedPolicy>>,
+    pub(crate) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(crate) pools: Readable<Vec<SriovNetworkPoolConfig>>,
     /// The objects of all namespaces that the operator ignores.
     pub(crate) misplaced: Vec<MisplacedObject>,

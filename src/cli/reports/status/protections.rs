@@ -29,7 +29,7 @@ pub(super) fn cluster_of(gathered: &StatusObjects) -> Readable<Cluster> {
     });
     for policy in gathered.policies.read().into_iter().flatten() {
         // The report names an invalid policy as a problem.
-        let _ = cluster.add_policy(policy);
+        let _ = cluster.insert_policy(policy);
     }
     let parts = [
         gathered.pools.as_ref().map(|pools| {

@@ -22,7 +22,8 @@ use super::{
 };
 use crate::{
     api::{
-        DecodedPolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING, features::Feature,
+        SriovNetworkNodePolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING,
+        features::Feature,
     },
     base::object::MIRROR_ANNOTATION,
     cli::snapshot::{
@@ -345,7 +346,7 @@ pub(crate) struct PolicyStatus {
 
 impl PolicyStatus {
     /// Policies apply from the highest number to the lowest, and by name if the numbers are equal.
-    fn all(policies: &[DecodedPolicy]) -> Vec<Self> {
+    fn all(policies: &[SriovNetworkNodePolicy]) -> Vec<Self> {
         let mut policies: Vec<Self> = policies.iter().map(Self::new).collect();
         policies.sort_by(|a, b| {
             b.priority
@@ -355,7 +356,7 @@ impl PolicyStatus {
         policies
     }
 
-    fn new(policy: &DecodedPolicy) -> Self {
+    fn new(policy: &SriovNetworkNodePolicy) -> Self {
         let spec = policy.spec.clone().unwrap_or_default();
         let selector = &spec.nic_selector;
         let list = |list: &Option<Vec<String>>| list.clone().unwrap_or_default().join(",");
@@ -407,7 +408,7 @@ impl PolicyStatus {
             num_vfs: spec.num_vfs,
             nics: nics.join(" "),
             nodes: nodes.collect::<Vec<_>>().join(","),
-            error: ParsedPolicy::of(policy)
+            error: ParsedPolicy::new(policy)
                 .err()
                 .map(|error| error.to_string()),
         }

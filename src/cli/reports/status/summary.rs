@@ -18,7 +18,7 @@ use crate::{
         output::{ColoredText, Shortened},
         snapshot::preview::held_nodes::HeldGroup,
     },
-    rules::rollout::{hold::HoldReason, status::NodePhase},
+    rules::rollout::{hold::WaitReason, status::NodePhase},
 };
 
 /// The most items of each list.
@@ -67,7 +67,7 @@ impl<'a> StatusSummary<'a> {
                 .map(|node| format!("kubectl sriov explain node/{}", node.name))
         };
         let mut waits: Vec<&HeldGroup> = report.held_nodes.read().into_iter().flatten().collect();
-        waits.sort_by_key(|group| group.reason != HoldReason::CanaryFailed.as_str());
+        waits.sort_by_key(|group| group.reason != WaitReason::CanaryFailed.as_str());
         Self {
             verdict: verdict_text(report.verdict),
             is_installed: is_installed(report),

@@ -83,7 +83,7 @@ impl ResourceCheck<'_> {
         if kind == ResourceKind::NodePolicy && is_used {
             let policy = serde_json::from_value(object.clone())
                 .ok()
-                .and_then(|policy| ParsedPolicy::of(&policy).ok());
+                .and_then(|policy| ParsedPolicy::new(&policy).ok());
             checked.claims = policy.map(|policy| validate::claims(&policy, view, self.rules));
         }
     }

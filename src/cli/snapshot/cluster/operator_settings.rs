@@ -29,8 +29,8 @@ use crate::{
     },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
-        AddedSettings, DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images,
-        OPERATOR_CA_CRT, Settings, flags_of_variables,
+        DEFAULT_RESOURCE_PREFIX, GivenSettings, INJECTOR_CA_CRT, Images, OPERATOR_CA_CRT, Settings,
+        flags_of_variables,
     },
 };
 
@@ -39,7 +39,7 @@ pub(crate) const OPENSHIFT: &str = "config.openshift.io";
 
 /// Returns the settings of an unknown operator: the defaults, and the flags of the user.
 pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings> {
-    complete(defaults("kubernetes"), given, namespace).map(|(settings, _)| settings)
+    complete(defaults("kubernetes"), given, namespace)
 }
 
 /// The settings of an operator, and their origin.
@@ -61,11 +61,11 @@ impl FoundSettings {
             Err(error) => (None, Err(error)),
         };
         let (settings, error) = match resolved {
-            Ok((settings, _)) => (settings, None),
+            Ok(settings) => (settings, None),
             Err(error) => {
                 let defaults = defaults(platform(cluster).await?);
                 (
-                    complete(defaults, given, &cluster.namespace)?.0,
+                    complete(defaults, given, &cluster.namespace)?,
                     Some(error),
                 )
             }
@@ -88,7 +88,7 @@ impl FoundSettings {
         let mut flags = defaults("kubernetes");
         flags.extend(deployment.iter().flat_map(operator_deployment::flags));
         let (mut settings, error) = match complete(flags, given, namespace) {
-            Ok((settings, _)) => (settings, None),
+            Ok(settings) => (settings, None),
             Err(error) => (assume(namespace, given)?, Some(error)),
         };
         ignore_templates(&mut settings, given);
@@ -143,16 +143,6 @@ pub(crate) async fn resolve(
     given: &GivenSettings,
     documents: &[Document],
 ) -> Result<Settings> {
-    let (settings, _) = resolve_with_added(cluster, given, documents).await?;
-    Ok(settings)
-}
-
-/// Returns the settings of [`resolve`], and the added ones.
-pub(crate) async fn resolve_with_added(
-    cluster: &ConnectedCluster,
-    given: &GivenSettings,
-    documents: &[Document],
-) -> Result<(Settings, AddedSettings)> {
     let mut deployment = find_operator(deployments(documents));
     if deployment.is_none() {
         deployment = read_deployment(cluster).await?;
@@ -164,7 +154,7 @@ async fn resolve_for(
     cluster: &ConnectedCluster,
     given: &GivenSettings,
     deployment: Option<&Deployment>,
-) -> Result<(Settings, AddedSettings)> {
+) -> Result<Settings> {
     let mut flags = defaults(platform(cluster).await?);
     let variables = deployment.and_then(|it| operator_container(it)?.env.as_deref());
     for variable in variables.unwrap_or_default() {
@@ -175,12 +165,12 @@ async fn resolve_for(
         }
     }
     flags.extend(deployment.into_iter().flat_map(operator_deployment::flags));
-    let (mut settings, added) = complete(flags, given, &cluster.namespace)?;
+    let mut settings = complete(flags, given, &cluster.namespace)?;
     ignore_templates(&mut settings, given);
     if settings.components.images == Images::default() {
         settings.components.images = default_images()?;
     }
-    Ok((settings, added))
+    Ok(settings)
 }
 
 fn ignore_templates(settings: &mut Settings, given: &GivenSettings) {
@@ -196,14 +186,10 @@ fn ignore_templates(settings: &mut Settings, given: &GivenSettings) {
 }
 
 /// Adds the flags of the user and the namespace of the config, which override all other flags.
-fn complete(
-    mut flags: Vec<OsString>,
-    given: &GivenSettings,
-    namespace: &str,
-) -> Result<(Settings, AddedSettings)> {
+fn complete(mut flags: Vec<OsString>, given: &GivenSettings, namespace: &str) -> Result<Settings> {
     flags.extend(given.0.iter().cloned());
     flags.push(format!("--namespace={namespace}").into());
-    Ok(Settings::with_added(flags)?)
+    Ok(Settings::from_flags(flags)?)
 }
 
 /// Returns the settings that the operator requires and the chart sets.

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! each node: placement, plan --> all nodes: room in the ConfigMaps
-//!     --> each node: next_change --> all nodes: decide_rollout
+//!     --> each node: next_change --> all nodes: decide
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ use crate::{
                 waits::find_wait_for_policy,
             },
             hold::{
-                HoldDecision, NodeWait, RolloutInput, RolloutMember, WaitReason, decide_rollout,
+                HoldDecision, NodeWait, RolloutInput, RolloutMember, WaitReason, decide,
                 rollout_settings,
             },
             moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode},
@@ -129,7 +129,7 @@ impl ClusterPreview {
                     let draft = predictor.draft(name, selected);
                     // The key of a node with an invalid or missing policy stays, so it frees no
                     // room.
-                    if draft.member.node.policy_hold.is_none() && draft.wait.is_none() {
+                    if draft.member.policy_hold.is_none() && draft.wait.is_none() {
                         edits.extend(draft.plugin_edit.clone());
                     }
                     drafts.push(draft);
@@ -156,11 +156,11 @@ impl ClusterPreview {
             let edit = draft.plugin_edit.as_ref();
             let lack_of_room = edit.and_then(|edit| writes.refusal(edit, volume));
             let (member, preview) = predictor.compare(draft, lack_of_room);
-            nodes.insert(member.node.name.to_owned(), preview);
+            nodes.insert(member.name.to_owned(), preview);
             members.push(member);
         }
 
-        members.sort_by_key(|member| member.node.name);
+        members.sort_by_key(|member| member.name);
         for (name, hold) in predictor.decide_holds(&members) {
             if let Some(node) = nodes.get_mut(name) {
                 node.hold.get_or_insert(hold);
@@ -281,7 +281,7 @@ impl<'a> Predictor<'a> {
             plugin_edit,
             wait,
         } = draft;
-        let name = member.node.name;
+        let name = member.name;
         let stored = self.state.node_state(name);
         let mode = self.choose_mode(name, &plan.spec);
         let has_plugin_config = stored.is_some() && self.plugins.get(name).is_some();
@@ -301,7 +301,7 @@ impl<'a> Predictor<'a> {
         let next = compared.next_change();
         let wanted_move = compared.wanted_move();
         self.add_change(&mut member, &compared, &next);
-        let needs_drain = member.node.change.and_then(|it| it.needs_drain) != Some(false);
+        let needs_drain = member.change.and_then(|it| it.needs_drain) != Some(false);
         let hold = match &next {
             NextChange::Wait(wait) => Some(wait.clone()),
             _ => member
@@ -340,15 +340,15 @@ impl<'a> Predictor<'a> {
         compared: &ComparedNode<'_>,
         next: &NextChange,
     ) {
-        let name = member.node.name;
+        let name = member.name;
         let known = self.node_state(name);
-        member.node.change = next.pending();
+        member.change = next.pending();
         member.content = compared.content(next, &self.state.cluster);
         if !compared.has_new_spec() {
             let is_complete = !known.nics.is_empty();
             // The holds read only the versions of the origin, which need no pools.
             member.origin = compared.new_origin(None, &[], is_complete).into();
-        } else if let Some(change) = &mut member.node.change
+        } else if let Some(change) = &mut member.change
             && let Some(reported) = self.state.reported(name)
         {
             let empty = SriovNetworkNodeStateSpec::default();
@@ -399,7 +399,7 @@ impl<'a> Predictor<'a> {
             is_complete: true,
             now: self.now,
         };
-        decide_rollout(&input, &mut self.state.trials.clone())
+        decide(&input, &mut self.state.trials.clone())
             .nodes
             .into_iter()
             .filter_map(|(name, decision)| match decision {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::cluster_preview::ClusterPreview;
 use crate::{
     api::{
-        DecodedPolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
+        SriovNetworkNodePolicy, SriovNetworkPoolConfig, SriovOperatorConfig,
         condition_reason::POLICY_DOES_NOT_FIT,
     },
     base::time,
@@ -88,12 +88,12 @@ pub(crate) async fn read(reader: &FactReader<'_>) -> Result<HoldsByNode> {
 pub(crate) async fn read_preview(reader: &FactReader<'_>) -> Result<Option<ClusterPreview>> {
     let config: Option<SriovOperatorConfig> = reader.one(Part::Config).await.required()?;
     let pools: Vec<SriovNetworkPoolConfig> = reader.all(Part::POOLS).await.required()?;
-    let policies: Vec<DecodedPolicy> = reader.all(Part::POLICIES).await.required()?;
+    let policies: Vec<SriovNetworkNodePolicy> = reader.all(Part::POLICIES).await.required()?;
     let mut pools = pools.into_iter().map(StoredPool::from);
     let can_hold = rollout_settings(config.as_ref()).can_hold()
         || policies
             .iter()
-            .any(|policy| ParsedPolicy::of(policy).is_err() || is_refused(policy))
+            .any(|policy| ParsedPolicy::new(policy).is_err() || is_refused(policy))
         || pools.any(|pool| pool.nodes.is_some_and(|pool| pool.can_hold()));
     if !can_hold {
         return Ok(None);
@@ -110,7 +110,7 @@ pub(crate) async fn read_preview(reader: &FactReader<'_>) -> Result<Option<Clust
 }
 
 /// Returns true if the condition of a policy says that a node does not get it.
-fn is_refused(policy: &DecodedPolicy) -> bool {
+fn is_refused(policy: &SriovNetworkNodePolicy) -> bool {
     let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
     conditions.any(|condition| condition.reason == POLICY_DOES_NOT_FIT)
 }

@@ -15,7 +15,7 @@ use super::super::ConfigKey;
 use crate::{
     api::OPERATOR_LABEL,
     caches::{Cache, has_no_node},
-    controllers::{ControllerInputs, OperatorContext},
+    controllers::{ControllerContext, ControllerInputs},
     k8s::apply::{LiveObject, is_managed},
     observe::health::HealthChecks,
     rules::render::Component,
@@ -77,7 +77,10 @@ pub(super) struct Backends {
 }
 
 impl Backends {
-    pub(super) fn new(context: &OperatorContext, inputs: &mut ControllerInputs<ConfigKey>) -> Self {
+    pub(super) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let settings = &context.settings;
         let caches = &context.caches;
         let namespace = &settings.process.namespace;

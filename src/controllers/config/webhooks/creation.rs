@@ -89,7 +89,10 @@ impl WebhookPlanner {
             Component::Injector => INJECTOR_PATH,
             _ => VALIDATING_PATH,
         };
-        let address = SocketAddr::new(address, self.context.added.port_of_webhook_services);
+        let address = SocketAddr::new(
+            address,
+            self.context.settings.components.port_of_webhook_services,
+        );
         let name = &webhook.endpoint.service;
         let error = match call_webhook(address, name, path, webhook.bundle_for_calls()).await {
             Ok(()) => {

@@ -53,7 +53,7 @@ use crate::{
         names::{self, TlsEndpoint},
         published::WebhookConfiguration,
     },
-    controllers::{ControllerInputs, OperatorContext},
+    controllers::{ControllerContext, ControllerInputs},
     k8s::apply::ObjectRef,
     rules::render::Component,
     settings::CertificateMode,
@@ -61,7 +61,7 @@ use crate::{
 
 /// Plans the registration of the webhooks for one leadership.
 pub(crate) struct WebhookPlanner {
-    context: OperatorContext,
+    context: ControllerContext,
     endpoints: [TlsEndpoint; 2],
     backends: Backends,
     tester: Arc<WebhookTester>,
@@ -70,7 +70,7 @@ pub(crate) struct WebhookPlanner {
 
 impl WebhookPlanner {
     pub(crate) fn new(
-        context: &OperatorContext,
+        context: &ControllerContext,
         inputs: &mut ControllerInputs<ConfigKey>,
         tester: Arc<WebhookTester>,
     ) -> Self {

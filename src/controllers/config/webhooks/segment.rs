@@ -87,7 +87,10 @@ impl WebhookPlanner {
         let Some(address) = service.address else {
             return false;
         };
-        let address = SocketAddr::new(address, self.context.added.port_of_webhook_services);
+        let address = SocketAddr::new(
+            address,
+            self.context.settings.components.port_of_webhook_services,
+        );
         let path = format!("{VALIDATING_PATH}/{}", private_path::PLACEHOLDER);
         let call = |_| call_webhook(address, &webhook.endpoint.service, &path, None);
         let answers = join_all((0..CALLS).map(call)).await;

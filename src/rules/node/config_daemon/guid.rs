@@ -19,7 +19,7 @@ const ZERO_GUID: &str = "00:00:00:00:00:00:00:00";
 /// The GUID that ib-sriov-cni leaves on a VF that had none before a pod brought its own.
 const RETURNED_GUID: &str = "ff:ff:ff:ff:ff:ff:ff:ff";
 
-pub(super) fn has_zero_guid(vf: &VirtualFunction) -> bool {
+fn has_zero_guid(vf: &VirtualFunction) -> bool {
     vf.guid.as_deref() == Some(ZERO_GUID)
 }
 

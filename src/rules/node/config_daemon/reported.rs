@@ -4,7 +4,6 @@
 //!
 //! This file follows `pkg/host/internal/sriov/sriov.go` and `pkg/daemon/status.go`.
 
-use super::guid::has_zero_guid;
 use crate::{
     api::{
         SriovNetworkNodeStateStatus,
@@ -14,7 +13,7 @@ use crate::{
     base::text::non_empty,
     rules::model::{
         nic_selector::{MELLANOX, Nic},
-        vf_range::{VfRange, normalized},
+        vf_range::VfRange,
     },
 };
 
@@ -51,12 +50,6 @@ pub struct ReportedPf {
     pub link_type: Box<str>,
     pub e_switch_mode: Box<str>,
     pub vfs: Vec<ReportedVfs>,
-    /// The virtual functions whose GUID is zero. No prediction depends on the GUIDs, but callers of
-    /// the library can read this field and the next one.
-    pub zero_guids: Vec<VfRange>,
-    /// True if each virtual function reports a GUID. One that a pod uses, or that has no RDMA
-    /// device, reports none.
-    pub has_all_guids: bool,
 }
 
 /// Neighboring virtual functions with the same settings.
@@ -136,11 +129,7 @@ impl From<&InterfaceStatus> for ReportedPf {
                 _ => vfs.push(next),
             }
         }
-        let all_vfs = || pf.vfs.iter().flatten();
-        let zero_guids = all_vfs().filter(|vf| has_zero_guid(vf));
         Self {
-            zero_guids: normalized(zero_guids.filter_map(range_of).collect()),
-            has_all_guids: all_vfs().all(|vf| non_empty(vf.guid.as_ref()).is_some()),
             name: name.into(),
             pci_address: pf.pci_address.as_str().into(),
             is_mellanox: pf.vendor.as_deref() == Some(MELLANOX),
@@ -189,8 +178,6 @@ impl ReportedPf {
             link_type: nic.link_type.clone(),
             e_switch_mode: mode.unwrap_or(E_SWITCH_LEGACY).into(),
             vfs: with_unassigned(vfs.collect(), nic.num_vfs),
-            zero_guids: Vec::new(),
-            has_all_guids: false,
         }
     }
 }

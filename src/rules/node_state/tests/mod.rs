@@ -62,7 +62,7 @@ fn policy(id: &str, nics: Value, num_vfs: i64, resource: &str, change: Value) ->
 fn parsed(policies: &[Value]) -> Vec<ParsedPolicy> {
     policies
         .iter()
-        .map(|policy| ParsedPolicy::of(&serde_json::from_value(policy.clone()).unwrap()).unwrap())
+        .map(|policy| ParsedPolicy::new(&serde_json::from_value(policy.clone()).unwrap()).unwrap())
         .collect()
 }
 

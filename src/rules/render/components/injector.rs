@@ -94,15 +94,15 @@ fn failure_policy(input: &RenderInput<'_>) -> FailurePolicy {
 }
 
 /// Returns the conditions for the pods that an outage denies, or `None` if the first entry alone
-/// decides that. `is_required` is the setting `--require-injector`.
-fn required_conditions(input: &RenderInput<'_>, is_required: Option<bool>) -> Option<Vec<Value>> {
+/// decides that.
+fn required_conditions(input: &RenderInput<'_>) -> Option<Vec<Value>> {
     let has_own_policy = input
         .settings
         .components
         .injector_webhook
         .failure_policy
         .is_some();
-    let (named, lacked) = match is_required {
+    let (named, lacked) = match input.settings.components.require_injector {
         _ if failure_policy(input) == FailurePolicy::Fail => return None,
         Some(true) => (match_condition(input.control_switches), None),
         None if !has_own_policy => (
@@ -124,12 +124,8 @@ fn required_conditions(input: &RenderInput<'_>, is_required: Option<bool>) -> Op
 /// The first entry must still match these pods. If a later webhook adds the annotation, the API
 /// server calls only the entries that matched before and still match. With opposite conditions,
 /// it would call none.
-pub(crate) fn add_required_entry(
-    configuration: &mut Value,
-    input: &RenderInput<'_>,
-    is_required: Option<bool>,
-) {
-    let Some(required) = required_conditions(input, is_required) else {
+pub(crate) fn add_required_entry(configuration: &mut Value, input: &RenderInput<'_>) {
+    let Some(required) = required_conditions(input) else {
         return;
     };
     let Some(Value::Array(entries)) = configuration.get_mut("webhooks") else {

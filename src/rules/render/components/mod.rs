@@ -1,7 +1,7 @@
 //! The components that the config deploys. Each has a file with its objects, when it is enabled,
 //! and the few values that its templates cannot compute.
 //!
-//! `docs/develop/changes.md` has the steps to add a component. The table here is released.
+//! `docs/develop/changes.md` has the steps to add a component.
 
 mod config_daemon;
 mod device_plugin;

@@ -91,17 +91,16 @@ fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
 
 #[test]
 fn a_required_injector_has_one_more_entry_with_all_templates() {
-    for mut renderer in [Renderer::embedded().unwrap(), full_copy()] {
-        let mut world = World::new();
-        let default = injector_entries(&world, &renderer);
-        renderer.added.require_injector = Some(false);
-        let usual = injector_entries(&world, &renderer);
+    let required = |value| World::new().with("REQUIRE_INJECTOR", value);
+    for renderer in [Renderer::embedded().unwrap(), full_copy()] {
+        let default = injector_entries(&World::new(), &renderer);
+        let usual = injector_entries(&required("false"), &renderer);
         assert_eq!(default[usual.len()]["failurePolicy"], "Fail");
-        renderer.added.require_injector = None;
         let ignoring = World::new().with("INJECTOR_FAILURE_POLICY", "Ignore");
         assert_eq!(injector_entries(&ignoring, &renderer), usual);
-        renderer.added.require_injector = Some(true);
+        let ignoring = ignoring.with("REQUIRE_INJECTOR", "true");
         assert_eq!(injector_entries(&ignoring, &renderer).len(), default.len());
+        let mut world = required("true");
         let mut entries = injector_entries(&world, &renderer);
         let required = entries.pop().unwrap();
         assert_eq!(entries, usual);
@@ -117,36 +116,32 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
         assert_eq!(waiting[usual.len()]["failurePolicy"], "Ignore");
 
         // The first entry denies the pods already.
-        let failing = World::new().with("INJECTOR_FAILURE_POLICY", "Fail");
+        let failing = required("true").with("INJECTOR_FAILURE_POLICY", "Fail");
         assert_eq!(injector_entries(&failing, &renderer).len(), usual.len());
     }
 }
 
 #[test]
 fn another_service_port_replaces_each_default_port_with_all_templates() {
-    for mut renderer in [Renderer::embedded().unwrap(), full_copy()] {
-        let world = World::new();
-        let text = |renderer: &Renderer| {
-            serde_json::to_string(&objects(world.all_with(renderer))).unwrap()
-        };
-        let usual = text(&renderer);
-        renderer.added.port_of_webhook_services = 17_443;
+    for renderer in [Renderer::embedded().unwrap(), full_copy()] {
+        let text = |world: World| serde_json::to_string(&objects(world.all_with(&renderer))).unwrap();
+        let usual = text(World::new());
         assert!(usual.contains(r#""port":443"#));
         assert_eq!(
-            text(&renderer),
+            text(World::new().with("PORT_OF_WEBHOOK_SERVICES", "17443")),
             usual.replace(r#""port":443"#, r#""port":17443"#)
         );
     }
 }
 
 #[test]
-fn a_template_reads_the_added_settings_beside_the_released_ones() {
+fn a_template_reads_the_settings() {
     let template = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: read}\ndata:\n  \
         text: {{ settings.cluster_type ~ ' ' ~ settings.port_of_webhook_services }}";
     let texts = vec![("device-plugin/090-own.yaml".to_owned(), template.to_owned())];
-    let mut renderer = Renderer::from_texts(texts).unwrap();
-    renderer.added.port_of_webhook_services = 17_443;
-    let rendered = objects(World::new().all_with(&renderer));
+    let renderer = Renderer::from_texts(texts).unwrap();
+    let world = World::new().with("PORT_OF_WEBHOOK_SERVICES", "17443");
+    let rendered = objects(world.all_with(&renderer));
     let read = rendered
         .values()
         .find(|it| it["metadata"]["name"] == "read");

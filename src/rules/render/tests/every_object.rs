@@ -178,7 +178,7 @@ fn a_missing_image_affects_only_its_component() {
         for (component, outcome) in world.all() {
             let expected = failing
                 .contains(&component)
-                .then_some(ComponentError::ImageNotSet { variable });
+                .then_some(ComponentError::ImageNotSet(vec![variable]));
             assert_eq!(outcome.err(), expected, "{component} without {variable}");
         }
     }

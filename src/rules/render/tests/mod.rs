@@ -112,9 +112,7 @@ impl World {
     }
 
     fn all(&self) -> Vec<(Component, Result<DesiredComponent, ComponentError>)> {
-        let flags = crate::settings::flags_of_variables(&self.environment);
-        let (_, added) = Settings::with_added(flags).unwrap();
-        self.all_with(&Renderer::embedded().unwrap().with_settings(&added))
+        self.all_with(&Renderer::embedded().unwrap())
     }
 
     fn all_with(

@@ -113,9 +113,7 @@ fn contexts() -> Vec<(Component, Value)> {
         vf_networks: &VfNetworks::default(),
     };
     let context = |component: Component| {
-        let mut context = input
-            .context(&crate::settings::AddedSettings::default())
-            .unwrap();
+        let mut context = input.context().unwrap();
         let enabled = (component.definition().values)(&input).unwrap().unwrap();
         context.extend(enabled.values);
         (component, Value::Object(context))

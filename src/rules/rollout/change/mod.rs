@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! stored origin, labels, policies, pools --> waits --+
-//! stored spec, wanted spec, wanted mode, room -------+--> next_change --> hold::decide_rollout
+//! stored spec, wanted spec, wanted mode, room -------+--> next_change --> hold::decide
 //! ```
 
 pub(crate) mod next;

@@ -70,7 +70,7 @@ impl TestNode {
         let spec = policy_spec("ens1f0", &json!({"nodeSelector": {"nic": "yes"}}));
         let policy = custom_resource("SriovNetworkNodePolicy", name, merged(spec, patch));
         // One test needs an invalid policy.
-        let _ = self.cluster.add_policy(&object(policy));
+        let _ = self.cluster.insert_policy(&object(policy));
     }
 
     fn compare<T>(&self, read: impl FnOnce(ComparedNode<'_>) -> T) -> T {

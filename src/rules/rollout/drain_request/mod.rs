@@ -7,7 +7,7 @@
 
 pub(crate) mod cause;
 
-use super::{hold::Hold, stored::NodeStateSummary};
+use super::{hold::NodeWait, stored::NodeStateSummary};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
@@ -42,7 +42,7 @@ pub(crate) enum RequestWait {
     Incomplete,
     /// The operator has given up the last drain, and tries again after this limit.
     GivenUp(TimeLimit),
-    Held(Hold),
+    Held(NodeWait),
     /// The operator compares the node with the policies.
     Comparison,
     /// The config daemon may not know the newest spec.
@@ -85,7 +85,7 @@ pub(crate) struct PendingRequest<'a> {
 pub(crate) struct RequestObstacles {
     /// The time limit, if it has not passed again since the operator gave up the last drain.
     pub(crate) given_up: Option<TimeLimit>,
-    pub(crate) hold: Option<Hold>,
+    pub(crate) hold: Option<NodeWait>,
     pub(crate) is_comparing: bool,
     pub(crate) has_unread_spec: bool,
     /// A node that reboots in a loop with the same settings.

@@ -85,8 +85,8 @@ fn full() -> DrainDenial {
     }
 }
 
-fn pause() -> Hold {
-    Hold::paused("paused".to_owned())
+fn pause() -> NodeWait {
+    NodeWait::paused("paused".to_owned())
 }
 
 fn paused(case: Case) -> Case {

@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
-
 use super::{
     canary_mark::{CANARY_SINCE, MarkChange},
     decision::{CanaryProgress, HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
-    reason::{Hold, HoldReason},
+    reason::{NodeWait, WaitReason},
     trials::{CanaryRecord, PoolTrials, TRIALS, key_of},
 };
 use crate::{
@@ -39,11 +37,11 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         });
         let mut waiting = Vec::new();
         for member in free {
-            let name = member.node.name;
+            let name = member.name;
             let unproven = find_unproven(member, trials);
             // The node may need the change to end its drain, and the canaries may need its share of
             // `maxUnavailable`.
-            let is_exempt = member.node.is_draining_or_drained || member.has_failed_in_systemd_mode;
+            let is_exempt = member.is_draining_or_drained || member.has_failed_in_systemd_mode;
             if !is_exempt && !unproven.is_empty() && is_down_before_trial(member, trials) {
                 decisions.nodes.insert(name, self.hold_while_down());
                 continue;
@@ -80,7 +78,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         // A canary without a record can have any change.
         let mut canaries = self.marked.clone();
         canaries.retain(|member| {
-            !trials.canaries.contains_key(member.node.name)
+            !trials.canaries.contains_key(member.name)
                 && (!self.has_passed(member) || member.is_uncompared)
         });
         for (name, record) in &trials.canaries {
@@ -102,15 +100,15 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             return true;
         }
         let unfinished = self.unfinished(trials);
-        if unfinished.iter().all(|member| member.node.name != name) {
-            taken.extend(unfinished.iter().map(|member| member.node.name));
+        if unfinished.iter().all(|member| member.name != name) {
+            taken.extend(unfinished.iter().map(|member| member.name));
         }
         taken.len() < self.canary.nodes
     }
 
     fn hold_while_down(&self) -> HoldDecision {
-        let hold = Hold {
-            reason: HoldReason::WaitingForCanary,
+        let hold = NodeWait {
+            reason: WaitReason::WaitingForCanary,
             text: DOWN.into(),
         };
         HoldDecision::Hold {
@@ -120,7 +118,12 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     }
 
     /// Returns why the other nodes wait for a change.
-    fn hold(&self, change: &Change, trials: &PoolTrials, decisions: &RolloutDecisions<'_>) -> Hold {
+    fn hold(
+        &self,
+        change: &Change,
+        trials: &PoolTrials,
+        decisions: &RolloutDecisions<'_>,
+    ) -> NodeWait {
         let owner = match self.name {
             Some(pool) => format!("pool {pool}"),
             None => "the nodes without a pool".to_owned(),
@@ -130,7 +133,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         // each waiting node after each canary.
         let (related, others): (Vec<_>, Vec<_>) =
             self.unfinished(trials).into_iter().partition(|member| {
-                match trials.canaries.get(member.node.name) {
+                match trials.canaries.get(member.name) {
                     // If the change has enough canaries, the other nodes wait only for these.
                     Some(record) => !is_full && tests_subject(member, record, change),
                     None => true,
@@ -140,14 +143,14 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             .active_testers(trials, change)
             .into_iter()
             .chain(related)
-            .map(|member| (member.node.name, member))
+            .map(|member| (member.name, member))
             .collect();
         let failure = canaries
             .values()
             .chain(others.iter().filter(|_| !is_full))
             .filter(|member| member.is_marked() && !is_released(member, decisions))
-            .find_map(|member| match &member.node.progress {
-                CanaryProgress::Failed { reason } => Some((member.node.name, reason)),
+            .find_map(|member| match &member.progress {
+                CanaryProgress::Failed { reason } => Some((member.name, reason)),
                 _ => None,
             });
         let (reason, text) = if let Some((node, reason)) = failure {
@@ -157,13 +160,13 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                  is defective, remove the annotation {CANARY_SINCE} of its node state, and \
                  another node becomes the canary"
             );
-            (HoldReason::CanaryFailed, text)
+            (WaitReason::CanaryFailed, text)
         } else if canaries.is_empty() && !is_full {
             let text = format!(
                 "the canaries of {owner} test another change, and must be ready for {} before the others change",
                 format_duration(self.canary.ready_for)
             );
-            (HoldReason::WaitingForCanary, text)
+            (WaitReason::WaitingForCanary, text)
         } else if canaries.is_empty() {
             let text = format!(
                 "the canaries of {owner} for {change} were deleted, relabeled or given another \
@@ -172,16 +175,16 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 trials.testers(change).collect::<ShortList>().join(", "),
                 key_of(self.name)
             );
-            (HoldReason::CanaryFailed, text)
+            (WaitReason::CanaryFailed, text)
         } else {
             let text = format!(
                 "the canaries of {owner} must be ready for {} before the others change: {}",
                 format_duration(self.canary.ready_for),
                 canaries.keys().collect::<ShortList>().join(", ")
             );
-            (HoldReason::WaitingForCanary, text)
+            (WaitReason::WaitingForCanary, text)
         };
-        Hold {
+        NodeWait {
             reason,
             text: text.into(),
         }
@@ -191,7 +194,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     pub(super) fn update_marks(&self, trials: &PoolTrials, decisions: &mut RolloutDecisions<'a>) {
         let wanted = self.wanted();
         for (name, member) in &self.members {
-            let Some(mark) = member.node.canary else {
+            let Some(mark) = member.canary else {
                 continue;
             };
             let is_released = is_released(member, decisions);
@@ -211,16 +214,8 @@ impl<'m, 'a> TrialPool<'m, 'a> {
                 _ => None,
             };
             decisions.marks.extend(change.map(|change| (*name, change)));
-            let next = self.next_decision_at(member, !wanted.is_empty());
+            let next = member.passes_at(self.canary).filter(|at| *at > self.now);
             decisions.next = decisions.next.into_iter().chain(next).min();
-        }
-    }
-
-    /// Returns when a canary passes, or when it fails if other nodes wait.
-    fn next_decision_at(&self, member: &RolloutMember<'_>, has_waiting: bool) -> Option<Timestamp> {
-        match member.node.progress {
-            CanaryProgress::Working { fails_at } if has_waiting => fails_at,
-            _ => member.passes_at(self.canary).filter(|at| *at > self.now),
         }
     }
 }
@@ -229,7 +224,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
 /// fail without having read the change, and stop the rollout in its pool.
 fn is_down_before_trial(member: &RolloutMember<'_>, trials: &PoolTrials) -> bool {
     // The operator stores a canary before it writes the mark.
-    let record = trials.canaries.get(member.node.name);
+    let record = trials.canaries.get(member.name);
     let awaits_mark = record.is_some_and(|it| it.changes.iter().any(|change| member.wants(change)));
     member.is_down && !member.is_marked() && !awaits_mark
 }
@@ -242,7 +237,7 @@ fn tests_subject(member: &RolloutMember<'_>, record: &CanaryRecord, change: &Cha
 
 /// Returns true if a canary gets a new spec now, with a new mark.
 fn is_released(member: &RolloutMember<'_>, decisions: &RolloutDecisions<'_>) -> bool {
-    decisions.nodes.get(member.node.name) == Some(&HoldDecision::Release { is_canary: true })
+    decisions.nodes.get(member.name) == Some(&HoldDecision::Release { is_canary: true })
 }
 
 /// Returns the changes in the new spec of a node that need a trial.
@@ -272,7 +267,7 @@ fn begin_trial(member: &RolloutMember<'_>, changes: Vec<Change>, trials: &mut Po
             }
         }
     }
-    let record = trials.canaries.entry(member.node.name.into()).or_default();
+    let record = trials.canaries.entry(member.name.into()).or_default();
     record.changes.extend(changes);
     record.marked_node = Some(member.uid.clone());
 }

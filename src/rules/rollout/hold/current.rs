@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::reason::{Hold, HoldReason};
+use super::reason::{NodeWait, WaitReason};
 use crate::{
     api::condition_message::Pause,
     rules::model::{
@@ -28,7 +28,7 @@ pub struct CurrentHolds<'a> {
 /// The current holds of one object.
 #[derive(Debug, Default)]
 struct CurrentHold {
-    hold: Option<Hold>,
+    hold: Option<NodeWait>,
     pool: Option<Arc<str>>,
     /// True if changes without a drain may apply.
     is_for_drains: bool,
@@ -61,7 +61,11 @@ impl<'a> CurrentHolds<'a> {
 
     /// Returns why the change of a node in these pools waits, and the pool whose annotations hold
     /// it. The config comes first, because it holds all nodes.
-    pub fn hold(&self, pools: &[usize], needs_drain: bool) -> Option<(&Hold, Option<&Arc<str>>)> {
+    pub fn hold(
+        &self,
+        pools: &[usize],
+        needs_drain: bool,
+    ) -> Option<(&NodeWait, Option<&Arc<str>>)> {
         let config = self.holds.last();
         let pools = if pools.is_empty() {
             &self.invalid
@@ -77,7 +81,7 @@ impl<'a> CurrentHolds<'a> {
             Some((hold, current.pool.as_ref()))
         });
         // A window must not hide a pause, which holds more and does not end by itself.
-        holds.min_by_key(|(hold, _)| hold.reason != HoldReason::Paused)
+        holds.min_by_key(|(hold, _)| hold.reason != WaitReason::Paused)
     }
 
     /// Returns when the next window opens or closes.
@@ -98,7 +102,7 @@ impl CurrentHold {
         let owner = settings.owner();
         let text = format!("the rollout waits until you correct the selector of {owner}: {error}");
         Self {
-            hold: Some(Hold::paused(text)),
+            hold: Some(NodeWait::paused(text)),
             pool: settings.pool.clone(),
             ..Self::default()
         }
@@ -114,7 +118,7 @@ impl CurrentHold {
             let text =
                 format!("the rollout waits until you correct an annotation of {owner}: {error}");
             return Self {
-                hold: Some(Hold::paused(text)),
+                hold: Some(NodeWait::paused(text)),
                 ..current
             };
         }
@@ -125,7 +129,7 @@ impl CurrentHold {
                 .map_or(Pause::Config, Pause::Pool)
                 .message();
             return Self {
-                hold: Some(Hold::paused(text)),
+                hold: Some(NodeWait::paused(text)),
                 ..current
             };
         }
@@ -141,8 +145,8 @@ impl CurrentHold {
                 let at = opens.strftime("%a %Y-%m-%d %H:%M %Q");
                 let text = format!("the maintenance window of {owner} opens on {at}");
                 Self {
-                    hold: Some(Hold {
-                        reason: HoldReason::OutsideMaintenanceWindow,
+                    hold: Some(NodeWait {
+                        reason: WaitReason::OutsideMaintenanceWindow,
                         text: text.into(),
                     }),
                     is_for_drains: !window.holds_all,

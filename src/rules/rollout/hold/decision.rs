@@ -4,10 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 
-use super::{
-    canary_mark::{CanaryMark, MarkChange},
-    reason::Hold,
-};
+use super::{canary_mark::MarkChange, reason::NodeWait};
 
 /// A change that is not in the node state yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,31 +30,10 @@ pub enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
-    /// The config daemon or the operator works on the node. `fails_at` is a time at which to decide
-    /// again. Only the released function in `compat` sets it, because the judge has its own
-    /// timer.
-    Working { fails_at: Option<Timestamp> },
+    /// The config daemon or the operator works on the node.
+    Working,
     /// The config daemon reports an error, or makes no progress.
     Failed { reason: String },
-}
-
-/// A node with a pending change, a drain that has not begun, or a canary mark.
-#[derive(Clone, Debug, Default)]
-pub struct RolloutNode<'a> {
-    pub name: &'a str,
-    /// The pools that select the node, see
-    /// [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
-    pub pools: Vec<usize>,
-    pub change: Option<PendingChange>,
-    /// The hold by an invalid policy, see
-    /// [`UsedPolicies::find_hold`](super::UsedPolicies::find_hold).
-    pub policy_hold: Option<Hold>,
-    /// True if the config daemon asks for a drain that has not begun.
-    pub waits_for_drain: bool,
-    /// True if the node is draining or drained.
-    pub is_draining_or_drained: bool,
-    pub canary: Option<CanaryMark>,
-    pub progress: CanaryProgress,
 }
 
 /// The decision about a node.
@@ -67,7 +43,7 @@ pub enum HoldDecision {
     Release { is_canary: bool },
     /// The node keeps its settings, or does not drain.
     Hold {
-        hold: Hold,
+        hold: NodeWait,
         /// The pool whose annotations hold the node, or `None` for the config and for a policy.
         pool: Option<Arc<str>>,
     },

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::{
-    decision::{CanaryProgress, RolloutNode},
-    reason::Hold,
+    canary_mark::CanaryMark,
+    decision::{CanaryProgress, PendingChange},
+    reason::NodeWait,
 };
 use crate::{
     base::time::after,
@@ -20,12 +21,23 @@ use crate::{
     },
 };
 
-/// A [`RolloutNode`] with the facts about its trials. `RolloutNode` is public, so a new field there
-/// would break its users.
+/// A node with its pending change, its drain and its trials.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct RolloutMember<'a> {
-    pub(crate) node: RolloutNode<'a>,
+    pub(crate) name: &'a str,
+    /// The pools that select the node, see
+    /// [`CurrentHolds::pools_of`](super::CurrentHolds::pools_of).
+    pub(crate) pools: Vec<usize>,
+    pub(crate) change: Option<PendingChange>,
+    /// The hold by a policy that cannot work.
+    pub(crate) policy_hold: Option<NodeWait>,
+    /// True if the config daemon asks for a drain that has not begun.
+    pub(crate) waits_for_drain: bool,
+    /// True if the node is draining or drained.
+    pub(crate) is_draining_or_drained: bool,
+    pub(crate) canary: Option<CanaryMark>,
+    pub(crate) progress: CanaryProgress,
     /// The uid of the Node.
     pub(crate) uid: Box<str>,
     pub(crate) origin: Arc<SpecOrigin>,
@@ -56,30 +68,30 @@ pub(crate) struct RolloutMember<'a> {
 impl RolloutMember<'_> {
     /// Returns true if the node gets back the spec that it last applied, without a new drain.
     pub(super) fn is_restored(&self, needs_drain: bool) -> bool {
-        self.content.is_restoration && (self.node.is_draining_or_drained || !needs_drain)
+        self.content.is_restoration && (self.is_draining_or_drained || !needs_drain)
     }
 
     /// Returns the hold of a policy, if it delays the pending change.
-    pub(crate) fn held_by_policy(&self, needs_drain: bool) -> Option<&Hold> {
+    pub(crate) fn held_by_policy(&self, needs_drain: bool) -> Option<&NodeWait> {
         // While a working node applies its spec again after a boot, the loss of its newest policy
         // looks like a restoration.
         let is_repair = self.is_restored(needs_drain) && !self.has_offered_held_vfs;
-        let hold = self.node.policy_hold.as_ref();
-        hold.filter(|_| self.node.change.is_some() && !is_repair)
+        let hold = self.policy_hold.as_ref();
+        hold.filter(|_| self.change.is_some() && !is_repair)
     }
 
     pub(super) fn is_marked(&self) -> bool {
-        self.node.canary.is_some()
+        self.canary.is_some()
     }
 
     pub(super) fn is_ready(&self) -> bool {
-        self.node.progress == CanaryProgress::Ready
+        self.progress == CanaryProgress::Ready
     }
 
     /// Returns true if the change is pending. A node with an invalid policy can wait for days, so
     /// no trial waits for its changes.
     pub(super) fn wants(&self, change: &Change) -> bool {
-        self.node.policy_hold.is_none() && self.content.changes.contains(change)
+        self.policy_hold.is_none() && self.content.changes.contains(change)
     }
 
     /// Returns true if the node has got a change.
@@ -92,7 +104,7 @@ impl RolloutMember<'_> {
 
     /// Returns the time at which a canary has passed, or `None` while it is not ready.
     pub(super) fn passes_at(&self, canary: CanarySettings) -> Option<Timestamp> {
-        let mark = self.node.canary?;
+        let mark = self.canary?;
         if !self.is_ready() {
             return None;
         }

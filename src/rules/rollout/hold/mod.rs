@@ -41,17 +41,14 @@ mod used_policies;
 
 pub use canary_mark::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark, MarkChange};
 pub use current::CurrentHolds;
-pub use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions, RolloutNode};
+pub use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions};
 pub use effect::is_drain_needed;
 pub(crate) use member::RolloutMember;
-pub use reason::{Hold, HoldReason};
 pub(crate) use reason::{NodeWait, WaitReason};
-pub(crate) use rollout::{RolloutInput, decide_rollout, hold_new_canaries};
+pub(crate) use rollout::{RolloutInput, decide, hold_new_canaries};
 pub(crate) use trials::{TRIALS, Trials};
 pub use used_policies::UsedPolicies;
 
-#[doc(hidden)]
-pub use crate::compat::holds::{RolloutState, decide};
 use crate::{api::SriovOperatorConfig, rules::model::rollout_settings::RolloutSettings};
 
 /// Returns the annotations of the config that hold all nodes.

@@ -39,7 +39,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     pub(super) fn wanted(&self) -> BTreeSet<&'m Change> {
         self.members
             .values()
-            .filter(|member| member.node.policy_hold.is_none())
+            .filter(|member| member.policy_hold.is_none())
             .flat_map(|member| &member.content.changes)
             .collect()
     }
@@ -60,7 +60,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     /// Updates the trials. `all` has the nodes of all pools, sorted by name.
     pub(super) fn update(&self, trials: &mut PoolTrials, all: &[RolloutMember<'_>]) {
         trials.canaries.retain(|name, record| {
-            let index = all.binary_search_by_key(&&**name, |member| member.node.name);
+            let index = all.binary_search_by_key(&&**name, |member| member.name);
             let member = index.ok().and_then(|index| all.get(index));
             record.is_gone = member.is_none();
             match member {
@@ -107,7 +107,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             // The node state keeps its mark if the Node registers again.
             record.marked_node = Some(member.uid.clone());
         }
-        if self.members.contains_key(member.node.name) && self.has_passed(member) {
+        if self.members.contains_key(member.name) && self.has_passed(member) {
             // The node works with a correction or a revert, so its earlier trials are over.
             let versions = &member.origin.versions;
             record
@@ -181,7 +181,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     ) -> BTreeSet<Change> {
         let members = || self.members.values();
         let mut established: BTreeSet<Change> = members()
-            .filter(|it| it.is_ready() && !it.is_marked() && it.node.change.is_none())
+            .filter(|it| it.is_ready() && !it.is_marked() && it.change.is_none())
             .flat_map(|member| member.origin.versions.known())
             .filter(|change| !trials.is_proven(change))
             .collect();

@@ -1,12 +1,12 @@
-//! The hold of a node, and its reasons.
+//! The wait of a node, and its reasons.
 
 use std::{fmt::Display, sync::Arc};
 
 use crate::api::{condition_message::policy_hold, condition_reason::PLUGIN_CONFIG_FULL};
 
-/// The reason why the change of a node waits.
+/// The reason why a node keeps its settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum HoldReason {
+pub(crate) enum WaitReason {
     /// An annotation of the pool or of the config pauses the rollout, or an object is invalid.
     Paused,
     /// The canaries of the pool must be ready for some time.
@@ -15,55 +15,6 @@ pub enum HoldReason {
     CanaryFailed,
     /// The maintenance window is closed.
     OutsideMaintenanceWindow,
-}
-
-impl HoldReason {
-    pub const ALL: [Self; 4] = [
-        Self::Paused,
-        Self::WaitingForCanary,
-        Self::CanaryFailed,
-        Self::OutsideMaintenanceWindow,
-    ];
-
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Paused => "Paused",
-            Self::WaitingForCanary => "WaitingForCanary",
-            Self::CanaryFailed => "CanaryFailed",
-            Self::OutsideMaintenanceWindow => "OutsideMaintenanceWindow",
-        }
-    }
-}
-
-/// The hold of one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Hold {
-    pub reason: HoldReason,
-    /// The reason for users, with the object and the annotation.
-    pub text: Arc<str>,
-}
-
-impl Hold {
-    /// Creates the hold for a policy that cannot be applied.
-    pub(crate) fn of_policy(name: &str, error: impl Display) -> Self {
-        Self::paused(policy_hold(name, error))
-    }
-
-    /// Creates a `Paused` hold. It continues even if a maintenance window opens or the canaries
-    /// become ready.
-    pub(crate) fn paused(text: String) -> Self {
-        Self {
-            reason: HoldReason::Paused,
-            text: text.into(),
-        }
-    }
-}
-
-/// The reason why a node keeps its settings. This type extends [`HoldReason`], because a new
-/// variant in that public enum would be a breaking change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WaitReason {
-    Held(HoldReason),
     /// A policy or a pool selected the Node by a label, and the Node no longer has that label key.
     LabelMissing,
     /// A policy or a pool of the node is deleted.
@@ -75,18 +26,20 @@ pub(crate) enum WaitReason {
 }
 
 impl WaitReason {
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
-        HoldReason::ALL.into_iter().map(Self::Held).chain([
-            Self::LabelMissing,
-            Self::ObjectMissing,
-            Self::NoPolicy,
-            Self::PluginConfigFull,
-        ])
-    }
+    pub(crate) const ALL: [Self; 8] = [
+        Self::Paused,
+        Self::WaitingForCanary,
+        Self::CanaryFailed,
+        Self::OutsideMaintenanceWindow,
+        Self::LabelMissing,
+        Self::ObjectMissing,
+        Self::NoPolicy,
+        Self::PluginConfigFull,
+    ];
 
     /// Reads the reason of a condition.
     pub(crate) fn parse(reason: &str) -> Option<Self> {
-        Self::all().find(|known| known.as_str() == reason)
+        Self::ALL.into_iter().find(|known| known.as_str() == reason)
     }
 
     /// Returns true if a node that loses its VFs during this wait becomes `Degraded`.
@@ -98,7 +51,10 @@ impl WaitReason {
 
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Self::Held(reason) => reason.as_str(),
+            Self::Paused => "Paused",
+            Self::WaitingForCanary => "WaitingForCanary",
+            Self::CanaryFailed => "CanaryFailed",
+            Self::OutsideMaintenanceWindow => "OutsideMaintenanceWindow",
             Self::LabelMissing => "LabelMissing",
             Self::ObjectMissing => "ObjectMissing",
             Self::NoPolicy => "NoPolicy",
@@ -107,19 +63,26 @@ impl WaitReason {
     }
 }
 
-/// A [`Hold`], or the wait for something that is missing.
+/// The wait of one node, for a hold or for something that is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NodeWait {
-    pub(crate) reason: WaitReason,
-    /// The reason for users.
-    pub(crate) text: Arc<str>,
+pub struct NodeWait {
+    pub reason: WaitReason,
+    /// The reason for users, with the object and the annotation.
+    pub text: Arc<str>,
 }
 
-impl From<Hold> for NodeWait {
-    fn from(hold: Hold) -> Self {
+impl NodeWait {
+    /// Creates the hold for a policy that cannot be applied.
+    pub(crate) fn of_policy(name: &str, error: impl Display) -> Self {
+        Self::paused(policy_hold(name, error))
+    }
+
+    /// Creates a `Paused` hold. It continues even if a maintenance window opens or the canaries
+    /// become ready.
+    pub(crate) fn paused(text: String) -> Self {
         Self {
-            reason: WaitReason::Held(hold.reason),
-            text: hold.text,
+            reason: WaitReason::Paused,
+            text: text.into(),
         }
     }
 }

@@ -7,15 +7,15 @@ use jiff::Timestamp;
 use super::{
     canary_mark::MarkChange,
     current::CurrentHolds,
-    decision::{HoldDecision, RolloutDecisions, RolloutNode},
+    decision::{HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
-    reason::{Hold, HoldReason},
+    reason::{NodeWait, WaitReason},
     trials::{PoolTrials, Trials, key_of},
 };
 use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
 
-/// The input of [`decide_rollout`].
+/// The input of [`decide`].
 pub(crate) struct RolloutInput<'m, 'a> {
     pub(crate) pools: &'m [Pool],
     pub(crate) config: &'m RolloutSettings,
@@ -35,7 +35,7 @@ struct PoolMembers<'m, 'a> {
 }
 
 /// Decides which nodes may change now. Store the changed `trials` before you act on the result.
-pub(crate) fn decide_rollout<'a>(
+pub(crate) fn decide<'a>(
     input: &RolloutInput<'_, 'a>,
     trials: &mut Trials,
 ) -> RolloutDecisions<'a> {
@@ -43,21 +43,20 @@ pub(crate) fn decide_rollout<'a>(
     let mut decisions = RolloutDecisions::default();
     let mut groups: BTreeMap<Option<usize>, PoolMembers<'_, 'a>> = BTreeMap::new();
     for member in input.members.iter().filter(|member| !member.is_outside) {
-        let node = &member.node;
-        let group = groups.entry(canary_pool(node, input.pools)).or_default();
-        group.all.insert(node.name, member);
-        let needs_drain = match node.change {
+        let group = groups.entry(canary_pool(member, input.pools)).or_default();
+        group.all.insert(member.name, member);
+        let needs_drain = match member.change {
             Some(change) => change.needs_drain,
-            None if node.waits_for_drain => Some(true),
+            None if member.waits_for_drain => Some(true),
             None => continue,
         };
         let decision = decide_node(member, &current, needs_drain.unwrap_or(true));
         if needs_drain.is_none() && decision != decide_node(member, &current, false) {
-            decisions.unclear.push(node.name);
+            decisions.unclear.push(member.name);
         }
         if let Some(decision) = decision {
-            decisions.nodes.insert(node.name, decision);
-        } else if node.change.is_some() {
+            decisions.nodes.insert(member.name, decision);
+        } else if member.change.is_some() {
             group.free.push(member);
         }
     }
@@ -72,7 +71,7 @@ pub(crate) fn decide_rollout<'a>(
     }
     record_removed_marks(&decisions, trials);
     // A window that closes also holds the drains that have not begun.
-    if !decisions.nodes.is_empty() || input.members.iter().any(|it| it.node.waits_for_drain) {
+    if !decisions.nodes.is_empty() || input.members.iter().any(|it| it.waits_for_drain) {
         decisions.next = decisions.next.into_iter().chain(current.changes_at()).min();
     }
     decisions
@@ -88,9 +87,9 @@ pub(crate) fn hold_new_canaries(
     decisions.marks.retain(|(_, it)| *it != MarkChange::Remove);
     for member in members.iter().filter(|member| !member.is_marked()) {
         if let Some(decision @ HoldDecision::Release { is_canary: true }) =
-            decisions.nodes.get_mut(member.node.name)
+            decisions.nodes.get_mut(member.name)
         {
-            let hold = Hold::paused(format!("the trial cannot begin: {error}"));
+            let hold = NodeWait::paused(format!("the trial cannot begin: {error}"));
             *decision = HoldDecision::Hold { hold, pool: None };
         }
     }
@@ -102,7 +101,6 @@ fn decide_node(
     current: &CurrentHolds<'_>,
     needs_drain: bool,
 ) -> Option<HoldDecision> {
-    let node = &member.node;
     if let Some(hold) = member.held_by_policy(needs_drain) {
         let hold = hold.clone();
         return Some(HoldDecision::Hold { hold, pool: None });
@@ -113,12 +111,12 @@ fn decide_node(
     }
     // A window protects pods, so it holds a drained node only if more of them would have to leave.
     let evicts_more = member.has_partial_drain && needs_drain;
-    let hold = if node.is_draining_or_drained && !evicts_more {
+    let hold = if member.is_draining_or_drained && !evicts_more {
         current
-            .hold(&node.pools, needs_drain)
-            .filter(|(hold, _)| hold.reason == HoldReason::Paused)
+            .hold(&member.pools, needs_drain)
+            .filter(|(hold, _)| hold.reason == WaitReason::Paused)
     } else {
-        current.hold(&node.pools, needs_drain)
+        current.hold(&member.pools, needs_drain)
     };
     if let Some((hold, pool)) = hold {
         return Some(HoldDecision::Hold {
@@ -126,7 +124,7 @@ fn decide_node(
             pool: pool.cloned(),
         });
     }
-    let changes_only_plugin = node.change.is_some_and(|change| !change.has_new_spec);
+    let changes_only_plugin = member.change.is_some_and(|change| !change.has_new_spec);
     changes_only_plugin.then_some(HoldDecision::Release { is_canary: false })
 }
 
@@ -146,7 +144,7 @@ fn decide_pool<'m, 'a>(
     let Some(canary) = settings.canary else {
         for member in group.free {
             let release = HoldDecision::Release { is_canary: false };
-            decisions.nodes.insert(member.node.name, release);
+            decisions.nodes.insert(member.name, release);
         }
         // The nodes of a pool with an invalid selector count as nodes without a pool. Keep their
         // marks, which they need again after the correction.
@@ -176,11 +174,7 @@ fn decide_pool<'m, 'a>(
     let pool = TrialPool {
         name: settings.pool.as_deref(),
         canary,
-        moved: marked
-            .iter()
-            .map(|it| it.node.name)
-            .filter(has_moved)
-            .collect(),
+        moved: marked.iter().map(|it| it.name).filter(has_moved).collect(),
         marked,
         members: group.all,
         now: input.now,
@@ -208,9 +202,10 @@ fn record_removed_marks(decisions: &RolloutDecisions<'_>, trials: &mut Trials) {
 
 /// Returns the pool whose canaries a node waits for. If several pools select the node, one of them
 /// may have no canaries.
-fn canary_pool(node: &RolloutNode<'_>, pools: &[Pool]) -> Option<usize> {
+fn canary_pool(member: &RolloutMember<'_>, pools: &[Pool]) -> Option<usize> {
     let known = || {
-        node.pools
+        member
+            .pools
             .iter()
             .filter_map(|index| Some((*index, pools.get(*index)?)))
     };

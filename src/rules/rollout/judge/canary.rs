@@ -7,7 +7,7 @@ use crate::rules::{
     drain::NodeResult,
     model::{Cluster, NodeSummary},
     rollout::{
-        hold::{CanaryProgress, RolloutMember, RolloutNode},
+        hold::{CanaryProgress, RolloutMember},
         policy_hold::find_holding_policy,
         status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
@@ -28,11 +28,13 @@ impl NodeVerdict {
         let (policy, policy_hold) = find_holding_policy(cluster, name, state).unzip();
         RolloutMember {
             is_outside: pools.is_none() || !self.is_in_rollout(),
-            node: RolloutNode {
-                pools: pools.unwrap_or_default(),
-                policy_hold,
-                ..self.without_holds(name, state)
-            },
+            name,
+            pools: pools.unwrap_or_default(),
+            policy_hold,
+            waits_for_drain: self.drain == DrainPhase::Requested,
+            is_draining_or_drained: self.drain.has_begun(),
+            canary: state.written.canary,
+            progress: self.canary_progress(),
             has_offered_held_vfs: policy
                 .zip(self.offers.as_ref())
                 .is_some_and(|(policy, offers)| has_offered_policy(offers, &policy, node, state)),
@@ -47,22 +49,6 @@ impl NodeVerdict {
         }
     }
 
-    /// Returns the parts of a [`RolloutNode`] that depend only on the Node and its node state.
-    pub(crate) fn without_holds<'a>(
-        &self,
-        name: &'a str,
-        state: &NodeStateSummary,
-    ) -> RolloutNode<'a> {
-        RolloutNode {
-            name,
-            waits_for_drain: self.drain == DrainPhase::Requested,
-            is_draining_or_drained: self.drain.has_begun(),
-            canary: state.written.canary,
-            progress: self.canary_progress(),
-            ..RolloutNode::default()
-        }
-    }
-
     /// The reason has only facts that last, because it becomes a part of the conditions of all
     /// nodes that wait.
     pub(super) fn canary_progress(&self) -> CanaryProgress {
@@ -72,7 +58,7 @@ impl NodeVerdict {
             NodePhase::Down => "the Node is not ready",
             NodePhase::NotOffered => &self.text,
             phase if phase.is_failure() => phase.text(),
-            _ => return CanaryProgress::Working { fails_at: None },
+            _ => return CanaryProgress::Working,
         };
         CanaryProgress::Failed {
             reason: reason.to_owned(),

@@ -33,7 +33,9 @@ mod observation;
 mod tests;
 mod verdict;
 
+#[cfg(test)]
+pub(crate) use self::history::phase_of_report;
 pub(crate) use self::{
-    history::{JudgeSettings, NodeHistory, phase_of_report},
+    history::{JudgeSettings, NodeHistory},
     verdict::{NodeFinding, NodeVerdict, short_resources},
 };

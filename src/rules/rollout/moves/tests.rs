@@ -59,7 +59,7 @@ fn choose(current: AllocationMode, change: &Value) -> (AllocationMode, String) {
     for (name, change) in input["policies"].as_object().unwrap() {
         let spec = policy_spec("ens1", &json!({ "nodeSelector": { "rack": name } }));
         let policy = custom_resource("SriovNetworkNodePolicy", name, merged(spec, change));
-        cluster.add_policy(&decode(&policy)).unwrap();
+        cluster.insert_policy(&decode(&policy)).unwrap();
     }
     let config = json!({ "apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "metadata": {}, "spec": input["config"] });
     let metadata = json!({ "labels": input["labels"], "annotations": { DEVICE_ALLOCATION: current.as_str(), ALLOCATION_PROBLEM: input["problem"] } });

@@ -8,7 +8,7 @@ use std::fmt::Display;
 
 use serde_json::json;
 
-use super::{hold::Hold, stored::NodeStateSummary};
+use super::{hold::NodeWait, stored::NodeStateSummary};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::field_error::FieldError,
@@ -56,7 +56,7 @@ pub(crate) fn find_node_hold(
     cluster: &Cluster,
     node: &str,
     state: &NodeStateSummary,
-) -> Option<Hold> {
+) -> Option<NodeWait> {
     find_holding_policy(cluster, node, state).map(|(_, hold)| hold)
 }
 
@@ -65,8 +65,9 @@ pub(crate) fn find_holding_policy(
     cluster: &Cluster,
     node: &str,
     state: &NodeStateSummary,
-) -> Option<(String, Hold)> {
-    let held = |name: &str, error: &dyn Display| (name.to_owned(), Hold::of_policy(name, error));
+) -> Option<(String, NodeWait)> {
+    let held =
+        |name: &str, error: &dyn Display| (name.to_owned(), NodeWait::of_policy(name, error));
     let used = &state.written.policies;
     if let Some((name, error)) = cluster
         .invalid_policies()

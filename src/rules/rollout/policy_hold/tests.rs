@@ -79,7 +79,7 @@ impl Scene {
             "nicSelector": {"pfNames": ["ens1"]},
         });
         let policy = json!({"metadata": {"name": name}, "spec": merged(spec, patch)});
-        drop(self.cluster.add_policy(&object(policy)));
+        drop(self.cluster.insert_policy(&object(policy)));
     }
 
     /// Stores the desired spec with its origin, as for a report that is not stable yet.

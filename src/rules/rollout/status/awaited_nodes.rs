@@ -160,7 +160,7 @@ mod tests {
         missing_vfs: Option<&str>,
     ) -> Vec<String> {
         let spec = policy_spec("ens1", &json!({"externallyManaged": is_external}));
-        let (policy, _) = ParsedPolicy::of_spec("fast", &serde_json::from_value(spec).unwrap());
+        let (policy, _) = ParsedPolicy::parse("fast", &serde_json::from_value(spec).unwrap());
         let policy = policy.with_wait_for_nodes(annotation);
         let mut cluster = Cluster::default();
         for (name, status) in nodes {

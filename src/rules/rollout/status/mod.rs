@@ -44,9 +44,6 @@ pub(crate) use phase::{NodePhase, PHASE};
 pub use selected_nodes::SelectedNodes;
 pub use stored::{OwnedFields, StoredConditions};
 
-#[doc(hidden)]
-pub use crate::compat::node_progress::{NodeProgress, ProgressTimeout};
-
 /// The field manager of the conditions and counts. It is not the field manager of the specs,
 /// because an apply removes the fields that it leaves out.
 pub const STATUS_MANAGER: &str = "sriov-operator-status";

@@ -185,13 +185,9 @@ impl SelectedNodes {
 
 #[cfg(test)]
 mod tests {
-    #![allow(
-        clippy::disallowed_methods,
-        reason = "these tests call a released function"
-    )]
-
     use super::*;
-    use crate::rules::rollout::status::{DaemonReport, DrainPhase, NodeProgress};
+    use crate::rules::rollout::status::{DaemonReport, DrainPhase};
+    use crate::rules::rollout::testing::verdict;
 
     const PAUSED: NodeHold<'_> = NodeHold {
         reason: "Paused",
@@ -208,14 +204,9 @@ mod tests {
                 'f' => DaemonReport::Failed("x".into()),
                 _ => DaemonReport::Applied,
             };
-            let progress = NodeProgress {
-                name: "",
-                report: &report,
-                drain: DrainPhase::Idle,
-                stalled_since: None,
-            };
+            let verdict = verdict(&report, DrainPhase::Idle);
             let hold = (letter == 'h').then_some(PAUSED);
-            nodes.add(&format!("n{number}"), progress.readiness(), hold);
+            nodes.add(&format!("n{number}"), verdict.readiness(), hold);
         }
         nodes
     }

@@ -1,16 +1,12 @@
 //! Compares the programs that read the reasons of waits with all of these reasons. The compiler
 //! sees neither Lua nor the queries of alerts.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "these tests call a released function"
-)]
-
 use mlua::{Lua, LuaSerdeExt as _, Table};
 use serde_json::{Value, json};
 
-use super::{DaemonReport, DrainPhase, NodeHold, NodeProgress, SelectedNodes, StoredConditions};
-use crate::rules::rollout::hold::{HoldReason, WaitReason};
+use super::{DaemonReport, DrainPhase, NodeHold, SelectedNodes, StoredConditions};
+use crate::rules::rollout::hold::WaitReason;
+use crate::rules::rollout::testing::verdict;
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(format!("{}/deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
@@ -18,18 +14,13 @@ fn read(path: &str) -> String {
 
 /// Returns an object whose only node waits for this reason.
 fn waiting_object(reason: WaitReason) -> Value {
-    let progress = NodeProgress {
-        name: "a",
-        report: &DaemonReport::Applied,
-        drain: DrainPhase::Idle,
-        stalled_since: None,
-    };
+    let verdict = verdict(&DaemonReport::Applied, DrainPhase::Idle);
     let hold = NodeHold {
         reason: reason.as_str(),
         text: "the cause",
     };
     let mut nodes = SelectedNodes::default();
-    nodes.add("a", progress.readiness(), Some(hold));
+    nodes.add("a", verdict.readiness(), Some(hold));
     let now = "2027-01-15T08:00:00Z".parse().unwrap();
     let conditions = StoredConditions::default().next(&nodes.conditions(None), Some(1), now);
     json!({"metadata": {"generation": 1}, "status": {"conditions": conditions}})
@@ -37,14 +28,15 @@ fn waiting_object(reason: WaitReason) -> Value {
 
 #[test]
 fn each_wait_has_its_health_in_argo_cd() {
-    for reason in WaitReason::all() {
+    for reason in WaitReason::ALL {
         let expected = match reason {
-            WaitReason::Held(HoldReason::WaitingForCanary)
-            | WaitReason::LabelMissing
-            | WaitReason::ObjectMissing => "Progressing",
-            WaitReason::Held(HoldReason::Paused | HoldReason::OutsideMaintenanceWindow)
-            | WaitReason::NoPolicy => "Suspended",
-            WaitReason::Held(HoldReason::CanaryFailed) | WaitReason::PluginConfigFull => "Degraded",
+            WaitReason::WaitingForCanary | WaitReason::LabelMissing | WaitReason::ObjectMissing => {
+                "Progressing"
+            }
+            WaitReason::Paused | WaitReason::OutsideMaintenanceWindow | WaitReason::NoPolicy => {
+                "Suspended"
+            }
+            WaitReason::CanaryFailed | WaitReason::PluginConfigFull => "Degraded",
         };
         for (kind, expected) in [
             ("SriovNetworkNodePolicy", expected),
@@ -70,10 +62,12 @@ fn each_wait_that_needs_a_repair_raises_an_alert() {
     let rules = read("chart/templates/monitoring/prometheusrule.yaml");
     let (_, rest) = rules.split_once("held_nodes{reason=~\"").unwrap();
     let (alerting, _) = rest.split_once('"').unwrap();
-    for reason in WaitReason::all() {
+    for reason in WaitReason::ALL {
         let needs_alert = match reason {
-            WaitReason::Held(hold) => hold == HoldReason::CanaryFailed,
-            WaitReason::ObjectMissing | WaitReason::NoPolicy => true,
+            WaitReason::Paused
+            | WaitReason::WaitingForCanary
+            | WaitReason::OutsideMaintenanceWindow => false,
+            WaitReason::CanaryFailed | WaitReason::ObjectMissing | WaitReason::NoPolicy => true,
             // `LabelMissing` has a time limit, and `PluginConfigFull` makes the node `Degraded`.
             WaitReason::LabelMissing | WaitReason::PluginConfigFull => false,
         };

@@ -41,10 +41,6 @@ pub struct NodeStateSummary {
     /// The config daemon is configuring the node. Unlike `report`, this does not change when the
     /// operator writes a new spec.
     pub is_in_progress: bool,
-    /// The time of the last change of the node state. Set only while the config daemon has not
-    /// finished, or while the reported NICs differ from the spec.
-    #[doc(hidden)]
-    pub unfinished_since: Option<Timestamp>,
     /// The number of NICs that are ignored, see `retain_usable`.
     pub ignored_nics: usize,
     /// The parts that the operator writes.
@@ -145,7 +141,6 @@ impl NodeStateSummary {
             nics: Arc::default(),
             origin: Arc::default(),
             is_in_progress: false,
-            unfinished_since: None,
             error: None,
             changed_at: None,
             times: WriteTimes::default(),

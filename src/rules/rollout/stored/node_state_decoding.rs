@@ -47,14 +47,6 @@ impl NodeStateSummary {
         let owner = metadata.owner(spec.has_settings());
         let mut status: ReportedStatus = decode_part(status_text)?;
         let (report, mut details) = status.compare(&spec, status_text);
-        let is_unfinished = match report {
-            // With `KEEP_UNTIL`, the node has no config daemon, so no report is expected.
-            DaemonReport::Missing => !metadata.annotations.contains_key(KEEP_UNTIL),
-            DaemonReport::InProgress(_) | DaemonReport::Failed(_) | DaemonReport::Differing(_) => {
-                true
-            }
-            _ => false,
-        };
         let ignored_nics = retain_usable(&mut status.interfaces);
         details.host = status.host(&spec, status_text);
         let origin = metadata
@@ -65,11 +57,6 @@ impl NodeStateSummary {
         Ok(Self {
             origin: Arc::new(origin),
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
-            unfinished_since: if is_unfinished {
-                metadata.last_change()
-            } else {
-                None
-            },
             error: status.error(metadata.has_own_degraded()),
             changed_at: metadata.last_change(),
             times: metadata.write_times(),
@@ -285,23 +272,11 @@ mod tests {
     }
 
     #[test]
-    fn the_last_change_matters_until_the_config_daemon_has_finished() {
-        let unfinished_since = |status: &str, interfaces: Value| {
-            let times = ["2026-01-01T12:00:00Z", "2026-01-01T13:00:00Z"];
-            let fields = times.map(|time| json!({"manager": "m", "time": time, "fieldsV1": {}}));
-            let state = json!({
-                "metadata": {"managedFields": fields}, "spec": {"interfaces": interfaces},
-                "status": {"syncStatus": status},
-            });
-            let state = NodeStateSummary::decode(&state.to_string(), sorted);
-            state.unwrap().unfinished_since
-        };
-        let last = "2026-01-01T13:00:00Z".parse().ok();
-        assert_eq!(unfinished_since("InProgress", json!([])), last);
-        assert_eq!(unfinished_since("", json!([])), last);
-        assert_eq!(unfinished_since("Failed", json!([])), last);
-        assert_eq!(unfinished_since("Succeeded", json!([])), None);
-        let missing = json!([{"pciAddress": "0000:18:00.0", "numVfs": 4}]);
-        assert_eq!(unfinished_since("Succeeded", missing), last);
+    fn the_last_change_is_the_latest_write() {
+        let times = ["2026-01-01T13:00:00Z", "2026-01-01T12:00:00Z"];
+        let fields = times.map(|time| json!({"manager": "m", "time": time, "fieldsV1": {}}));
+        let state = json!({"metadata": {"managedFields": fields}}).to_string();
+        let state = NodeStateSummary::decode(&state, sorted).unwrap();
+        assert_eq!(state.changed_at, times[0].parse().ok());
     }
 }

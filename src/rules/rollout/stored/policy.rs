@@ -5,22 +5,27 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::StoredStatus;
-use crate::{api::DecodedPolicy, base::field_error::FieldError, rules::model::ParsedPolicy};
+use crate::{
+    api::SriovNetworkNodePolicy, base::field_error::FieldError, rules::model::ParsedPolicy,
+};
 
 /// A stored policy.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "DecodedPolicy")]
+#[serde(from = "SriovNetworkNodePolicy")]
 pub struct StoredPolicy {
     /// The policy, or why it cannot be parsed.
     pub parsed: Result<Arc<ParsedPolicy>, FieldError>,
     pub status: StoredStatus,
+    /// The warnings about annotations that are invalid or have no effect. Only a cache sets them.
+    pub warnings: Vec<String>,
 }
 
-impl From<DecodedPolicy> for StoredPolicy {
-    fn from(policy: DecodedPolicy) -> Self {
+impl From<SriovNetworkNodePolicy> for StoredPolicy {
+    fn from(policy: SriovNetworkNodePolicy) -> Self {
         Self {
-            parsed: ParsedPolicy::of(&policy).map(Arc::new),
+            parsed: ParsedPolicy::new(&policy).map(Arc::new),
             status: StoredStatus::new(&policy.metadata, policy.status.as_ref()),
+            warnings: Vec::new(),
         }
     }
 }

@@ -26,6 +26,8 @@ pub struct StoredPool {
     /// The annotations that limit the time of its drains.
     pub drain_timeout: DrainTimeoutSettings,
     pub status: StoredStatus,
+    /// The warnings about annotations that are invalid or have no effect. Only a cache sets them.
+    pub warnings: Vec<String>,
 }
 
 impl From<SriovNetworkPoolConfig> for StoredPool {
@@ -45,6 +47,7 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
             is_terminating: metadata.deletion_timestamp.is_some(),
             drain_timeout,
             status,
+            warnings: Vec::new(),
         }
     }
 }

@@ -8,6 +8,19 @@ use std::{fs, ops::Range, path::Path};
 use serde_json::Value;
 
 pub(crate) use self::replay::{Moment, NODE};
+use super::{
+    judge::{NodeVerdict, phase_of_report},
+    status::{DaemonReport, DrainPhase, NodePhase},
+};
+
+/// Returns the verdict about a node whose history adds nothing to its report.
+pub(crate) fn verdict(report: &DaemonReport, drain: DrainPhase) -> NodeVerdict {
+    let phase = match report.error() {
+        Some(_) => NodePhase::Failing,
+        None => phase_of_report(report, drain),
+    };
+    NodeVerdict::of_report(phase, None, report.clone(), drain)
+}
 
 /// The faults of the broken recordings. Each has the seconds during which a report may have a
 /// problem. Then follow the seconds during which it must name a cause. In all other recordings and

@@ -320,7 +320,7 @@ impl Moment {
     fn parsed_policies(&self) -> Vec<ParsedPolicy> {
         self.policies
             .iter()
-            .map(|policy| ParsedPolicy::of(&decode(policy)).unwrap())
+            .map(|policy| ParsedPolicy::new(&decode(policy)).unwrap())
             .collect()
     }
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::rules::rollout::{
     change::versions::ChangeContent,
-    hold::{Hold, HoldDecision, NodeWait, PendingChange, WaitReason},
+    hold::{HoldDecision, NodeWait, PendingChange, WaitReason},
     status::NodeHold,
 };
 
@@ -17,7 +17,7 @@ pub(super) const WITHDRAW_WITHIN: Duration = Duration::from_secs(15);
 pub(crate) struct NodeRolloutFacts {
     pub(crate) waiting: Option<WaitingChange>,
     /// The reason why an administrator holds the change or the drain.
-    pub(crate) hold: Option<Hold>,
+    pub(crate) hold: Option<NodeWait>,
     /// The wait for something that is missing.
     pub(crate) absence: Option<NodeWait>,
     /// The node has a change, and nobody knows yet if it is held.

@@ -1,5 +1,5 @@
 use super::{RolloutEvent::*, node::WITHDRAW_WITHIN, *};
-use crate::rules::rollout::hold::{Hold, HoldReason, PendingChange};
+use crate::rules::rollout::hold::{NodeWait, PendingChange, WaitReason};
 
 fn send(tracker: &mut RolloutTracker, event: RolloutEvent<'_>) -> Requeues {
     tracker.apply(event, tokio::time::Instant::now().into_std())
@@ -37,9 +37,9 @@ fn request(tracker: &mut RolloutTracker, node: &str, spec_hash: u64) -> Option<C
     release
 }
 
-fn paused() -> Hold {
-    Hold {
-        reason: HoldReason::Paused,
+fn paused() -> NodeWait {
+    NodeWait {
+        reason: WaitReason::Paused,
         text: "x".into(),
     }
 }
@@ -115,7 +115,7 @@ fn nodes_are_held_until_the_leadership_ends() {
         (tracker.node("a").hold, tracker.node("b").hold),
         (None, Some(paused()))
     );
-    assert_eq!(tracker.count_held(WaitReason::Held(HoldReason::Paused)), 1);
+    assert_eq!(tracker.count_held(WaitReason::Paused), 1);
     send(&mut tracker, LeadershipLost);
     assert_eq!(tracker.node("b").hold, None);
 }

@@ -27,7 +27,8 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::{PolicySpec, node_policy::DEFAULT_POLICY_NAME},
+    api::node_policy::DEFAULT_POLICY_NAME,
+    base::field_error::decode_spec,
     rules::model::{ClusterView, ParsedPolicy, node_policy::WAIT_FOR_NODES},
 };
 
@@ -57,10 +58,10 @@ pub(crate) fn validate(
         return;
     }
     subject.warn_outside_operator_namespace("policies", settings, validation);
-    let Some(spec) = subject.decode_with(&REQUIRED, validation, PolicySpec::decode) else {
+    let Some(spec) = subject.decode(&REQUIRED, validation) else {
         return;
     };
-    let (policy, errors) = ParsedPolicy::of_spec(subject.name, &spec);
+    let (policy, errors) = ParsedPolicy::parse(subject.name, &spec);
     let policy = policy.with_wait_for_nodes(subject.annotations[WAIT_FOR_NODES].as_str());
     consistency::check(&spec, &policy, &errors, view.cluster, settings, validation);
     pci_addresses::warn(&spec.nic_selector, validation);
@@ -100,8 +101,8 @@ pub(crate) fn warn_about_deletion(
 }
 
 fn stored_policy(subject: &ValidationSubject<'_>) -> Option<ParsedPolicy> {
-    let spec = PolicySpec::decode(subject.old_spec?).ok()?;
-    Some(ParsedPolicy::of_spec(subject.name, &spec).0)
+    let spec = decode_spec(subject.old_spec?).ok()?;
+    Some(ParsedPolicy::parse(subject.name, &spec).0)
 }
 
 #[cfg(test)]

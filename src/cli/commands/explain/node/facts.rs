@@ -10,7 +10,9 @@ use k8s_openapi::api::{
 use serde_json::json;
 
 use crate::{
-    api::{DecodedPolicy, SriovNetworkNodeState, SriovNetworkPoolConfig, SriovOperatorConfig},
+    api::{
+        SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig, SriovOperatorConfig,
+    },
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::{
@@ -38,7 +40,7 @@ pub(crate) struct NodeFacts {
     pub(super) node: Readable<Option<Node>>,
     pub(super) state: Readable<Option<SriovNetworkNodeState>>,
     pub(super) config: Readable<Option<SriovOperatorConfig>>,
-    pub(super) policies: Readable<Vec<DecodedPolicy>>,
+    pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(super) pools: Readable<Vec<SriovNetworkPoolConfig>>,
     pub(super) daemon_set: Readable<Option<DaemonSet>>,
     pub(super) plugin_config: Readable<Vec<ConfigMap>>,

@@ -21,7 +21,11 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         "The node keeps its settings"
     };
     let (advice, next) = match held.reason {
-        WaitReason::Held(_) | WaitReason::PluginConfigFull => match holding_policy(&held.text) {
+        WaitReason::Paused
+        | WaitReason::WaitingForCanary
+        | WaitReason::CanaryFailed
+        | WaitReason::OutsideMaintenanceWindow
+        | WaitReason::PluginConfigFull => match holding_policy(&held.text) {
             Some(name) => (
                 "",
                 facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
@@ -52,7 +56,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::node::tests::facts,
-        rules::rollout::hold::{HoldReason, NodeWait},
+        rules::rollout::hold::{NodeWait, WaitReason},
     };
 
     #[test]
@@ -60,7 +64,7 @@ mod tests {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
         facts.held = Some(NodeWait {
-            reason: WaitReason::Held(HoldReason::Paused),
+            reason: WaitReason::Paused,
             text: "an annotation pauses the rollout".into(),
         });
         let answers = explain(&facts);

@@ -6,8 +6,8 @@ use serde_json::json;
 use super::facts::NodeFacts;
 use crate::{
     api::{
-        DecodedPolicy, SriovNetworkNodeState, condition::READY, node_policy::DEFAULT_POLICY_NAME,
-        node_state::VfGroup,
+        SriovNetworkNodePolicy, SriovNetworkNodeState, condition::READY,
+        node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup,
     },
     base::time::span,
     cli::{
@@ -31,7 +31,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let mut selecting = Vec::new();
     for policy in policies {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
-        match ParsedPolicy::of(policy) {
+        match ParsedPolicy::new(policy) {
             Ok(parsed) if is_selected(facts, &parsed) => {
                 explanations.extend(explain_unreconciled(facts, policy));
                 selecting.push(parsed);
@@ -105,7 +105,7 @@ fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
 }
 
 /// Explains that the node state says nothing about the latest change of a policy.
-fn explain_unreconciled(facts: &NodeFacts, policy: &DecodedPolicy) -> Option<Explanation> {
+fn explain_unreconciled(facts: &NodeFacts, policy: &SriovNetworkNodePolicy) -> Option<Explanation> {
     let name = policy.metadata.name.as_deref()?;
     let generation = policy.metadata.generation?;
     let observed = policy

@@ -8,7 +8,7 @@ use k8s_openapi::api::{
 use kube::ResourceExt;
 
 use crate::{
-    api::{DecodedPolicy, SriovNetworkNodeState, SriovOperatorConfig},
+    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
     cli::{
         commands::explain::explanation::Explanation,
         snapshot::cluster::{
@@ -45,7 +45,7 @@ pub(crate) struct PodFacts {
     pub(super) injector: Readable<Option<MutatingWebhookConfiguration>>,
     /// The networks that the pod selects.
     pub(super) networks: Vec<PodNetwork>,
-    pub(super) policies: Readable<Vec<DecodedPolicy>>,
+    pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(super) claims: PodClaims,
     /// The claims and their classes, as far as they could be read.
     pub(super) claim_objects: ClaimObjects,

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::facts::{OfferingNode, PodFacts, PodNetwork};
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, DecodedPolicy, SriovNetworkNodeState},
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
     base::time,
     caches::read_claims,
     certs::published::WebhookConfiguration,
@@ -73,7 +73,7 @@ impl PodFacts {
             read_events(reader, events),
             reader.get_own(DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, injector.name()),
-            reader.list_own::<DecodedPolicy>(),
+            reader.list_own::<SriovNetworkNodePolicy>(),
             read_networks(reader, &pod, &settings),
             read_nodes(reader, &pod),
             read_node_state(reader, &pod, &claims),

@@ -1,8 +1,3 @@
-#![allow(
-    clippy::disallowed_methods,
-    reason = "these tests call a released function"
-)]
-
 mod trials;
 
 use std::collections::BTreeMap;
@@ -20,6 +15,7 @@ use crate::{
             rollout_settings::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
         },
         node::config_daemon::{ReportedNode, ReportedPf},
+        rollout::change::versions::Change,
     },
 };
 
@@ -45,21 +41,21 @@ fn no_config() -> RolloutSettings {
 }
 
 /// A node of the first pool with a change that needs a drain.
-fn changed(name: &str) -> RolloutNode<'_> {
-    RolloutNode {
+fn changed(name: &str) -> RolloutMember<'_> {
+    RolloutMember {
         name,
         pools: vec![0],
         change: Some(PendingChange {
             has_new_spec: true,
             needs_drain: Some(true),
         }),
-        ..RolloutNode::default()
+        ..RolloutMember::default()
     }
 }
 
 /// A canary that has its new spec.
-fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> RolloutNode<'a> {
-    RolloutNode {
+fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> RolloutMember<'a> {
+    RolloutMember {
         change: None,
         canary: Some(CanaryMark {
             since: at("2026-12-19T10:00:00Z"),
@@ -70,14 +66,29 @@ fn canary<'a>(name: &'a str, ready_since: &str, progress: CanaryProgress) -> Rol
     }
 }
 
+/// Decides without stored trials. Each new spec has the same change, which all other nodes have.
+fn decide_first<'a>(input: &RolloutInput<'_, 'a>) -> RolloutDecisions<'a> {
+    let mut members = input.members.to_vec();
+    for member in &mut members {
+        if member.change.is_some_and(|change| change.has_new_spec) {
+            member.content.changes.push(Change::removal("policy/old"));
+        }
+    }
+    let input = RolloutInput {
+        members: &members,
+        ..*input
+    };
+    decide(&input, &mut Trials::default())
+}
+
 /// Returns the decisions, such as `a canary, b release, c Paused`, the changes of marks and the
 /// next time.
-fn decide_at(pool: &Pool, nodes: &[RolloutNode<'_>], now: &str) -> Value {
+fn decide_at(pool: &Pool, nodes: &[RolloutMember<'_>], now: &str) -> Value {
     let config = no_config();
-    let decisions = decide(&RolloutState {
+    let decisions = decide_first(&RolloutInput {
         pools: std::slice::from_ref(pool),
         config: &config,
-        nodes,
+        members: nodes,
         is_complete: true,
         now: at(now),
     });
@@ -109,7 +120,7 @@ fn a_pause_and_an_invalid_annotation_hold_all_changes_and_drains() {
         has_new_spec: false,
         needs_drain: Some(false),
     });
-    let drains = RolloutNode {
+    let drains = RolloutMember {
         change: None,
         waits_for_drain: true,
         ..changed("c")
@@ -154,10 +165,10 @@ fn the_config_holds_nodes_of_all_pools_and_the_text_names_the_annotation() {
         let pools = [pool(&[])];
         let config = config(value);
         let nodes = [alone, changed("b")];
-        let decisions = decide(&RolloutState {
+        let decisions = decide_first(&RolloutInput {
             pools: &pools,
             config: &config,
-            nodes: &nodes,
+            members: &nodes,
             is_complete: true,
             now: at(NOW),
         });
@@ -172,7 +183,7 @@ fn the_config_holds_nodes_of_all_pools_and_the_text_names_the_annotation() {
 
 #[test]
 fn a_closed_window_holds_changes_that_need_a_drain() {
-    let change = |name, needs_drain| RolloutNode {
+    let change = |name, needs_drain| RolloutMember {
         change: Some(PendingChange {
             has_new_spec: true,
             needs_drain,
@@ -208,10 +219,10 @@ fn a_closed_window_holds_changes_that_need_a_drain() {
     );
     let pools = [pool(&[window])];
     let config = no_config();
-    let decisions = decide(&RolloutState {
+    let decisions = decide_first(&RolloutInput {
         pools: &pools,
         config: &config,
-        nodes: &nodes,
+        members: &nodes,
         is_complete: true,
         now: at(NOW),
     });
@@ -225,7 +236,7 @@ fn a_closed_window_holds_changes_that_need_a_drain() {
 
 #[test]
 fn a_drain_that_waits_is_decided_again_when_the_window_closes() {
-    let waiting = RolloutNode {
+    let waiting = RolloutMember {
         change: None,
         waits_for_drain: true,
         ..changed("a")
@@ -238,18 +249,16 @@ fn a_drain_that_waits_is_decided_again_when_the_window_closes() {
 #[test]
 fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
     let pool = pool(&[(CANARY_NODES, "2"), (CANARY_READY_FOR, "10m")]);
-    let working = || CanaryProgress::Working {
-        fails_at: Some(at("2026-12-19T13:00:00Z")),
-    };
+    let working = || CanaryProgress::Working;
     let failed = || CanaryProgress::Failed {
         reason: "x".to_owned(),
     };
     let ready = || CanaryProgress::Ready;
-    let broken = |name| RolloutNode {
+    let broken = |name| RolloutMember {
         progress: failed(),
         ..changed(name)
     };
-    let changed_again = |name| RolloutNode {
+    let changed_again = |name| RolloutMember {
         change: changed(name).change,
         ..canary(name, "2026-12-19T11:00:00Z", ready())
     };
@@ -270,7 +279,7 @@ fn the_others_wait_until_the_canaries_are_ready_for_some_time() {
                 canary("c", "", ready()),
                 changed("d"),
             ],
-            json!([format!("d {waits}"), "c Ready", "2026-12-19T13:00:00Z"]),
+            json!([format!("d {waits}"), "c Ready", null]),
         ),
         (
             vec![
@@ -346,16 +355,16 @@ fn the_others_wait_until_the_config_daemon_of_a_canary_has_read_its_spec() {
 #[test]
 fn a_node_in_several_pools_waits_for_the_canaries_of_one_of_them() {
     let pools = [pool(&[]), pool(&[(CANARY_NODES, "1")])];
-    let in_both = |name| RolloutNode {
+    let in_both = |name| RolloutMember {
         pools: vec![0, 1],
         ..changed(name)
     };
     let config = no_config();
     let nodes = [in_both("a"), in_both("b")];
-    let decisions = decide(&RolloutState {
+    let decisions = decide_first(&RolloutInput {
         pools: &pools,
         config: &config,
-        nodes: &nodes,
+        members: &nodes,
         is_complete: true,
         now: at(NOW),
     });
@@ -369,10 +378,10 @@ fn a_rollout_ends_only_after_all_nodes_were_compared() {
     let pools = [pool(&[(CANARY_NODES, "1")])];
     let nodes = [canary("a", "2026-12-19T11:00:00Z", CanaryProgress::Ready)];
     let config = no_config();
-    let decisions = decide(&RolloutState {
+    let decisions = decide_first(&RolloutInput {
         pools: &pools,
         config: &config,
-        nodes: &nodes,
+        members: &nodes,
         is_complete: false,
         now: at(NOW),
     });
@@ -387,10 +396,10 @@ fn a_failed_canary_is_named_with_the_way_on() {
     };
     let nodes = [canary("a", "", failed), changed("b")];
     let config = no_config();
-    let decisions = decide(&RolloutState {
+    let decisions = decide_first(&RolloutInput {
         pools: &pools,
         config: &config,
-        nodes: &nodes,
+        members: &nodes,
         is_complete: true,
         now: at(NOW),
     });
@@ -437,9 +446,9 @@ fn a_change_of_virtual_functions_in_use_needs_a_drain() {
 #[test]
 fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
     let pool = pool(&[(CANARY_NODES, "1")]);
-    let held = |node| RolloutNode {
+    let held = |node| RolloutMember {
         change: changed("").change,
-        policy_hold: Some(Hold::paused("invalid".to_owned())),
+        policy_hold: Some(NodeWait::paused("invalid".to_owned())),
         ..node
     };
     let ready = |name| canary(name, "2026-12-19T11:00:00Z", CanaryProgress::Ready);
@@ -460,13 +469,10 @@ fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
             CanaryProgress::Failed { reason },
             "a Paused, b CanaryFailed",
         ),
-        (
-            CanaryProgress::Working { fails_at: None },
-            "a Paused, b WaitingForCanary",
-        ),
+        (CanaryProgress::Working, "a Paused, b WaitingForCanary"),
     ] {
         let nodes = [
-            held(RolloutNode {
+            held(RolloutMember {
                 progress,
                 ..ready("a")
             }),
@@ -479,7 +485,7 @@ fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
 #[test]
 fn a_pool_with_an_invalid_selector_holds_the_nodes_without_a_pool_if_it_held_its_own() {
     let selector = json!({ "matchExpressions": [{ "key": "a", "operator": "exists" }] });
-    let nodes = [RolloutNode {
+    let nodes = [RolloutMember {
         pools: Vec::new(),
         ..changed("a")
     }];

@@ -75,11 +75,8 @@ impl TestPool {
 
     fn add(&mut self, name: &'static str, has: &str) {
         self.members.push(RolloutMember {
-            node: RolloutNode {
-                name,
-                pools: vec![0],
-                ..RolloutNode::default()
-            },
+            name,
+            pools: vec![0],
             uid: name.into(),
             origin: origin(&versions(has)).into(),
             ..RolloutMember::default()
@@ -87,10 +84,7 @@ impl TestPool {
     }
 
     fn member(&mut self, name: &str) -> &mut RolloutMember<'static> {
-        self.members
-            .iter_mut()
-            .find(|it| it.node.name == name)
-            .unwrap()
+        self.members.iter_mut().find(|it| it.name == name).unwrap()
     }
 
     fn want(&mut self, names: &'static str, wanted: &str) {
@@ -101,7 +95,7 @@ impl TestPool {
                 .origin
                 .versions
                 .changes_to(&wanted, &Cluster::default());
-            member.node.change = (!changes.is_empty()).then_some(PendingChange::DRAIN);
+            member.change = (!changes.is_empty()).then_some(PendingChange::DRAIN);
             member.content.changes = changes;
             self.wanted.insert(name, wanted);
         }
@@ -109,7 +103,7 @@ impl TestPool {
 
     fn fail(&mut self, name: &str) {
         let reason = "no".to_owned();
-        self.member(name).node.progress = CanaryProgress::Failed { reason };
+        self.member(name).progress = CanaryProgress::Failed { reason };
     }
 
     /// Lets the canaries be ready for longer than necessary, and decides.
@@ -132,7 +126,7 @@ impl TestPool {
         // The controller acts only on a decision that leaves the stored trials as they are.
         let decisions = (0..4).find_map(|_| {
             let mut trials = self.trials.clone();
-            let decisions = decide_rollout(&input, &mut trials);
+            let decisions = decide(&input, &mut trials);
             let is_stored = trials == self.trials;
             self.trials = object(json!({"data": trials.changed_keys(&Trials::default())}));
             is_stored.then_some(decisions)
@@ -140,7 +134,7 @@ impl TestPool {
         let decisions = decisions.expect("the trials must settle");
         let now = self.now;
         for (name, change) in decisions.marks {
-            let mark = &mut self.member(name).node.canary;
+            let mark = &mut self.member(name).canary;
             match change {
                 MarkChange::Remove => *mark = None,
                 MarkChange::Ready => mark.as_mut().unwrap().ready_since = Some(now),
@@ -171,12 +165,12 @@ impl TestPool {
         let member = self.member(name);
         member.origin = origin.into();
         member.content.changes.clear();
-        member.node.change = None;
-        member.node.progress = CanaryProgress::Ready;
+        member.change = None;
+        member.progress = CanaryProgress::Ready;
         if !is_canary {
             return "release";
         }
-        member.node.canary = Some(mark);
+        member.canary = Some(mark);
         "canary"
     }
 }
@@ -188,7 +182,7 @@ fn a_passed_trial_proves_its_change_and_leaves_no_canary() {
     assert_eq!(pool.decide(), "canary a, WaitingForCanary bcd");
     assert_eq!(pool.decide_later(), "release bcd");
     pool.decide_later();
-    assert_eq!(pool.member("a").node.canary, None);
+    assert_eq!(pool.member("a").canary, None);
     assert_eq!(pool.trials.canaries().count(), 0);
     pool.want("a b c d", "x1 y1");
     assert_eq!(pool.decide(), "release abcd", "a revert needs no trial");
@@ -204,17 +198,17 @@ fn a_passed_trial_proves_its_change_and_leaves_no_canary() {
 fn a_canary_that_is_deleted_or_relabeled_still_counts() {
     let losses: [fn(&mut TestPool); 5] = [
         |pool| drop(pool.members.remove(0)),
-        |pool| pool.member("a").node.pools.clear(),
+        |pool| pool.member("a").pools.clear(),
         |pool| pool.member("a").is_outside = true,
         // The node loses the policy with a label, and recovers.
         |pool| {
             pool.member("a").origin = origin(&versions("y1")).into();
-            pool.member("a").node.progress = CanaryProgress::Ready;
+            pool.member("a").progress = CanaryProgress::Ready;
         },
         // A new server has the same name.
         |pool| {
             pool.member("a").uid = "new".into();
-            pool.member("a").node.canary = None;
+            pool.member("a").canary = None;
         },
     ];
     for (index, lose) in losses.into_iter().enumerate() {
@@ -233,9 +227,9 @@ fn a_canary_that_is_deleted_or_relabeled_still_counts() {
 fn a_lost_canary_still_counts_when_it_tests_another_change() {
     let mut pool = TestPool::with_failed_canary();
     pool.member("a").origin = origin(&versions("y1")).into();
-    pool.member("a").node.progress = CanaryProgress::Ready;
+    pool.member("a").progress = CanaryProgress::Ready;
     pool.decide_later();
-    assert_eq!(pool.member("a").node.canary, None);
+    assert_eq!(pool.member("a").canary, None);
     pool.want("a", "y2");
     assert_eq!(pool.decide(), "canary a, CanaryFailed bcd");
     assert_eq!(pool.decide_later(), "CanaryFailed bcd");
@@ -316,7 +310,7 @@ fn a_deleted_canary_frees_its_place_only_if_it_has_worked() {
         pool.decide();
         for step in steps.split(' ') {
             match step {
-                "ready" => pool.member("a").node.progress = CanaryProgress::Ready,
+                "ready" => pool.member("a").progress = CanaryProgress::Ready,
                 "down" => pool.fail("a"),
                 taint => pool.member("a").is_leaving = taint == "taint",
             }
@@ -377,7 +371,7 @@ fn a_correction_goes_to_the_failed_canary_even_if_other_nodes_see_it_first() {
 #[test]
 fn a_person_frees_the_place_of_a_canary_by_removing_its_mark() {
     let mut pool = TestPool::with_failed_canary();
-    pool.member("a").node.canary = None;
+    pool.member("a").canary = None;
     assert_eq!(pool.decide(), "canary b, WaitingForCanary cd");
 }
 
@@ -386,7 +380,7 @@ fn a_trial_without_a_record_continues() {
     let mut pool = TestPool::with_failed_canary();
     pool.trials = Trials::default();
     assert_eq!(pool.decide(), "CanaryFailed bcd");
-    pool.member("a").node.progress = CanaryProgress::Ready;
+    pool.member("a").progress = CanaryProgress::Ready;
     assert_eq!(pool.decide_later(), "release bcd");
 }
 
@@ -415,8 +409,8 @@ fn a_hold_does_not_keep_a_drained_node_broken() {
         pool.annotations.insert(key.into(), value.into());
         pool.want("a", "x0 y1");
         let member = pool.member("a");
-        member.node.is_draining_or_drained = is_drained;
-        member.node.change.as_mut().unwrap().needs_drain = Some(needs_drain);
+        member.is_draining_or_drained = is_drained;
+        member.change.as_mut().unwrap().needs_drain = Some(needs_drain);
         member.content.is_restoration = is_restoration;
         assert_eq!(
             pool.decide(),
@@ -434,9 +428,9 @@ fn a_window_holds_a_reboot_of_a_node_that_only_its_pods_with_vfs_have_left() {
             .insert(WINDOW.into(), "Sun 22:00-23:00".into());
         pool.want("a", "x2 y1");
         let member = pool.member("a");
-        member.node.is_draining_or_drained = true;
+        member.is_draining_or_drained = true;
         member.has_partial_drain = true;
-        member.node.change.as_mut().unwrap().needs_drain = Some(reboots);
+        member.change.as_mut().unwrap().needs_drain = Some(reboots);
         assert_eq!(pool.decide(), expected);
     }
 }
@@ -507,16 +501,16 @@ fn a_canary_that_is_down_still_gets_a_correction() {
 fn a_canary_proves_nothing_in_the_pool_to_which_it_moves() {
     let mut pool = TestPool::new();
     pool.config = RolloutSettings::of_config(|key| (key == CANARY_NODES).then_some("1"));
-    pool.member("a").node.pools.clear();
+    pool.member("a").pools.clear();
     pool.want("a", "x2 y1");
     assert_eq!(pool.decide(), "canary a");
     pool.decide();
 
-    pool.member("a").node.pools = vec![0];
+    pool.member("a").pools = vec![0];
     pool.want("b c d", "x2 y1");
     assert_eq!(pool.decide(), "WaitingForCanary bcd");
     assert_eq!(pool.decide_later(), "canary b, WaitingForCanary cd");
     assert_eq!(pool.decide_later(), "release cd");
     pool.decide_later();
-    assert_eq!(pool.member("a").node.canary, None);
+    assert_eq!(pool.member("a").canary, None);
 }

@@ -294,7 +294,7 @@ fn different_settings_for_a_shared_nic_cause_a_warning() {
     let mut old = weak.policy("old").unwrap().spec().clone();
     old.priority = Some(99);
     let old = serde_json::from_value(json!({"metadata": {"name": "old"}, "spec": old}));
-    weak.add_policy(&old.unwrap()).unwrap();
+    weak.insert_policy(&old.unwrap()).unwrap();
     assert_allowed(
         &validated_in(
             &weak,

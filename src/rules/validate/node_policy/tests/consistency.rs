@@ -386,7 +386,7 @@ fn the_default_priority_is_99_with_the_webhook_and_0_without_it() {
     let object = new_policy(json!({}));
     let stored = |object: &Value| {
         let policy = serde_json::from_value(object.clone()).unwrap();
-        ParsedPolicy::of(&policy).unwrap().priority()
+        ParsedPolicy::new(&policy).unwrap().priority()
     };
     assert_eq!(stored(&object.object), 0);
     let patch = default_node_policy(&object.subject()).unwrap();

@@ -344,7 +344,7 @@ fn claims_contain_the_supported_nics_of_the_selected_nodes() {
     let cluster = world();
     let taken = |change: Value| {
         let object = new_policy(change).object;
-        let policy = ParsedPolicy::of(&serde_json::from_value(object).unwrap()).unwrap();
+        let policy = ParsedPolicy::new(&serde_json::from_value(object).unwrap()).unwrap();
         serde_json::to_value(claims(&policy, ClusterView::from(&cluster), &rules())).unwrap()
     };
     assert_eq!(

@@ -1,5 +1,7 @@
 //! Tests the judge with the versions of one node, at exact times.
 
+mod conditions;
+
 use std::time::Duration;
 
 use jiff::Timestamp;
