@@ -7,14 +7,7 @@ use anyhow::Result;
 use axum::{Router, body::Body};
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
-use sriov_operator::{
-    admission::{
-        self, AdmissionRequest, AdmissionWebhook, Decision, DecisionError, DecisionResult,
-        ReviewLimits,
-    },
-    observe::metrics::Metrics,
-    rules::inject::{self, ControlSwitches, KnownNads, Nads},
-};
+use sriov_operator::{internals::admission::self, internals::admission::AdmissionRequest, internals::admission::AdmissionWebhook, internals::admission::Decision, internals::admission::DecisionError, internals::admission::DecisionResult, internals::admission::ReviewLimits, internals::Metrics, internals::inject::self, internals::inject::ControlSwitches, internals::inject::KnownNads, internals::inject::Nads};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
@@ -43,7 +36,7 @@ impl Injector {
             &pod,
             KnownNads::watched(&self.nads),
             &self.control_switches,
-            sriov_operator::settings::MULTUS_NAMESPACE,
+            sriov_operator::internals::MULTUS_NAMESPACE,
         ))
     }
 }

@@ -14,11 +14,7 @@ use rustls::{
     pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer},
     sign::{CertifiedKey, SingleCertAndKey},
 };
-use sriov_operator::{
-    observe::metrics::Metrics,
-    server::{self, ListenerMetrics, ServerOptions, ServerShutdown, tls},
-    settings::tls::TlsSettings,
-};
+use sriov_operator::{internals::Metrics, internals::server::self, internals::server::ListenerMetrics, internals::server::ServerOptions, internals::server::ServerShutdown, internals::server::configure_tls, internals::TlsSettings};
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
@@ -98,7 +94,7 @@ pub(crate) fn serve(directory: &Path) -> Result<()> {
         groups: Vec::new(),
     };
     let resolver = Arc::new(SingleCertAndKey::from(certified));
-    let tls = Arc::new(ArcSwap::new(tls::configure(&settings, None, resolver)?));
+    let tls = Arc::new(ArcSwap::new(configure_tls(&settings, None, resolver)?));
     runtime.block_on(async {
         let listener = server::bind(Some([127, 0, 0, 1].into()), 0)?;
         let address = listener.local_addr()?.to_string();

@@ -8,16 +8,7 @@ use std::{
 
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
-use sriov_operator::{
-    api::SriovOperatorConfigSpec,
-    rules::{
-        inject::{self, ControlSwitches, Injection, KnownNads, Nad, Nads, PodReview, VfNetworks},
-        model::Cluster,
-        render::{self, Owners, RenderInput, Renderer, WebhookRegistration},
-        validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
-    },
-    settings::Settings,
-};
+use sriov_operator::{api::SriovOperatorConfigSpec, internals::inject::self, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview, internals::inject::VfNetworks, internals::Cluster, internals::render::self, internals::render::Owners, internals::render::RenderInput, internals::render::Renderer, internals::render::WebhookRegistration, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSettings, internals::validate::ValidationSubject, internals::Settings};
 
 use crate::{
     answered::{self, Injector},
@@ -169,7 +160,7 @@ fn inject(networks: Option<&str>) -> Box<dyn Fn()> {
                 &pod,
                 KnownNads::watched(&nads),
                 &control_switches,
-                sriov_operator::settings::MULTUS_NAMESPACE,
+                sriov_operator::internals::MULTUS_NAMESPACE,
             )
         });
         let expected = match outcome {

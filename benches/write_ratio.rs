@@ -7,7 +7,7 @@ use anyhow::Result;
 use futures::{StreamExt, TryStreamExt, stream};
 use kube::{Api, api::Patch};
 use serde_json::json;
-use sriov_operator::{api::SriovNetworkNodeState, k8s::apply::patch_params};
+use sriov_operator::{api::SriovNetworkNodeState, internals::patch_params};
 
 use crate::{
     operator::cpu,

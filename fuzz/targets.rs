@@ -9,19 +9,7 @@ use axum::{Router, body::Body};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
-use sriov_operator::{
-    admission::{self, AdmissionWebhook, DefaultingWebhook, ReviewLimits},
-    api::SriovOperatorConfigSpec,
-    base::field_error::join_errors,
-    cli::check::schema::Schema,
-    observe::metrics::Metrics,
-    rules::{
-        inject::{ControlSwitches, Injection, PodReview, VfNetworks, match_condition, selection},
-        render::{self, DesiredComponent, Owners, RenderInput, Renderer, WebhookRegistration},
-        validate::{self, ResourceKind, ValidationSubject},
-    },
-    settings::Settings,
-};
+use sriov_operator::{internals::admission::self, internals::admission::AdmissionWebhook, internals::admission::DefaultingWebhook, internals::admission::ReviewLimits, api::SriovOperatorConfigSpec, internals::join_errors, internals::Schema, internals::Metrics, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::PodReview, internals::inject::VfNetworks, internals::inject::match_condition, internals::inject::parse_selection, api::annotations::NETWORKS, internals::render::self, internals::render::DesiredComponent, internals::render::Owners, internals::render::RenderInput, internals::render::Renderer, internals::render::WebhookRegistration, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSubject, internals::Settings};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
@@ -111,7 +99,7 @@ pub(crate) fn review(route: usize, body: &[u8]) {
 
 /// Parses any text as a network annotation. The selected names are safe in a path.
 pub(crate) fn selection(text: &str) {
-    match selection::parse(selection::NETWORKS, text) {
+    match parse_selection(NETWORKS, text) {
         Ok(selections) => {
             for selected in selections.networks {
                 for name in selected.namespace.iter().chain([&selected.name]) {

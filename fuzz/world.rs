@@ -3,19 +3,7 @@
 use std::sync::Arc;
 
 use futures::{FutureExt, future::BoxFuture};
-use sriov_operator::{
-    admission::{
-        self, AdmissionRequest, AdmissionWebhook, CustomResource, Decision, DecisionResult, Denial,
-    },
-    rules::{
-        inject::{
-            self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad,
-            Nads, PodReview,
-        },
-        model::Cluster,
-        validate::{self, ValidationSettings},
-    },
-};
+use sriov_operator::{internals::admission::self, internals::admission::AdmissionRequest, internals::admission::AdmissionWebhook, internals::admission::CustomResource, internals::admission::Decision, internals::admission::DecisionResult, internals::admission::Denial, internals::inject::self, internals::inject::CONFIG_KEY, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview, internals::Cluster, internals::validate::self, internals::validate::ValidationSettings};
 
 use crate::corpus;
 
@@ -71,7 +59,7 @@ impl World {
             pod,
             nads,
             control_switches,
-            sriov_operator::settings::MULTUS_NAMESPACE,
+            sriov_operator::internals::MULTUS_NAMESPACE,
         )
     }
 }

@@ -3,18 +3,11 @@
 //! # Use the library
 //!
 //! Start with [`api`]. It has the types of the custom resources, their [CRDs](api::crd), and the
-//! keys of the [labels](api::labels) and [annotations](api::annotations). The other modules
-//! implement the operator, and this documentation hides them.
+//! keys of the [labels](api::labels) and [annotations](api::annotations). It is the only public
+//! module.
 //!
-//! # Compatibility
-//!
-//! Later releases keep these promises for all public items of a release, also the hidden ones:
-//!
-//! - Paths and signatures stay. An item that moves keeps a re-export at its former path.
-//! - A struct that callers can build gets no new field.
-//! - An enum that callers can match gets no new variant.
-//!
-//! Texts for people, such as error messages, can change.
+//! Later releases keep the names in `api`. Its structs and [`Feature`](api::features::Feature) grow
+//! with the CRDs, so build a struct with `..Default::default()`, and match `Feature` with `_`.
 //!
 //! # Two flows
 //!
@@ -45,34 +38,26 @@
 //! | `process` | start, probes, logs and shutdown |
 //! | `cli` | the commands |
 
-#[doc(hidden)]
-pub mod admission;
+mod admission;
 pub mod api;
+mod base;
+mod caches;
+mod certs;
+mod cli;
+mod controllers;
+mod installation;
 #[doc(hidden)]
-pub mod base;
-#[doc(hidden)]
-pub mod caches;
-#[doc(hidden)]
-pub mod certs;
-#[doc(hidden)]
-pub mod cli;
-#[doc(hidden)]
-pub mod controllers;
-#[doc(hidden)]
-pub mod installation;
-#[doc(hidden)]
-pub mod k8s;
-#[doc(hidden)]
-pub mod observe;
-#[doc(hidden)]
-pub mod process;
-#[doc(hidden)]
-pub mod rules;
-#[doc(hidden)]
-pub mod server;
-#[doc(hidden)]
-pub mod settings;
+pub mod internals;
+mod k8s;
+mod observe;
+mod process;
+mod rules;
+mod server;
+mod settings;
 #[cfg(test)]
 mod simulation;
 #[cfg(test)]
 mod testing;
+
+#[doc(hidden)]
+pub use cli::main;

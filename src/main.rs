@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    sriov_operator::cli::main()
+    sriov_operator::main()
 }

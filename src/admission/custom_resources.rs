@@ -53,14 +53,14 @@ impl AdmissionWebhook for DefaultingWebhook {
 }
 
 /// Validates new and changed custom resources, and warns about the effects of a deletion.
-pub struct ValidatingWebhook {
+pub(crate) struct ValidatingWebhook {
     stores: Arc<ClusterStores>,
     settings: ValidationSettings,
     private_path: Arc<PrivatePath>,
 }
 
 impl ValidatingWebhook {
-    pub fn new(
+    pub(crate) fn new(
         stores: Arc<ClusterStores>,
         settings: ValidationSettings,
         private_path: Arc<PrivatePath>,

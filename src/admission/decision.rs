@@ -27,7 +27,7 @@ impl Decision {
         Self::allow_with(None, Vec::new())
     }
 
-    pub fn allow_with(patch: Option<Vec<u8>>, warnings: Vec<String>) -> Self {
+    pub(crate) fn allow_with(patch: Option<Vec<u8>>, warnings: Vec<String>) -> Self {
         Self::Allow { patch, warnings }
     }
 
@@ -35,7 +35,7 @@ impl Decision {
         Self::deny_with(denial, Vec::new())
     }
 
-    pub fn deny_with(denial: Denial, warnings: Vec<String>) -> Self {
+    pub(crate) fn deny_with(denial: Denial, warnings: Vec<String>) -> Self {
         Self::Deny { denial, warnings }
     }
 }
@@ -51,7 +51,7 @@ pub struct Denial {
     pub message: String,
     /// The text that kubectl shows for the reason `Invalid`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub details: Option<StatusDetails>,
+    pub(crate) details: Option<StatusDetails>,
 }
 
 impl Denial {
@@ -62,7 +62,7 @@ impl Denial {
 
     /// The object is not allowed at the moment. The reason is not `Invalid`, because
     /// `kubectl apply --force` would delete and recreate the object.
-    pub fn forbidden(message: impl Into<String>) -> Self {
+    pub(crate) fn forbidden(message: impl Into<String>) -> Self {
         Self::new(403, "Forbidden", message)
     }
 
@@ -72,12 +72,12 @@ impl Denial {
     }
 
     /// The review is above the size limit.
-    pub fn too_large(message: impl Into<String>) -> Self {
+    pub(crate) fn too_large(message: impl Into<String>) -> Self {
         Self::new(413, "RequestEntityTooLarge", message)
     }
 
     /// The operator has a bug.
-    pub fn internal(message: impl Into<String>) -> Self {
+    pub(crate) fn internal(message: impl Into<String>) -> Self {
         Self::new(500, "InternalError", message)
     }
 
@@ -93,7 +93,7 @@ impl Denial {
 
 /// The fields of `metav1.StatusDetails` that users can see.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct StatusDetails {
+pub(crate) struct StatusDetails {
     pub group: &'static str,
     pub kind: &'static str,
     /// Empty if the API server generates the name.

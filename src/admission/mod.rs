@@ -25,12 +25,12 @@ mod router;
 mod turns;
 mod webhook;
 
-pub use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
-pub use decision::{Decision, DecisionError, Denial, StatusDetails};
+pub(crate) use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
+pub use decision::{Decision, DecisionError, Denial};
 pub(crate) use line_limit::LineLimit;
-pub use pods::{PodWebhook, new_pod};
-pub use private_path::PrivatePath;
-pub use review::{AdmissionRequest, Operation, ReviewObject};
+pub(crate) use pods::{PodWebhook, new_pod};
+pub(crate) use private_path::PrivatePath;
+pub use review::AdmissionRequest;
 pub use router::{ReviewLimits, router};
 pub use webhook::{AdmissionWebhook, DecisionResult};
 

@@ -46,13 +46,13 @@ fn shorten(wait: Duration, deadline: Option<Instant>) -> Duration {
 }
 
 /// Injects network resources into new pods.
-pub struct PodWebhook {
+pub(crate) struct PodWebhook {
     stores: Arc<PodStores>,
     multus_namespace: String,
 }
 
 impl PodWebhook {
-    pub fn new(stores: Arc<PodStores>, multus_namespace: String) -> Self {
+    pub(crate) fn new(stores: Arc<PodStores>, multus_namespace: String) -> Self {
         Self {
             stores,
             multus_namespace,

@@ -26,7 +26,7 @@ pub struct AdmissionRequest<'a> {
     pub group: Cow<'a, str>,
     pub kind: Cow<'a, str>,
     /// Such as `status`. Empty for the object itself.
-    pub sub_resource: Cow<'a, str>,
+    pub(crate) sub_resource: Cow<'a, str>,
     /// Empty if the API server generates the name.
     pub name: Cow<'a, str>,
     /// The namespace of the request, which the metadata of the object may lack. Empty for
@@ -34,11 +34,11 @@ pub struct AdmissionRequest<'a> {
     pub namespace: Cow<'a, str>,
     pub operation: Operation,
     /// True if the API server will not store the object.
-    pub dry_run: bool,
+    pub(crate) dry_run: bool,
     /// The new object. None for DELETE.
     pub object: Option<ReviewObject<'a>>,
     /// The stored object. None for CREATE.
-    pub old_object: Option<ReviewObject<'a>>,
+    pub(crate) old_object: Option<ReviewObject<'a>>,
 }
 
 /// The parts of an object that admission needs, as JSON texts.

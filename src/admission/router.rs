@@ -58,13 +58,13 @@ const MAX_LOGGED_REASON: usize = 1024;
 #[derive(Clone, Copy, Debug)]
 pub struct ReviewLimits {
     /// The largest review in bytes.
-    pub review_bytes: usize,
+    pub(crate) review_bytes: usize,
     /// The memory for the bodies of all requests in bytes.
-    pub body_bytes: usize,
+    pub(crate) body_bytes: usize,
     /// The memory for all long responses in bytes.
-    pub response_bytes: usize,
+    pub(crate) response_bytes: usize,
     /// The time limit for reading a body.
-    pub body_time: Duration,
+    pub(crate) body_time: Duration,
     /// The number of concurrent reviews. Reviews of expensive webhooks do not count.
     pub reviews: usize,
 }

@@ -4,6 +4,9 @@
 //! The types decode every stored object, even if it is older than the current schema: fields can be
 //! missing, unknown fields are ignored, and enums are strings that only the schema limits.
 //!
+//! The structs and [`Feature`](features::Feature) grow with the CRDs. So build a struct with
+//! `..Default::default()`, and match `Feature` with `_`.
+//!
 //! # Example
 //!
 //! Each kind works with the `Api` of kube. This function turns the injector on:

@@ -93,7 +93,7 @@ impl FieldError {
     }
 
     /// Creates an error about a value that cannot be decoded.
-    pub fn malformed(field: impl Into<String>) -> Self {
+    pub(crate) fn malformed(field: impl Into<String>) -> Self {
         Self::new(
             field,
             FieldErrorKind::Invalid,
@@ -108,7 +108,7 @@ impl FieldError {
     }
 
     /// Creates an error about a value that is not in `supported`.
-    pub fn not_supported(field: impl Into<String>, value: &str, supported: &[&str]) -> Self {
+    pub(crate) fn not_supported(field: impl Into<String>, value: &str, supported: &[&str]) -> Self {
         let supported: Vec<String> = supported.iter().map(|s| format!("{s:?}")).collect();
         let detail = format!("supported values: {}", supported.join(", "));
         Self::new(
@@ -120,19 +120,19 @@ impl FieldError {
     }
 
     /// Creates an error about a field that must not be set here.
-    pub fn forbidden(field: impl Into<String>, detail: impl Into<String>) -> Self {
+    pub(crate) fn forbidden(field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(field, FieldErrorKind::Forbidden, None, detail)
     }
 
     /// Creates an error about a value of more than `max` bytes.
-    pub fn too_long(field: impl Into<String>, max: usize) -> Self {
+    pub(crate) fn too_long(field: impl Into<String>, max: usize) -> Self {
         let detail = format!("may not be more than {max} bytes");
         Self::new(field, FieldErrorKind::TooLong, None, detail)
     }
 
     /// Adds what the operator does about a stored object with this error.
     #[must_use]
-    pub fn with_effect(mut self, effect: &str) -> Self {
+    pub(crate) fn with_effect(mut self, effect: &str) -> Self {
         self.detail = format!("{}; {effect}", self.detail);
         self
     }

@@ -8,21 +8,21 @@ use serde_json::{Value, json};
 
 /// A change of one finalizer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FinalizerChange {
+pub(crate) enum FinalizerChange {
     Add,
     Remove,
 }
 
 /// The finalizers of one version of an object.
 #[derive(Clone, Copy, Debug)]
-pub struct Finalizers<'a> {
+pub(crate) struct Finalizers<'a> {
     pub uid: &'a str,
     pub version: &'a str,
     pub names: &'a [String],
 }
 
 impl<'a> Finalizers<'a> {
-    pub fn of(metadata: &'a ObjectMeta) -> Self {
+    pub(crate) fn of(metadata: &'a ObjectMeta) -> Self {
         Self {
             uid: metadata.uid.as_deref().unwrap_or_default(),
             version: metadata.resource_version.as_deref().unwrap_or_default(),
@@ -31,7 +31,7 @@ impl<'a> Finalizers<'a> {
     }
 
     /// Returns the patch for a change, or `None` if the object needs none.
-    pub fn patch(self, change: FinalizerChange, finalizer: &str) -> Option<Patch> {
+    pub(crate) fn patch(self, change: FinalizerChange, finalizer: &str) -> Option<Patch> {
         let index = self.names.iter().position(|known| known == finalizer);
         let patch = match (change, index) {
             (FinalizerChange::Add, None) => json!([
@@ -57,7 +57,7 @@ impl<'a> Finalizers<'a> {
 
 impl FinalizerChange {
     /// Changes a copy of an object, for a preview.
-    pub fn preview(self, object: &mut Value, finalizer: &str) {
+    pub(crate) fn preview(self, object: &mut Value, finalizer: &str) {
         let field = &mut object["metadata"]["finalizers"];
         let mut names = Vec::<String>::deserialize(&*field).unwrap_or_default();
         match self {

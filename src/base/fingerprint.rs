@@ -10,7 +10,7 @@ use std::{
 static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// Returns the fingerprint of a value. It is valid only in this process.
-pub fn fingerprint(value: impl Hash) -> u64 {
+pub(crate) fn fingerprint(value: impl Hash) -> u64 {
     HASHER.hash_one(value)
 }
 

@@ -1,19 +1,19 @@
 //! The names that Kubernetes accepts. Each function returns the reason if a text is invalid.
 
 /// The longest DNS label in bytes, which is also the longest name of a Namespace.
-pub const MAX_LABEL: usize = 63;
+pub(crate) const MAX_LABEL: usize = 63;
 /// The longest DNS subdomain in bytes, which is also the longest name of an object.
-pub const MAX_SUBDOMAIN: usize = 253;
+pub(crate) const MAX_SUBDOMAIN: usize = 253;
 /// The most bytes of all annotations. The API server has the same limit.
-pub const MAX_ANNOTATIONS: usize = 256 * 1024;
+pub(crate) const MAX_ANNOTATIONS: usize = 256 * 1024;
 
 const OMIT_PREFIX: NameError = "omit the prefix and the '/', because the operator adds them";
 
 /// The reason why a name is invalid, as the end of a sentence.
-pub type NameError = &'static str;
+pub(crate) type NameError = &'static str;
 
 /// Checks a DNS-1123 label, such as the name of a Namespace.
-pub fn check_dns_label(text: &str) -> Result<(), NameError> {
+pub(crate) fn check_dns_label(text: &str) -> Result<(), NameError> {
     if text.len() <= MAX_LABEL && is_dns_part(text) {
         Ok(())
     } else {
@@ -43,7 +43,7 @@ pub(crate) fn normalize_pci_address(text: &str) -> Option<String> {
 
 /// Checks a DNS-1123 subdomain, such as the name of most objects. Kubernetes accepts parts with
 /// more than 63 bytes.
-pub fn check_dns_subdomain(text: &str) -> Result<(), NameError> {
+pub(crate) fn check_dns_subdomain(text: &str) -> Result<(), NameError> {
     if text.len() <= MAX_SUBDOMAIN && text.split('.').all(is_dns_part) {
         Ok(())
     } else {
@@ -54,7 +54,7 @@ pub fn check_dns_subdomain(text: &str) -> Result<(), NameError> {
 }
 
 /// Checks a label key: an optional DNS subdomain and `/`, and a name.
-pub fn check_label_key(key: &str) -> Result<(), NameError> {
+pub(crate) fn check_label_key(key: &str) -> Result<(), NameError> {
     let (prefix, name) = match key.split_once('/') {
         Some((prefix, name)) => (Some(prefix), name),
         None => (None, key),
@@ -77,7 +77,7 @@ pub fn check_label_key(key: &str) -> Result<(), NameError> {
 }
 
 /// Checks a label value, which may be empty.
-pub fn check_label_value(value: &str) -> Result<(), NameError> {
+pub(crate) fn check_label_value(value: &str) -> Result<(), NameError> {
     if value.is_empty() {
         Ok(())
     } else if value.len() > MAX_LABEL {
@@ -92,7 +92,7 @@ pub fn check_label_value(value: &str) -> Result<(), NameError> {
 }
 
 /// Checks the name of a device plugin resource without the prefix.
-pub fn check_resource_name(name: &str) -> Result<(), NameError> {
+pub(crate) fn check_resource_name(name: &str) -> Result<(), NameError> {
     if name.is_empty() {
         Err("must not be empty")
     } else if has_resource_prefix(name) {
@@ -110,7 +110,7 @@ pub fn check_resource_name(name: &str) -> Result<(), NameError> {
 
 /// Checks the resource that a network names. Unlike the resource of a policy, it can be empty and
 /// contain dots.
-pub fn check_network_resource_name(name: &str) -> Result<(), NameError> {
+pub(crate) fn check_network_resource_name(name: &str) -> Result<(), NameError> {
     if has_resource_prefix(name) {
         return Err(OMIT_PREFIX);
     }

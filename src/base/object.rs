@@ -36,7 +36,7 @@ impl ObjectName {
 
 /// An object in a cache. It dereferences to the part that is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cached<T> {
+pub(crate) struct Cached<T> {
     /// The uid, which distinguishes the object from others with the same name.
     pub uid: Box<str>,
     /// The resource version.
@@ -48,7 +48,7 @@ pub struct Cached<T> {
 impl<T> Cached<T> {
     /// Returns the object with the version and the body after a write of this process.
     #[must_use]
-    pub fn with(&self, version: u64, body: T) -> Self {
+    pub(crate) fn with(&self, version: u64, body: T) -> Self {
         Self {
             uid: self.uid.clone(),
             version,

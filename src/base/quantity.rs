@@ -11,7 +11,7 @@ const ONE: u128 = 1_000_000_000;
 
 /// An amount of a resource.
 #[derive(Clone, Copy, Debug)]
-pub struct ParsedQuantity {
+pub(crate) struct ParsedQuantity {
     billionths: u128,
     notation: QuantityNotation,
 }
@@ -26,7 +26,7 @@ enum QuantityNotation {
 impl ParsedQuantity {
     /// Returns `None` for an invalid, a negative or a huge amount. Rounds up to a billionth, as
     /// Kubernetes does.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let end = text.find(|character: char| !character.is_ascii_digit() && character != '.');
         let (number, unit) = text.split_at(end.unwrap_or(text.len()));
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
@@ -52,18 +52,18 @@ impl ParsedQuantity {
     }
 
     /// Parses the JSON text of a string or a number.
-    pub fn from_json(json: &str) -> Option<Self> {
+    pub(crate) fn from_json(json: &str) -> Option<Self> {
         Self::parse(json_scan::string(json).as_deref().unwrap_or(json))
     }
 
     /// Returns the amount in the smallest unit, so that amounts with different units can be
     /// compared.
-    pub fn billionths(self) -> u128 {
+    pub(crate) fn billionths(self) -> u128 {
         self.billionths
     }
 
     /// Returns the amount as a number of devices, or `None` for a fraction.
-    pub fn count(self) -> Option<u64> {
+    pub(crate) fn count(self) -> Option<u64> {
         if !self.billionths.is_multiple_of(ONE) {
             return None;
         }
@@ -73,7 +73,7 @@ impl ParsedQuantity {
     /// Returns the text that the API server stores. It has the largest unit that needs no fraction,
     /// such as `500m` for `0.5`. Returns `None` for an exponent such as `1e3`, which stays as it
     /// is.
-    pub fn stored_text(self) -> Option<String> {
+    pub(crate) fn stored_text(self) -> Option<String> {
         let (mut amount, base, units) = match (self.notation, self.count()) {
             (QuantityNotation::Exponent, _) => return None,
             (_, Some(0)) => return Some("0".to_owned()),

@@ -10,7 +10,7 @@ use std::{
 
 /// The longest line that repeats text of others, in bytes. The API server also drops warnings with
 /// more than 256 characters.
-pub const MAX_LINE: usize = 256;
+pub(crate) const MAX_LINE: usize = 256;
 
 /// The most characters of a quoted text.
 const MAX_QUOTED: usize = 120;
@@ -19,12 +19,12 @@ const ELLIPSIS: &str = "...";
 
 /// Returns a text, or `None` if it is missing or empty. Both mean "not set" in the fields of a
 /// custom resource.
-pub fn non_empty(text: Option<&String>) -> Option<&str> {
+pub(crate) fn non_empty(text: Option<&String>) -> Option<&str> {
     text.map(String::as_str).filter(|text| !text.is_empty())
 }
 
 /// Returns the text, or its beginning and `...`, with at most `max` bytes.
-pub fn shorten(text: &str, max: usize) -> Cow<'_, str> {
+pub(crate) fn shorten(text: &str, max: usize) -> Cow<'_, str> {
     if text.len() <= max {
         return text.into();
     }
@@ -47,7 +47,7 @@ pub(crate) fn shorten_middle(text: &str, max: usize) -> Cow<'_, str> {
 
 /// Returns a user's text in double quotes, shortened, with quotes and unprintable characters
 /// escaped.
-pub fn quote(text: &str) -> String {
+pub(crate) fn quote(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len().min(MAX_QUOTED) + 8);
     quoted.push('"');
     let mut rest = text.chars();
@@ -70,7 +70,7 @@ pub fn quote(text: &str) -> String {
 
 /// Quotes the value of a setting. Shows only the length of a long value, because it may be a
 /// private key in the wrong setting.
-pub fn quote_unless_long(text: &str) -> String {
+pub(crate) fn quote_unless_long(text: &str) -> String {
     const MAX_SHOWN: usize = 60;
     match text.chars().count() {
         0..=MAX_SHOWN => quote(text),
@@ -79,7 +79,7 @@ pub fn quote_unless_long(text: &str) -> String {
 }
 
 /// Returns any value as JSON on one line, shortened. A text is [quoted](quote).
-pub fn quote_value(value: &impl serde::Serialize) -> String {
+pub(crate) fn quote_value(value: &impl serde::Serialize) -> String {
     match serde_json::to_value(value).unwrap_or_default() {
         serde_json::Value::String(text) => quote(&text),
         other => {
@@ -94,7 +94,7 @@ pub fn quote_value(value: &impl serde::Serialize) -> String {
 
 /// Escapes each character that ends a line, controls a terminal or changes the direction of the
 /// text. The escapes are those of JSON, such as `\n` and `\u001b`.
-pub fn escape_control(text: &str) -> Cow<'_, str> {
+pub(crate) fn escape_control(text: &str) -> Cow<'_, str> {
     if !text.contains(is_control) {
         return text.into();
     }
@@ -130,7 +130,7 @@ pub(crate) fn is_invisible(character: char) -> bool {
 }
 
 /// Replaces each run of white space and control characters by one blank.
-pub fn one_line(text: &str) -> String {
+pub(crate) fn one_line(text: &str) -> String {
     text.split(|c: char| c.is_whitespace() || is_control(c))
         .filter(|word| !word.is_empty())
         .collect::<Vec<_>>()
@@ -139,7 +139,7 @@ pub fn one_line(text: &str) -> String {
 
 /// Returns an error and its causes as `a: b: c` on one line. Omits a cause that the text before it
 /// already contains, because some errors print their source.
-pub fn error_chain(error: &(dyn Error + 'static)) -> String {
+pub(crate) fn error_chain(error: &(dyn Error + 'static)) -> String {
     let mut chain = one_line(&error.to_string());
     let mut next = error.source();
     while let Some(cause) = next {
@@ -153,7 +153,7 @@ pub fn error_chain(error: &(dyn Error + 'static)) -> String {
 }
 
 /// Returns the message of a panic.
-pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
+pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     panic
         .downcast_ref::<&str>()
         .copied()
@@ -162,7 +162,7 @@ pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
 }
 
 /// Returns a number of nodes, such as `1 node` or `3 nodes`.
-pub fn node_count(nodes: usize) -> String {
+pub(crate) fn node_count(nodes: usize) -> String {
     match nodes {
         1 => "1 node".to_owned(),
         nodes => format!("{nodes} nodes"),
@@ -170,13 +170,13 @@ pub fn node_count(nodes: usize) -> String {
 }
 
 /// Returns the message of a JSON error, shortened, because it can repeat the whole value.
-pub fn json_error(error: &serde_json::Error) -> String {
+pub(crate) fn json_error(error: &serde_json::Error) -> String {
     shorten(&error.to_string(), MAX_LINE).into_owned()
 }
 
 /// A list that shows its first items and counts the rest: `a, b, and 3 more`.
 #[derive(Clone, Debug)]
-pub struct ShortList {
+pub(crate) struct ShortList {
     max: usize,
     shown: Vec<String>,
     more: usize,
@@ -185,7 +185,7 @@ pub struct ShortList {
 
 impl ShortList {
     /// Creates an empty list that shows at most `max` items.
-    pub fn new(max: usize) -> Self {
+    pub(crate) fn new(max: usize) -> Self {
         Self {
             max,
             shown: Vec::new(),
@@ -195,7 +195,7 @@ impl ShortList {
     }
 
     /// Adds an item. Its text is created only if it is shown.
-    pub fn add(&mut self, item: impl FnOnce() -> String) {
+    pub(crate) fn add(&mut self, item: impl FnOnce() -> String) {
         if self.shown.len() < self.max {
             self.shown.push(item());
         } else {
@@ -204,24 +204,24 @@ impl ShortList {
     }
 
     /// Counts items that the caller has left out.
-    pub fn add_unlisted(&mut self, items: usize) {
+    pub(crate) fn add_unlisted(&mut self, items: usize) {
         self.more += items;
     }
 
     /// Names the items that are not shown, as in `and 3 more nodes`. The noun is in the singular.
     #[must_use]
-    pub fn with_noun(mut self, noun: &'static str) -> Self {
+    pub(crate) fn with_noun(mut self, noun: &'static str) -> Self {
         self.noun = Some(noun);
         self
     }
 
     /// Returns true if the list has no items.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.shown.is_empty() && self.more == 0
     }
 
     /// Returns the items, separated by `separator`, and the number of those that are not shown.
-    pub fn join(&self, separator: &str) -> String {
+    pub(crate) fn join(&self, separator: &str) -> String {
         let mut text = self.shown.join(separator);
         if self.more > 0 {
             let _ = write!(text, "{separator}and {} more", self.more);
@@ -259,7 +259,7 @@ impl<T: fmt::Display> FromIterator<T> for ShortList {
 
 /// Returns at most 10 warnings and the number of the others, each on one line of at most 256
 /// characters, because the API server silently drops other warnings.
-pub fn limit_warnings(warnings: Vec<String>) -> Vec<String> {
+pub(crate) fn limit_warnings(warnings: Vec<String>) -> Vec<String> {
     const MAX_WARNINGS: usize = 10;
     let more = warnings.len().saturating_sub(MAX_WARNINGS);
     let mut limited: Vec<String> = warnings

@@ -25,26 +25,20 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 
-pub use crate::k8s::{
-    cache::{Cache, CacheChange, CacheStatus, Cached},
-    object::ObjectKey,
-};
 pub(crate) use claims::read_claims;
-pub(crate) use cluster::PolicyList;
-pub use cluster::{ClusterStores, StoreUnavailable};
+pub(crate) use cluster::{ClusterStores, PolicyList, StoreUnavailable};
 pub(crate) use nad_collection::nad_collection;
-pub use nad_list::NadListError;
-pub use pods::PodStores;
-pub use shared::Caches;
+pub(crate) use pods::PodStores;
+pub(crate) use shared::Caches;
 
 /// Returns the node selector of a `DaemonSet`.
-pub fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {
+pub(crate) fn node_selector(daemon_set: &DaemonSet) -> Option<&BTreeMap<String, String>> {
     let template = &daemon_set.spec.as_ref()?.template;
     template.spec.as_ref()?.node_selector.as_ref()
 }
 
 /// Returns whether Kubernetes has found no node for the pods of a `DaemonSet`.
-pub fn has_no_node(daemon_set: &DaemonSet) -> bool {
+pub(crate) fn has_no_node(daemon_set: &DaemonSet) -> bool {
     daemon_set.status.as_ref().is_some_and(|status| {
         status.observed_generation.is_some() && status.desired_number_scheduled == 0
     })

@@ -24,7 +24,7 @@ const MAX_WAITING: usize = 100;
 
 /// The NADs could not be listed.
 #[derive(Clone, Debug, thiserror::Error)]
-pub enum NadListError {
+pub(crate) enum NadListError {
     /// The request failed.
     #[error("failed to list the network attachment definitions: {0}")]
     Failed(String),
@@ -105,8 +105,9 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::RESOURCE_ANNOTATION,
         k8s::{fake_api::FakeApi, reflectors::Reflectors},
-        rules::{inject::Nad, network::RESOURCE_ANNOTATION},
+        rules::inject::Nad,
     };
 
     const WAIT: Duration = Duration::from_secs(7);

@@ -9,7 +9,7 @@ use crate::{
 
 impl Cache<Infrastructure> {
     /// The control plane is hosted in another cluster, see [`Infrastructure::is_hosted`].
-    pub fn is_hosted(&self) -> bool {
+    pub(crate) fn is_hosted(&self) -> bool {
         let infrastructure = self.get("", "cluster");
         infrastructure.is_some_and(|infrastructure| infrastructure.body.is_hosted())
     }
@@ -18,7 +18,7 @@ impl Cache<Infrastructure> {
 impl Caches {
     /// Returns the facts about the platform. On OpenShift, these are the defaults until the API
     /// server has shown the objects.
-    pub fn platform(&self, cluster_type: ClusterType) -> Platform {
+    pub(crate) fn platform(&self, cluster_type: ClusterType) -> Platform {
         if cluster_type != ClusterType::OpenShift {
             return Platform::default();
         }

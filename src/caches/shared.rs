@@ -13,11 +13,13 @@ use super::{
 use crate::{
     api::{
         API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
-        SriovNetworkPoolConfig, SriovOperatorConfig, condition_message,
+        SriovNetworkPoolConfig, SriovOperatorConfig, annotations::RESOURCE_ANNOTATION,
+        condition_message,
     },
+    base::object::Cached,
     k8s::{
         apply::{Kind, LiveObject},
-        cache::{Cache, CacheStatus, Cached},
+        cache::{Cache, CacheStatus},
         collection::Collection,
         reflectors::Reflectors,
     },
@@ -29,7 +31,7 @@ use crate::{
             pool::Pool,
             supported_nics::{self, SupportedNics},
         },
-        network::{NetworkKind, RESOURCE_ANNOTATION, StoredNad, stored_network::StoredNetwork},
+        network::{NetworkKind, StoredNad, stored_network::StoredNetwork},
         render::{
             CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, plugin_volume::PluginVolume,
         },
@@ -39,13 +41,13 @@ use crate::{
 
 impl Cache<SriovOperatorConfig> {
     /// Returns the config, even if it is being deleted.
-    pub fn current(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+    pub(crate) fn current(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.read(|configs| configs.values().next().cloned())
     }
 
     /// Returns the config, unless it is being deleted. Without a config, the operator adds nothing
     /// that `cleanup` removes.
-    pub fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
+    pub(crate) fn installed(&self) -> Option<Arc<Cached<SriovOperatorConfig>>> {
         self.current()
             .filter(|config| config.metadata.deletion_timestamp.is_none())
     }
@@ -63,7 +65,7 @@ impl Cache<StoredPool> {
 /// The first call of a function starts the watch, which lasts as long as the process. So a replica
 /// starts the watches that only the leader needs when it first becomes the leader.
 #[derive(Clone)]
-pub struct Caches {
+pub(crate) struct Caches {
     reflectors: Reflectors,
     namespace: Arc<str>,
     parts: Arc<SharedParts>,
@@ -73,7 +75,7 @@ pub struct Caches {
 
 impl Caches {
     /// The caches for the operator in `namespace`.
-    pub fn new(reflectors: Reflectors, namespace: &str) -> Self {
+    pub(crate) fn new(reflectors: Reflectors, namespace: &str) -> Self {
         Self {
             reflectors,
             namespace: namespace.into(),
@@ -84,37 +86,37 @@ impl Caches {
 
     /// The same caches, for an injector that reads the resources from other annotations.
     #[must_use]
-    pub fn with_resource_keys(mut self, resource_keys: &[String]) -> Self {
+    pub(crate) fn with_resource_keys(mut self, resource_keys: &[String]) -> Self {
         self.resource_keys = resource_keys.into();
         self
     }
 
     /// The reflectors behind the caches, for the collections of [`crate::k8s`].
-    pub fn reflectors(&self) -> &Reflectors {
+    pub(crate) fn reflectors(&self) -> &Reflectors {
         &self.reflectors
     }
 
     /// The operator's namespace.
-    pub fn namespace(&self) -> &str {
+    pub(crate) fn namespace(&self) -> &str {
         &self.namespace
     }
 
     /// The `SriovOperatorConfig` named `default`.
-    pub fn config(&self) -> Cache<SriovOperatorConfig> {
+    pub(crate) fn config(&self) -> Cache<SriovOperatorConfig> {
         let configs = Collection::of::<SriovOperatorConfig>(Some(&self.namespace)).required();
         self.get(configs.named(DEFAULT_CONFIG_NAME))
     }
 
-    pub fn namespaces(&self) -> Cache<NamespaceSummary> {
+    pub(crate) fn namespaces(&self) -> Cache<NamespaceSummary> {
         self.get(Collection::new("/api/v1/namespaces").required())
     }
 
-    pub fn nodes(&self) -> Cache<NodeSummary> {
+    pub(crate) fn nodes(&self) -> Cache<NodeSummary> {
         self.get(Collection::new("/api/v1/nodes").required())
     }
 
     /// The `SriovNetworkNodeState`s of the operator's namespace.
-    pub fn node_states(&self) -> Cache<NodeStateSummary> {
+    pub(crate) fn node_states(&self) -> Cache<NodeStateSummary> {
         let states = Collection::of::<SriovNetworkNodeState>(Some(&self.namespace)).required();
         let parts = Arc::clone(&self.parts);
         let decode = move |text: &str| {
@@ -149,7 +151,7 @@ impl Caches {
     }
 
     /// The `ConfigMap` with the supported NICs.
-    pub fn supported_nics(&self) -> Cache<SupportedNics> {
+    pub(crate) fn supported_nics(&self) -> Cache<SupportedNics> {
         let config_maps = Collection::of::<ConfigMap>(Some(&self.namespace)).required();
         self.get(config_maps.named(supported_nics::CONFIG_MAP))
     }
@@ -161,19 +163,19 @@ impl Caches {
     }
 
     /// The `NetworkAttachmentDefinition`s of all namespaces.
-    pub fn nads(&self) -> Cache<StoredNad> {
+    pub(crate) fn nads(&self) -> Cache<StoredNad> {
         let resource_keys = Arc::clone(&self.resource_keys);
         let decode = move |text: &str| StoredNad::decode(text, &resource_keys);
         self.reflectors.cache_with(nad_collection(), decode)
     }
 
     /// The `ConfigMap` `nri-control-switches`.
-    pub fn control_switches(&self) -> Cache<LiveObject> {
+    pub(crate) fn control_switches(&self) -> Cache<LiveObject> {
         self.deployed_config_map(CONTROL_SWITCHES.name)
     }
 
     /// The `ConfigMap` `device-plugin-config`.
-    pub fn plugin_config(&self) -> Cache<LiveObject> {
+    pub(crate) fn plugin_config(&self) -> Cache<LiveObject> {
         self.deployed_config_map(DEVICE_PLUGIN_CONFIG.name)
     }
 
@@ -192,7 +194,7 @@ impl Caches {
     }
 
     /// One Secret of the operator's namespace.
-    pub fn secret(&self, name: &str) -> Cache<Secret> {
+    pub(crate) fn secret(&self, name: &str) -> Cache<Secret> {
         self.get(
             Collection::of::<Secret>(Some(&self.namespace))
                 .required()
@@ -201,37 +203,37 @@ impl Caches {
     }
 
     /// The DaemonSets of the operator's namespace.
-    pub fn daemon_sets(&self) -> Cache<LiveObject> {
+    pub(crate) fn daemon_sets(&self) -> Cache<LiveObject> {
         LiveObject::watch_all(&self.reflectors, &Kind::DAEMON_SET, &self.namespace)
     }
 
     /// The Services of the operator's namespace.
-    pub fn services(&self) -> Cache<LiveObject> {
+    pub(crate) fn services(&self) -> Cache<LiveObject> {
         LiveObject::watch_all(&self.reflectors, &Kind::SERVICE, &self.namespace)
     }
 
     /// OpenShift: the Infrastructure `cluster`.
-    pub fn infrastructure(&self) -> Cache<Infrastructure> {
+    pub(crate) fn infrastructure(&self) -> Cache<Infrastructure> {
         self.get(Collection::new("/apis/config.openshift.io/v1/infrastructures").named("cluster"))
     }
 
     /// OpenShift: the `APIServer` named `cluster`, which has the TLS profile.
-    pub fn api_server(&self) -> Cache<ApiServerConfig> {
+    pub(crate) fn api_server(&self) -> Cache<ApiServerConfig> {
         self.get(Collection::new("/apis/config.openshift.io/v1/apiservers").named("cluster"))
     }
 
     /// OpenShift: the MachineConfigPools.
-    pub fn machine_pools(&self) -> Cache<MachinePool> {
+    pub(crate) fn machine_pools(&self) -> Cache<MachinePool> {
         self.get(Collection::new(Kind::MACHINE_CONFIG_POOL.path("")))
     }
 
     /// OpenShift: the metadata of the MachineConfigs. Rendered MachineConfigs have megabytes.
-    pub fn machine_configs(&self) -> Cache<LiveObject> {
+    pub(crate) fn machine_configs(&self) -> Cache<LiveObject> {
         LiveObject::watch_all(&self.reflectors, &Kind::MACHINE_CONFIG, "")
     }
 
     /// Any other collection.
-    pub fn get<T>(&self, collection: Collection) -> Cache<T>
+    pub(crate) fn get<T>(&self, collection: Collection) -> Cache<T>
     where
         T: DeserializeOwned + Send + Sync + 'static,
     {
@@ -240,7 +242,7 @@ impl Caches {
 
     /// Like [`Self::get`], with a decoder. Use this to limit the memory for objects that untrusted
     /// users or nodes write.
-    pub fn get_with<T: Send + Sync + 'static>(
+    pub(crate) fn get_with<T: Send + Sync + 'static>(
         &self,
         collection: Collection,
         decode: fn(&str) -> Result<T, serde_json::Error>,
@@ -250,13 +252,13 @@ impl Caches {
     }
 
     /// The status of each cache, for metrics.
-    pub fn status(&self) -> Vec<CacheStatus> {
+    pub(crate) fn status(&self) -> Vec<CacheStatus> {
         self.reflectors.status()
     }
 
     /// Names what the operator cannot do because it cannot read objects, each with the answers of
     /// the API server.
-    pub fn blocked_duties(&self) -> Vec<String> {
+    pub(crate) fn blocked_duties(&self) -> Vec<String> {
         let mut blocked: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for cache in self.status() {
             if let Some(error) = cache.lasting_error {

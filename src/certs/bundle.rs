@@ -20,7 +20,7 @@ pub struct Bundle(Vec<Certificate>);
 
 /// The reason why a text is not a bundle of certificates.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BundleError {
+pub(crate) enum BundleError {
     /// The text contains no PEM block.
     #[error("the text contains no certificate")]
     Empty,
@@ -53,7 +53,7 @@ impl Bundle {
     ///
     /// # Errors
     /// Names the position of the first block that is not a certificate.
-    pub fn from_pem(pem: &[u8]) -> Result<Self, BundleError> {
+    pub(crate) fn from_pem(pem: &[u8]) -> Result<Self, BundleError> {
         let mut bundle = Self::default();
         for (index, section) in sections(&separate_blocks(pem)).enumerate() {
             let position = index + 1;
@@ -94,13 +94,13 @@ impl Bundle {
         }
     }
 
-    pub fn has_certificate(&self, certificate: &Certificate) -> bool {
+    pub(crate) fn has_certificate(&self, certificate: &Certificate) -> bool {
         self.0.contains(certificate)
     }
 
     /// The certificates that both bundles contain.
-    #[must_use]
-    pub fn intersection(&self, other: &Self) -> Self {
+    #[cfg(test)]
+    pub(crate) fn intersection(&self, other: &Self) -> Self {
         let common = self.0.iter().filter(|one| other.has_certificate(one));
         Self(common.cloned().collect())
     }
@@ -120,7 +120,7 @@ impl Bundle {
     }
 
     /// Returns whether the bundle contains every certificate of `other`.
-    pub fn has_all(&self, other: &Self) -> bool {
+    pub(crate) fn has_all(&self, other: &Self) -> bool {
         other
             .0
             .iter()

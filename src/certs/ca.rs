@@ -22,14 +22,14 @@ use super::{
 use crate::base::time::{after, before};
 
 /// Common name of every CA that the operator creates.
-pub const CA_NAME: &str = "sriov-operator-ca";
+pub(crate) const CA_NAME: &str = "sriov-operator-ca";
 
 /// The longest common name that X.509 allows.
 const MAX_COMMON_NAME: usize = 64;
 
 /// The reason why no certificate can be issued.
 #[derive(Debug, thiserror::Error)]
-pub enum CaError {
+pub(crate) enum CaError {
     /// A certificate cannot contain this date.
     #[error("failed to issue a certificate: the date {0} is out of range")]
     Date(Timestamp),
@@ -46,7 +46,7 @@ pub enum CaError {
 
 impl CertificateWithKey {
     /// Creates a CA that is valid for `lifetime` from `now`.
-    pub fn new_ca(now: Timestamp, lifetime: Duration) -> Result<Self, CaError> {
+    pub(crate) fn new_ca(now: Timestamp, lifetime: Duration) -> Result<Self, CaError> {
         let key = KeyPair::generate()?;
         let mut params = params(CA_NAME, now, after(now, lifetime))?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -59,7 +59,7 @@ impl CertificateWithKey {
 
     /// Issues a certificate for `service` that is valid for `lifetime` from `now`, or until this CA
     /// expires.
-    pub fn issue(
+    pub(crate) fn issue(
         &self,
         service: &ServiceName,
         now: Timestamp,

@@ -68,17 +68,17 @@ impl Certificate {
         &self.der
     }
 
-    pub fn validity(&self) -> Validity {
+    pub(crate) fn validity(&self) -> Validity {
         self.validity
     }
 
     /// The common name of the subject. Empty if there is none.
-    pub fn common_name(&self) -> &str {
+    pub(crate) fn common_name(&self) -> &str {
         &self.subject
     }
 
     /// The common name of the issuer. Empty if there is none.
-    pub fn issuer_common_name(&self) -> &str {
+    pub(crate) fn issuer_common_name(&self) -> &str {
         &self.issuer
     }
 
@@ -89,13 +89,13 @@ impl Certificate {
 
     /// Returns whether the API server accepts certificates that this one signed. It needs the CA
     /// bit (version 1 certificates have none), and a key usage that allows signing.
-    pub fn can_sign(&self) -> bool {
+    pub(crate) fn can_sign(&self) -> bool {
         self.can_sign
     }
 
     /// Returns whether the extended key usage allows TLS servers. A certificate without this
     /// extension allows them.
-    pub fn can_serve_tls(&self) -> bool {
+    pub(crate) fn can_serve_tls(&self) -> bool {
         self.can_serve_tls
     }
 
@@ -106,7 +106,7 @@ impl Certificate {
 
     /// Returns whether `signer` is the issuer and its key verifies the signature. Does not check
     /// the dates.
-    pub fn is_signed_by(&self, signer: &Self) -> bool {
+    pub(crate) fn is_signed_by(&self, signer: &Self) -> bool {
         let (Ok((_, child)), Ok((_, parent))) = (
             parse_x509_certificate(&self.der),
             parse_x509_certificate(&signer.der),

@@ -22,16 +22,16 @@ use super::{
 /// The PEM text of a private key. `Debug` prints `[redacted]`, and there is no `Display` and no
 /// `Serialize`.
 #[derive(Clone, PartialEq, Eq)]
-pub struct PrivateKey(Vec<u8>);
+pub(crate) struct PrivateKey(Vec<u8>);
 
 impl PrivateKey {
     /// Wraps the bytes without checking them.
-    pub fn new(pem: impl Into<Vec<u8>>) -> Self {
+    pub(crate) fn new(pem: impl Into<Vec<u8>>) -> Self {
         Self(pem.into())
     }
 
     /// The PEM text, to sign with it or to store it in a Secret. Never use it in a message.
-    pub fn expose(&self) -> &[u8] {
+    pub(crate) fn expose(&self) -> &[u8] {
         &self.0
     }
 }
@@ -45,7 +45,7 @@ impl fmt::Debug for PrivateKey {
 /// A certificate with its private key, and the intermediate certificates that a server sends with
 /// it.
 #[derive(Clone)]
-pub struct CertificateWithKey {
+pub(crate) struct CertificateWithKey {
     chain: CertificateChain,
     key: PrivateKey,
     certified: Arc<CertifiedKey>,
@@ -53,18 +53,21 @@ pub struct CertificateWithKey {
 
 impl CertificateWithKey {
     /// Reads a certificate chain and its private key, both PEM.
-    pub fn load(certificate: &[u8], key: &PrivateKey) -> Result<Self, UnusableCertificate> {
+    pub(crate) fn load(certificate: &[u8], key: &PrivateKey) -> Result<Self, UnusableCertificate> {
         Self::parse(TLS_CRT, TLS_KEY, certificate, key)
     }
 
     /// Reads the serving certificate in a Secret.
-    pub fn from_secret(data: Option<&SecretData>) -> Result<Self, UnusableCertificate> {
+    pub(crate) fn from_secret(data: Option<&SecretData>) -> Result<Self, UnusableCertificate> {
         let data = data.ok_or(UnusableCertificate::NoSecret)?;
         Self::read(data, [TLS_CRT, TLS_KEY])
     }
 
     /// Reads the certificate and the private key under these keys of a Secret.
-    pub fn read(data: &SecretData, names: [&'static str; 2]) -> Result<Self, UnusableCertificate> {
+    pub(crate) fn read(
+        data: &SecretData,
+        names: [&'static str; 2],
+    ) -> Result<Self, UnusableCertificate> {
         let [certificate, key] = names.map(|name| {
             let value = data.get(name);
             value.map(|value| value.0.as_slice()).unwrap_or_default()
@@ -134,7 +137,7 @@ impl CertificateWithKey {
     }
 
     /// The data of a serving Secret with this certificate and `bundle`.
-    pub fn to_secret(&self, bundle: &Bundle) -> SecretData {
+    pub(crate) fn to_secret(&self, bundle: &Bundle) -> SecretData {
         let chain: String = self.chain.certificates().map(Certificate::to_pem).collect();
         [
             (TLS_CRT, chain.into_bytes()),
@@ -146,7 +149,7 @@ impl CertificateWithKey {
     }
 
     /// Checks if the API server accepts the certificate. See [`CertificateChain::verify`].
-    pub fn verify(
+    pub(crate) fn verify(
         &self,
         service: &ServiceName,
         bundle: Option<&Bundle>,
@@ -161,16 +164,16 @@ impl CertificateWithKey {
     }
 
     /// The certificate itself, without the chain.
-    pub fn certificate(&self) -> &Certificate {
+    pub(crate) fn certificate(&self) -> &Certificate {
         self.chain.certificate()
     }
 
-    pub fn key(&self) -> &PrivateKey {
+    pub(crate) fn key(&self) -> &PrivateKey {
         &self.key
     }
 
     /// Returns the certificate and the key in the form that rustls needs.
-    pub fn certified_key(&self) -> &Arc<CertifiedKey> {
+    pub(crate) fn certified_key(&self) -> &Arc<CertifiedKey> {
         &self.certified
     }
 }

@@ -8,31 +8,31 @@ use crate::base::time::{before, span};
 
 /// The time from `notBefore` to the moment of issuing. A verifier whose clock is slightly slow
 /// therefore accepts the certificate. This time does not count towards the lifetime.
-pub const BACKDATE: Duration = Duration::from_secs(300);
+pub(crate) const BACKDATE: Duration = Duration::from_secs(300);
 
 /// The longest delay between two reconciles of the certificates.
-pub const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
+pub(crate) const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The validity period of a certificate. The period includes both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Validity {
+pub(crate) struct Validity {
     pub not_before: Timestamp,
     pub not_after: Timestamp,
 }
 
 impl Validity {
     /// Returns whether the certificate is valid at `now`.
-    pub fn is_valid_at(&self, now: Timestamp) -> bool {
+    pub(crate) fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
     }
 
     /// The start of the last third of the lifetime. Renewal starts here.
-    pub fn renew_at(&self) -> Timestamp {
+    pub(crate) fn renew_at(&self) -> Timestamp {
         before(self.not_after, self.lifetime() / 3)
     }
 
     /// The start of the last sixth of the lifetime. From here on, renewal does not wait.
-    pub fn urgent_at(&self) -> Timestamp {
+    pub(crate) fn urgent_at(&self) -> Timestamp {
         before(self.not_after, self.lifetime() / 6)
     }
 

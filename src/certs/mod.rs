@@ -12,28 +12,28 @@
 //! [`secrets`], [`published`], [`serving`], [`webhook_call`] and `dry_run` use the network or
 //! the caches. The other modules are pure, and their callers pass the time.
 
-pub mod bundle;
-pub mod ca;
-pub mod certificate;
+pub(crate) mod bundle;
+pub(crate) mod ca;
+pub(crate) mod certificate;
 pub(crate) mod dry_run;
 pub(crate) mod entries;
-pub mod key;
-pub mod lifetimes;
-pub mod names;
-pub mod published;
-pub mod rotation;
-pub mod secrets;
-pub mod serving;
-pub mod serving_certificate;
+pub(crate) mod key;
+pub(crate) mod lifetimes;
+pub(crate) mod names;
+pub(crate) mod published;
+pub(crate) mod rotation;
+pub(crate) mod secrets;
+pub(crate) mod serving;
+pub(crate) mod serving_certificate;
 pub(crate) mod signatures;
-pub mod webhook_call;
+pub(crate) mod webhook_call;
 
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 
 /// The data of a Secret.
-pub type SecretData = BTreeMap<String, ByteString>;
+pub(crate) type SecretData = BTreeMap<String, ByteString>;
 
 #[cfg(test)]
 pub(crate) mod testing;

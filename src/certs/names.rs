@@ -5,7 +5,7 @@ use std::fmt;
 
 /// A Service that the API server calls webhooks through.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ServiceName {
+pub(crate) struct ServiceName {
     /// `metadata.name` of the Service.
     pub name: String,
     /// `metadata.namespace` of the Service.
@@ -13,7 +13,7 @@ pub struct ServiceName {
 }
 
 impl ServiceName {
-    pub fn new(name: impl Into<String>, namespace: impl Into<String>) -> Self {
+    pub(crate) fn new(name: impl Into<String>, namespace: impl Into<String>) -> Self {
         Self {
             name: name.into(),
             namespace: namespace.into(),
@@ -21,12 +21,12 @@ impl ServiceName {
     }
 
     /// The name that the API server verifies and sends as SNI: `<service>.<namespace>.svc`.
-    pub fn server_name(&self) -> String {
+    pub(crate) fn server_name(&self) -> String {
         format!("{}.{}.svc", self.name, self.namespace)
     }
 
     /// The names in a certificate that the operator issues, the shortest first.
-    pub fn dns_names(&self) -> [String; 4] {
+    pub(crate) fn dns_names(&self) -> [String; 4] {
         let Self { name, namespace } = self;
         [
             name.clone(),
@@ -45,14 +45,14 @@ impl fmt::Display for ServiceName {
 
 /// A Service, and the Secret with its serving certificate in the same namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct TlsEndpoint {
+pub(crate) struct TlsEndpoint {
     pub service: ServiceName,
     /// `metadata.name` of the Secret.
     pub secret: String,
 }
 
 impl TlsEndpoint {
-    pub fn new(service: ServiceName, secret: impl Into<String>) -> Self {
+    pub(crate) fn new(service: ServiceName, secret: impl Into<String>) -> Self {
         Self {
             service,
             secret: secret.into(),
@@ -61,7 +61,7 @@ impl TlsEndpoint {
 }
 
 /// The endpoints of the operator webhook and of the injector in a namespace.
-pub fn endpoints(
+pub(crate) fn endpoints(
     namespace: &str,
     operator_secret: &str,
     injector_secret: &str,

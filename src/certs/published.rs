@@ -11,14 +11,18 @@ use kube::api::DynamicObject;
 use super::{bundle::Bundle, entries::WebhookEntries};
 use crate::{
     api::dry_run::has_test_entry,
-    caches::{Cache, Cached, Caches},
-    k8s::apply::{Kind, LiveObject, LiveWebhookConfiguration},
+    base::object::Cached,
+    caches::Caches,
+    k8s::{
+        apply::{Kind, LiveObject, LiveWebhookConfiguration},
+        cache::Cache,
+    },
     rules::render::{Component, INJECTOR_WEBHOOK_CONFIG, OPERATOR_WEBHOOK_CONFIG},
 };
 
 /// A webhook configuration of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum WebhookConfiguration {
+pub(crate) enum WebhookConfiguration {
     /// `MutatingWebhookConfiguration/sriov-operator-webhook-config`.
     OperatorMutating,
     /// `ValidatingWebhookConfiguration/sriov-operator-webhook-config`.
@@ -29,33 +33,33 @@ pub enum WebhookConfiguration {
 
 impl WebhookConfiguration {
     /// Returns the component that the configuration belongs to.
-    pub fn component(self) -> Component {
+    pub(crate) fn component(self) -> Component {
         match self {
             Self::OperatorMutating | Self::OperatorValidating => Component::OperatorWebhook,
             Self::Injector => Component::Injector,
         }
     }
 
-    pub const ALL: [Self; 3] = [
+    pub(crate) const ALL: [Self; 3] = [
         Self::OperatorMutating,
         Self::OperatorValidating,
         Self::Injector,
     ];
 
     /// The configurations that call the operator webhook.
-    pub const OF_OPERATOR: &[Self] = &[Self::OperatorMutating, Self::OperatorValidating];
+    pub(crate) const OF_OPERATOR: &[Self] = &[Self::OperatorMutating, Self::OperatorValidating];
     /// The configurations that call the injector.
-    pub const OF_INJECTOR: &[Self] = &[Self::Injector];
+    pub(crate) const OF_INJECTOR: &[Self] = &[Self::Injector];
 
     /// `metadata.name`.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::OperatorMutating | Self::OperatorValidating => OPERATOR_WEBHOOK_CONFIG,
             Self::Injector => INJECTOR_WEBHOOK_CONFIG,
         }
     }
 
-    pub const fn kind(self) -> &'static Kind {
+    pub(crate) const fn kind(self) -> &'static Kind {
         match self {
             Self::OperatorMutating | Self::Injector => &Kind::MUTATING_WEBHOOK_CONFIGURATION,
             Self::OperatorValidating => &Kind::VALIDATING_WEBHOOK_CONFIGURATION,
@@ -71,11 +75,11 @@ impl fmt::Display for WebhookConfiguration {
 
 /// The live webhook configurations. Clones show the same objects.
 #[derive(Clone)]
-pub struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObject>>);
+pub(crate) struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObject>>);
 
 impl LiveWebhookConfiguration {
     /// The CAs of the main entry. Empty if there is no bundle.
-    pub fn bundle(&self) -> Bundle {
+    pub(crate) fn bundle(&self) -> Bundle {
         self.ca_bundle
             .as_deref()
             .map(Bundle::from_live)
@@ -85,7 +89,7 @@ impl LiveWebhookConfiguration {
 
 impl PublishedWebhooks {
     /// Watches these configurations.
-    pub fn new(
+    pub(crate) fn new(
         caches: &Caches,
         configurations: impl IntoIterator<Item = WebhookConfiguration>,
     ) -> Self {
@@ -99,17 +103,17 @@ impl PublishedWebhooks {
     }
 
     /// The cache of each configuration.
-    pub fn caches(&self) -> impl Iterator<Item = &Cache<LiveObject>> {
+    pub(crate) fn caches(&self) -> impl Iterator<Item = &Cache<LiveObject>> {
         self.0.values()
     }
 
     /// Returns whether the API server has shown all configurations.
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.caches().all(|cache| cache.health().is_filled())
     }
 
     /// Returns a configuration, if it exists.
-    pub fn get(
+    pub(crate) fn get(
         &self,
         configuration: WebhookConfiguration,
     ) -> Option<Arc<LiveWebhookConfiguration>> {
@@ -146,7 +150,7 @@ impl PublishedWebhooks {
     }
 
     /// Records the answer of the API server to a write of this process.
-    pub fn record_write(&self, configuration: WebhookConfiguration, answer: &DynamicObject) {
+    pub(crate) fn record_write(&self, configuration: WebhookConfiguration, answer: &DynamicObject) {
         if let Some(cache) = self.0.get(&configuration) {
             cache.record_write(answer);
         }
@@ -154,7 +158,7 @@ impl PublishedWebhooks {
 
     /// Calls `on_change` when the API server has shown a configuration, and after each change,
     /// until dropped.
-    pub async fn follow(&self, on_change: impl Fn()) {
+    pub(crate) async fn follow(&self, on_change: impl Fn()) {
         let follow = |(configuration, cache): (&WebhookConfiguration, _)| {
             let cache: &Cache<LiveObject> = cache;
             cache.follow("", configuration.name(), |_| on_change())

@@ -40,7 +40,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// The reason why a call failed.
 #[derive(Debug, thiserror::Error)]
-pub enum WebhookCallError {
+pub(crate) enum WebhookCallError {
     /// No pod is ready. The API server notices this at once.
     #[error("the Service has no ready pod")]
     Refused,
@@ -56,7 +56,7 @@ pub enum WebhookCallError {
 /// Sends a review of a deletion, which every webhook allows, to `path` of the webhook. `address` is
 /// the cluster IP of the Service. The certificate must be valid for `service`, and `bundle` must
 /// verify it if there is one.
-pub async fn call_webhook(
+pub(crate) async fn call_webhook(
     address: SocketAddr,
     service: &ServiceName,
     path: &str,

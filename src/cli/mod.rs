@@ -9,7 +9,7 @@ mod commands;
 mod leading_flags;
 mod output;
 mod reports;
-mod snapshot;
+pub(crate) mod snapshot;
 #[cfg(test)]
 pub(crate) mod testing;
 

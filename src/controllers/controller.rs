@@ -12,11 +12,10 @@ use super::{
     node_table::{NodeTable, SharedNodeTable},
     queue::ReconcileOutcome,
 };
-pub use crate::k8s::call::CallError as Error;
 use crate::{
     caches::{Caches, ClusterStores},
     certs::{published::PublishedWebhooks, serving::ServingStore},
-    k8s::events::Events,
+    k8s::{call::CallError as Error, events::Events},
     observe::{health::HealthChecks, metrics::Metrics},
     rules::{inject::LoadedControlSwitches, render::Renderer},
     settings::Settings,
@@ -24,10 +23,10 @@ use crate::{
 
 /// The parts of the process that the controllers share.
 #[derive(Clone)]
-pub struct ControllerContext {
+pub(crate) struct ControllerContext {
     pub client: Client,
     /// A client that does not repeat a request if the API server answers with a temporary error.
-    pub client_without_retry: Client,
+    pub(crate) client_without_retry: Client,
     /// The settings of the process.
     pub settings: Arc<Settings>,
     /// The watched objects.
@@ -39,15 +38,15 @@ pub struct ControllerContext {
     /// The metrics of the process.
     pub metrics: Arc<Metrics>,
     /// The reason why the changes of nodes are delayed.
-    pub delays: NodeDelays,
+    pub(crate) delays: NodeDelays,
     /// The templates of the components.
     pub renderer: Arc<Renderer>,
     /// The certificates that this replica serves.
     pub serving: Arc<ServingStore>,
     /// The live webhook configurations.
-    pub published: PublishedWebhooks,
+    pub(crate) published: PublishedWebhooks,
     /// The readiness checks of this process.
-    pub readiness: Arc<HealthChecks>,
+    pub(crate) readiness: Arc<HealthChecks>,
     /// The `ConfigMap` `nri-control-switches`.
     pub control_switches: watch::Receiver<Arc<LoadedControlSwitches>>,
     pub shared: SharedState,
@@ -75,7 +74,7 @@ impl ControllerContext {
 }
 
 /// One controller, for one leadership.
-pub trait Controller: Sized + Send + Sync + 'static {
+pub(crate) trait Controller: Sized + Send + Sync + 'static {
     /// The subject of a reconcile, such as one object or one node.
     type Key: Clone + Debug + Eq + Hash + Ord + Send + Sync + 'static;
 

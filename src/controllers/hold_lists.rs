@@ -26,13 +26,21 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-use super::controller::Error;
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{Cache, Caches},
-    k8s::{cache::Subscription, health::WatchHealth},
-    rules::{model::pool::Pool, rollout::hold::rollout_settings},
+    caches::Caches,
+    k8s::{
+        cache::{Cache, Subscription},
+        call::CallError as Error,
+        health::WatchHealth,
+    },
+    rules::{
+        model::pool::Pool,
+        rollout::{
+            hold::rollout_settings,
+            stored::{StoredPolicy, StoredPool},
+        },
+    },
 };
 
 /// A round serves the reconciles that begin within this time after its end.

@@ -16,7 +16,7 @@ use crate::k8s::{
 const LIST_WARNING_AFTER: Duration = Duration::from_secs(10);
 
 /// The caches that a controller reads during one leadership, and its queue.
-pub struct ControllerInputs<K> {
+pub(crate) struct ControllerInputs<K> {
     pub(super) queue: Queue<K>,
     duty: &'static str,
     pub(super) lists: FirstLists,
@@ -25,7 +25,7 @@ pub struct ControllerInputs<K> {
 
 /// The first lists of the caches that a controller reads.
 #[derive(Clone, Default)]
-pub struct FirstLists(Vec<(String, Arc<dyn AnyCache>)>);
+pub(crate) struct FirstLists(Vec<(String, Arc<dyn AnyCache>)>);
 
 impl FirstLists {
     /// Names the objects that the API server has not shown yet, with its error if there is one.
@@ -80,17 +80,17 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> ControllerInputs<K> {
         }
     }
 
-    pub fn queue(&self) -> &Queue<K> {
+    pub(crate) fn queue(&self) -> &Queue<K> {
         &self.queue
     }
 
     /// The first lists of all caches that the controller reads until now.
-    pub fn lists(&self) -> &FirstLists {
+    pub(crate) fn lists(&self) -> &FirstLists {
         &self.lists
     }
 
     /// Registers a cache that the controller reads. Its changes trigger no reconcile.
-    pub fn read<T: Send + Sync + 'static>(&mut self, cache: Cache<T>) -> Cache<T> {
+    pub(crate) fn read<T: Send + Sync + 'static>(&mut self, cache: Cache<T>) -> Cache<T> {
         let list = (cache.name().to_owned(), cache.as_any_cache());
         if self.lists.0.iter().all(|(name, _)| name != cache.name()) {
             self.lists.0.push(list);
@@ -101,7 +101,7 @@ impl<K: Clone + Eq + Hash + Ord + Send + 'static> ControllerInputs<K> {
 
     /// Reads a cache, and calls `on_change` for each object that exists and for every change.
     /// `on_change` adds the affected keys to the queue.
-    pub fn watch<T: Send + Sync + 'static>(
+    pub(crate) fn watch<T: Send + Sync + 'static>(
         &mut self,
         cache: Cache<T>,
         on_change: impl Fn(&CacheChange<'_, T>, &Queue<K>) + Send + Sync + 'static,

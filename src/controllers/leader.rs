@@ -15,14 +15,13 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, debug, info, info_span, warn};
 
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     failures::ReconcileFailures,
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    caches::Cache,
-    k8s::lease::Leadership,
+    k8s::{cache::Cache, call::CallError as Error, lease::Leadership},
     observe::metrics::Metrics,
     rules::{model::NodeSummary, rollout::stored::NodeStateSummary},
 };
@@ -241,9 +240,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{
-        controllers::Error,
-        k8s::{cache::Cache, collection::Collection, fake_api::FakeApi, reflectors::Reflectors},
+    use crate::k8s::{
+        cache::Cache, call::CallError as Error, collection::Collection, fake_api::FakeApi,
+        reflectors::Reflectors,
     };
 
     const THINGS: &str = "/api/v1/things";

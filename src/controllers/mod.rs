@@ -24,25 +24,25 @@
 
 mod calls;
 mod condition_metrics;
-pub mod config;
+pub(crate) mod config;
 mod controller;
 mod dra;
-pub mod drain;
+pub(crate) mod drain;
 mod drift;
 mod failures;
 mod hold_lists;
 mod inputs;
 mod leader;
-pub mod networks;
+pub(crate) mod networks;
 mod node_delays;
 mod node_table;
 mod patcher;
 mod pod_health;
-pub mod policies;
-pub mod pools;
+pub(crate) mod policies;
+pub(crate) mod pools;
 mod queue;
 mod resource_metrics;
-pub mod rollout_status;
+pub(crate) mod rollout_status;
 mod template_wait;
 
 use std::{sync::Arc, time::Duration};
@@ -53,12 +53,9 @@ use tokio_util::sync::CancellationToken;
 
 use self::{condition_metrics::ConditionMetrics, config::ConfigController};
 pub(crate) use self::{
-    controller::SharedState,
+    controller::{Controller, ControllerContext, SharedState},
+    inputs::ControllerInputs,
     leader::{PERIOD, run},
-};
-pub use self::{
-    controller::{Controller, ControllerContext, Error},
-    inputs::{ControllerInputs, FirstLists},
     node_delays::NodeDelays,
     queue::{Queue, ReconcileOutcome},
 };

@@ -10,7 +10,7 @@ use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, R
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
 #[derive(Clone, Default)]
-pub struct NodeDelays {
+pub(crate) struct NodeDelays {
     shared: Arc<Mutex<SharedTracker>>,
     pub(crate) changed: Arc<Notify>,
 }

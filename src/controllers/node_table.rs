@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 use super::pod_health::component_pods;
 use crate::{
     api::SriovOperatorConfig,
-    base::time,
-    caches::{Cache, CacheChange, Cached, Caches},
-    k8s::cache::Subscription,
+    base::{object::Cached, time},
+    caches::Caches,
+    k8s::cache::{Cache, CacheChange, Subscription},
     rules::{
         model::{NodeSummary, daemon_settings::DaemonSettings},
         rollout::{

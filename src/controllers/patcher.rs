@@ -6,13 +6,12 @@ use kube::{
 };
 use serde_json::Value;
 
-use super::Error;
 use crate::{
-    caches::Cached,
+    base::object::Cached,
     k8s::{
         apply::{Kind, patch_params},
         cache::Cache,
-        call::{CallSlots, patch_as_text},
+        call::{CallError as Error, CallSlots, patch_as_text},
     },
 };
 

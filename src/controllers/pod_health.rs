@@ -10,8 +10,9 @@ use serde::Deserialize;
 use crate::{
     api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message, labels::DRA_DRIVER_LABEL},
     base::{json_scan::decode_limited, time::after},
-    caches::{Cache, Caches},
+    caches::Caches,
     k8s::{
+        cache::Cache,
         collection::Collection,
         container::{Container, containers},
         pod::{container_starts, describe_cause, is_creating, ready_since, waiting_cause},

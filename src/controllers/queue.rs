@@ -21,7 +21,7 @@ const FIRST_RETRY: Duration = Duration::from_millis(200);
 
 /// The result of a reconcile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReconcileOutcome {
+pub(crate) enum ReconcileOutcome {
     /// Nothing to do until a cache changes.
     Done,
     /// Reconcile again after this time, even if no cache changes.
@@ -44,7 +44,7 @@ impl ReconcileOutcome {
 }
 
 /// A queue of keys. Clones are the same queue.
-pub struct Queue<K>(Arc<SharedQueue<K>>);
+pub(crate) struct Queue<K>(Arc<SharedQueue<K>>);
 
 struct SharedQueue<K> {
     state: Mutex<QueueState<K>>,
@@ -70,7 +70,7 @@ impl<K> Clone for Queue<K> {
 
 impl<K> Queue<K> {
     /// Creates an empty queue. `longest_retry` limits the backoff after a failure.
-    pub fn new(longest_retry: Duration) -> Self {
+    pub(crate) fn new(longest_retry: Duration) -> Self {
         let state = QueueState {
             order: BTreeSet::new(),
             due: BTreeMap::new(),
@@ -87,12 +87,12 @@ impl<K> Queue<K> {
 
 impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     /// Makes `key` due now, even if it waits for a retry.
-    pub fn add(&self, key: K) {
+    pub(crate) fn add(&self, key: K) {
         self.add_at(key, Instant::now());
     }
 
     /// Makes `key` due after a delay, unless it is due earlier.
-    pub fn add_after(&self, key: K, delay: Duration) {
+    pub(crate) fn add_after(&self, key: K, delay: Duration) {
         self.add_at(key, Instant::now() + delay);
     }
 

@@ -19,7 +19,10 @@ use super::list::list_by_name;
 use crate::{
     api::{
         DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
-        annotations::SPEC_ORIGIN,
+        annotations::{
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, DRAIN_GIVEN_UP,
+            DRAIN_LEFT_POOL, DRAIN_STARTED, EXTERNAL_DRAINER, SPEC_ORIGIN, STATE,
+        },
     },
     base::{json_scan::member, time},
     k8s::{
@@ -29,8 +32,7 @@ use crate::{
     },
     rules::{
         drain::{
-            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, DRAIN_DOUBT, DRAIN_GIVEN_UP,
-            DRAIN_LEFT_POOL, DRAIN_STARTED, EXTERNAL_DRAINER, IDLE, STATE,
+            DRAIN_COMPLETE, IDLE,
             protocol::{has_drain_request, is_draining_or_drained},
         },
         render::CONFIG_DAEMON,

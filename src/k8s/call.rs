@@ -29,12 +29,12 @@ use super::not_found::NotFound;
 use crate::base::text::{error_chain, one_line};
 
 /// The time limit of a call. The API server's own limit is 60 s.
-pub const CALL_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sends a request and waits for the answer, at most [`CALL_TIMEOUT`].
 ///
 /// `verb` and `object` are for the error message: "failed to {verb} {object}".
-pub async fn call<T>(
+pub(crate) async fn call<T>(
     verb: &'static str,
     object: impl Display,
     request: impl Future<Output = Result<T, kube::Error>>,
@@ -43,7 +43,7 @@ pub async fn call<T>(
 }
 
 /// Like [`call`], with another time limit.
-pub async fn call_within<T>(
+pub(crate) async fn call_within<T>(
     limit: Duration,
     verb: &'static str,
     object: impl Display,
@@ -56,7 +56,7 @@ pub async fn call_within<T>(
 }
 
 /// Limits the time of several calls together, such as the pages of a list.
-pub async fn limit_time<T>(
+pub(crate) async fn limit_time<T>(
     limit: Duration,
     verb: &'static str,
     object: impl Display,
@@ -71,7 +71,7 @@ pub async fn limit_time<T>(
 ///
 /// Clones share the limit.
 #[derive(Clone, Debug)]
-pub struct CallSlots(Arc<Semaphore>);
+pub(crate) struct CallSlots(Arc<Semaphore>);
 
 impl Default for CallSlots {
     /// Returns 16 slots. They are enough to keep an API server busy, because a write takes
@@ -83,12 +83,12 @@ impl Default for CallSlots {
 
 impl CallSlots {
     /// Allows at most `slots` calls at the same time.
-    pub fn new(slots: usize) -> Self {
+    pub(crate) fn new(slots: usize) -> Self {
         Self(Arc::new(Semaphore::new(slots)))
     }
 
     /// Like [`call`]. The time limit begins when the call has a slot.
-    pub async fn call<T>(
+    pub(crate) async fn call<T>(
         &self,
         verb: &'static str,
         object: impl Display,
@@ -100,7 +100,7 @@ impl CallSlots {
 
     /// Waits for a slot, for several calls in a row such as the pages of a list. Dropping the
     /// result frees the slot.
-    pub async fn acquire(&self) -> Option<SemaphorePermit<'_>> {
+    pub(crate) async fn acquire(&self) -> Option<SemaphorePermit<'_>> {
         // Fails only if the semaphore is closed, which nobody does.
         self.0.acquire().await.ok()
     }
@@ -109,7 +109,7 @@ impl CallSlots {
 /// A call that failed.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("failed to {verb} {object}: {message}")]
-pub struct CallError {
+pub(crate) struct CallError {
     verb: &'static str,
     object: String,
     message: String,
@@ -120,7 +120,7 @@ pub struct CallError {
 
 impl CallError {
     /// Creates the error from the error of a request.
-    pub fn new(verb: &'static str, object: impl Display, error: kube::Error) -> Self {
+    pub(crate) fn new(verb: &'static str, object: impl Display, error: kube::Error) -> Self {
         match error {
             kube::Error::Api(status) => Self::denied(verb, object, status),
             other => Self {
@@ -144,7 +144,7 @@ impl CallError {
     }
 
     /// Creates the error from an error response of the API server.
-    pub fn denied(verb: &'static str, object: impl Display, status: Box<Status>) -> Self {
+    pub(crate) fn denied(verb: &'static str, object: impl Display, status: Box<Status>) -> Self {
         Self {
             verb,
             object: object.to_string(),
@@ -155,75 +155,75 @@ impl CallError {
     }
 
     /// Creates the error for an object that has changed since the caller read it.
-    pub fn conflict(verb: &'static str, object: impl Display) -> Self {
+    pub(crate) fn conflict(verb: &'static str, object: impl Display) -> Self {
         let status = Status::failure("the object has changed since it was read", "Conflict");
         Self::denied(verb, object, Box::new(status.with_code(409)))
     }
 
     /// The cause on one line, without verb and object.
-    pub fn message(&self) -> &str {
+    pub(crate) fn message(&self) -> &str {
         &self.message
     }
 
     /// The answer of the API server. `None` if it did not answer.
-    pub fn status(&self) -> Option<&Status> {
+    pub(crate) fn status(&self) -> Option<&Status> {
         self.status.as_deref()
     }
 
     /// The object does not exist. This is false if the API server does not know the kind, see
     /// [`Self::is_unknown_kind`].
-    pub fn is_not_found(&self) -> bool {
+    pub(crate) fn is_not_found(&self) -> bool {
         self.has_status(|status| NotFound::of(status) == Some(NotFound::Object))
     }
 
     /// The API server does not know the kind, for example because its CRD is not installed.
-    pub fn is_unknown_kind(&self) -> bool {
+    pub(crate) fn is_unknown_kind(&self) -> bool {
         self.has_status(|status| NotFound::of(status) == Some(NotFound::Kind))
     }
 
     /// The object exists already, or it is not the version or the uid that the caller read.
-    pub fn is_conflict(&self) -> bool {
+    pub(crate) fn is_conflict(&self) -> bool {
         self.has_status(|status| status.code == 409 || is_failed_test(status))
     }
 
     /// An object of that name exists.
-    pub fn is_already_exists(&self) -> bool {
+    pub(crate) fn is_already_exists(&self) -> bool {
         self.has_status(Status::is_already_exists)
     }
 
     /// The ServiceAccount lacks a right, or something denies the request.
-    pub fn is_forbidden(&self) -> bool {
+    pub(crate) fn is_forbidden(&self) -> bool {
         self.has_status(|status| status.code == 403 && !is_namespace_terminating(status))
     }
 
     /// The API server does not accept the content of the object.
-    pub fn is_invalid(&self) -> bool {
+    pub(crate) fn is_invalid(&self) -> bool {
         self.has_status(|status| status.code == 422)
     }
 
     /// A list or a watch asked for a version that the API server no longer has.
-    pub fn is_expired(&self) -> bool {
+    pub(crate) fn is_expired(&self) -> bool {
         self.has_status(|status| status.code == 410)
     }
 
     /// The cluster has changed since the caller read it. The watches show the change, and the next
     /// reconcile succeeds.
-    pub fn is_outdated(&self) -> bool {
+    pub(crate) fn is_outdated(&self) -> bool {
         self.is_not_found() || self.is_conflict() || self.has_status(is_namespace_terminating)
     }
 
     /// The API server may have written the object although the call failed.
-    pub fn is_result_unknown(&self) -> bool {
+    pub(crate) fn is_result_unknown(&self) -> bool {
         self.status.as_ref().is_none_or(|status| status.code >= 500)
     }
 
     /// The time limit of the caller or of the API server has ended the call.
-    pub fn is_timeout(&self) -> bool {
+    pub(crate) fn is_timeout(&self) -> bool {
         self.has_timed_out || self.has_status(|status| status.code == 504)
     }
 
     /// The API server has not answered, so the next call will probably fail too.
-    pub fn is_unanswered(&self) -> bool {
+    pub(crate) fn is_unanswered(&self) -> bool {
         self.status.is_none()
     }
 
@@ -236,7 +236,7 @@ impl CallError {
 ///
 /// # Errors
 /// Every other error, including an unknown kind.
-pub fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
+pub(crate) fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
     match result {
         Ok(answer) => Ok(Some(answer)),
         Err(error) if error.is_not_found() => Ok(None),
@@ -246,7 +246,7 @@ pub fn found<T>(result: Result<T, CallError>) -> Result<Option<T>, CallError> {
 
 /// Returns the parameters that delete only the object with this uid, and not another one with the
 /// same name.
-pub fn with_uid(uid: &str) -> DeleteParams {
+pub(crate) fn with_uid(uid: &str) -> DeleteParams {
     DeleteParams::default().preconditions(Preconditions {
         uid: Some(uid.to_owned()),
         resource_version: None,
@@ -255,7 +255,7 @@ pub fn with_uid(uid: &str) -> DeleteParams {
 
 /// The state of an object after the request to delete it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Deletion {
+pub(crate) enum Deletion {
     /// The object does not exist. Record this in its cache, because the watch can show the deletion
     /// much later.
     Finished,
@@ -265,7 +265,7 @@ pub enum Deletion {
 
 /// Returns the request that deletes an object of a kind without a grace period. A missing object is
 /// no error, but an unknown kind is one.
-pub async fn delete<K>(
+pub(crate) async fn delete<K>(
     api: &Api<K>,
     name: &str,
     params: &DeleteParams,
@@ -289,7 +289,7 @@ where
 ///
 /// Use this for objects that nodes or untrusted users write, because a decoded object can need a
 /// hundred times the memory of its text.
-pub async fn patch_as_text<K: Resource + Clone>(
+pub(crate) async fn patch_as_text<K: Resource + Clone>(
     api: &Api<K>,
     name: &str,
     params: &PatchParams,

@@ -36,7 +36,7 @@ pub(super) const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 
 
 /// Objects of one kind at the API server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Collection {
+pub(crate) struct Collection {
     /// The name in logs and metrics: the plural of the kind, with the object's name if there is
     /// only one.
     name: String,
@@ -53,7 +53,7 @@ pub struct Collection {
 
 impl Collection {
     /// All objects at `path`, for example `/api/v1/nodes`.
-    pub fn new(path: impl Into<String>) -> Self {
+    pub(crate) fn new(path: impl Into<String>) -> Self {
         let path = path.into();
         Self {
             name: path.rsplit('/').next().unwrap_or_default().to_owned(),
@@ -70,46 +70,46 @@ impl Collection {
 
     /// All objects of a kind that has a type. `namespace` is none for a cluster-scoped kind, or for
     /// all namespaces.
-    pub fn of<K: Resource<DynamicType = ()>>(namespace: Option<&str>) -> Self {
+    pub(crate) fn of<K: Resource<DynamicType = ()>>(namespace: Option<&str>) -> Self {
         Self::new(K::url_path(&(), namespace))
     }
 
     /// Only the object with this name.
     #[must_use]
-    pub fn named(mut self, name: &str) -> Self {
+    pub(crate) fn named(mut self, name: &str) -> Self {
         self.name = format!("{}/{name}", self.name);
         self.with_field("metadata.name", name)
     }
 
     /// Only the objects whose `field` has this value.
     #[must_use]
-    pub fn with_field(self, field: &str, value: &str) -> Self {
+    pub(crate) fn with_field(self, field: &str, value: &str) -> Self {
         self.with_fields(format!("{field}={value}"))
     }
 
     /// Only the objects that this field selector selects.
     #[must_use]
-    pub fn with_fields(mut self, selector: String) -> Self {
+    pub(crate) fn with_fields(mut self, selector: String) -> Self {
         self.field = Some(selector);
         self
     }
 
     /// Only the objects that have this label.
     #[must_use]
-    pub fn with_label(self, label: &str, value: &str) -> Self {
+    pub(crate) fn with_label(self, label: &str, value: &str) -> Self {
         self.selected_by(format!("{label}={value}"))
     }
 
     /// Only the objects that this label selector selects.
     #[must_use]
-    pub fn selected_by(mut self, selector: String) -> Self {
+    pub(crate) fn selected_by(mut self, selector: String) -> Self {
         self.labels = Some(selector);
         self
     }
 
     /// Only the metadata of the objects.
     #[must_use]
-    pub fn metadata_only(mut self) -> Self {
+    pub(crate) fn metadata_only(mut self) -> Self {
         self.has_metadata_only = true;
         self
     }
@@ -118,7 +118,7 @@ impl Collection {
     /// deletes or changes something because of missing objects. A proxy in front of the API server
     /// can also answer with 404.
     #[must_use]
-    pub fn required(mut self) -> Self {
+    pub(crate) fn required(mut self) -> Self {
         self.is_required = true;
         self
     }
@@ -133,7 +133,7 @@ impl Collection {
     /// Lists few objects at a time. Use this if users can create large objects, because a page is
     /// held in memory.
     #[must_use]
-    pub fn in_small_pages(mut self) -> Self {
+    pub(crate) fn in_small_pages(mut self) -> Self {
         self.page_size = SMALL_PAGE;
         self
     }
@@ -141,14 +141,14 @@ impl Collection {
     /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a
     /// cache.
     #[must_use]
-    pub fn only_first(mut self, count: usize, page_size: u32) -> Self {
+    pub(crate) fn only_first(mut self, count: usize, page_size: u32) -> Self {
         self.enough = count;
         self.page_size = page_size;
         self
     }
 
     /// The name in logs and metrics.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 

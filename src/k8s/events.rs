@@ -59,7 +59,7 @@ const MAX_OBJECTS: usize = 10_000;
 
 /// Publishes Events. Clones share the queue and the published notes.
 #[derive(Clone, Debug)]
-pub struct Events {
+pub(crate) struct Events {
     queue: mpsc::Sender<Event>,
     dropped: Arc<AtomicU64>,
     instance: Arc<str>,
@@ -77,7 +77,10 @@ struct EventQueueFull;
 impl Events {
     /// Creates the publisher, and the task that sends the Events. The task ends with the last
     /// publisher. `instance` is the name of this replica.
-    pub fn new(client: Client, instance: &str) -> (Self, impl Future<Output = ()> + Send + use<>) {
+    pub(crate) fn new(
+        client: Client,
+        instance: &str,
+    ) -> (Self, impl Future<Output = ()> + Send + use<>) {
         let (queue, mut waiting) = mpsc::channel::<Event>(QUEUE);
         let dropped = Arc::new(AtomicU64::new(0));
         let events = Self {

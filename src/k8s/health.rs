@@ -27,7 +27,7 @@ pub(crate) const LASTING_AFTER: Duration = Duration::from_secs(60);
 
 /// The state of one watch.
 #[derive(Debug)]
-pub struct WatchHealth {
+pub(crate) struct WatchHealth {
     state: Mutex<WatchState>,
     filled: watch::Sender<bool>,
     ignored: AtomicU64,
@@ -136,12 +136,12 @@ impl WatchHealth {
     }
 
     /// Returns whether the first list has ended.
-    pub fn is_filled(&self) -> bool {
+    pub(crate) fn is_filled(&self) -> bool {
         *self.filled.borrow()
     }
 
     /// Waits until the first list has ended.
-    pub async fn wait_filled(&self) {
+    pub(crate) async fn wait_filled(&self) {
         // Fails only if the sender is dropped, and `self` has it.
         let _ = self.filled.subscribe().wait_for(|filled| *filled).await;
     }
@@ -153,12 +153,12 @@ impl WatchHealth {
     }
 
     /// Returns true if the API server does not know the kind of the objects.
-    pub fn is_unknown_kind(&self) -> bool {
+    pub(crate) fn is_unknown_kind(&self) -> bool {
         *self.unknown_kind.borrow()
     }
 
     /// Waits until the kind changes from unknown to known.
-    pub async fn wait_known_kind(&self) {
+    pub(crate) async fn wait_known_kind(&self) {
         let mut unknown = self.unknown_kind.subscribe();
         // They fail only if the sender is dropped, and `self` has it.
         let _ = unknown.wait_for(|unknown| *unknown).await;
@@ -167,34 +167,34 @@ impl WatchHealth {
 
     /// Returns whether the cache is filled, and the API server has sent something within
     /// `FRESH_FOR`.
-    pub fn is_fresh(&self, now: Instant) -> bool {
+    pub(crate) fn is_fresh(&self, now: Instant) -> bool {
         let last_sign = self.state.lock().last_sign;
         self.is_filled() && last_sign.is_some_and(|sign| now.duration_since(sign) < FRESH_FOR)
     }
 
     /// Returns whether the watch is connected and has caught up, so that the cache shows each
     /// change at once.
-    pub fn is_live(&self, now: Instant) -> bool {
+    pub(crate) fn is_live(&self, now: Instant) -> bool {
         let connection = self.state.lock().connection;
         let caught_up = matches!(connection, Connection::Up { caught_up } if now >= caught_up);
         caught_up && self.is_fresh(now)
     }
 
     /// The time since the last sign of life. None if there was none.
-    pub fn silence(&self, now: Instant) -> Option<Duration> {
+    pub(crate) fn silence(&self, now: Instant) -> Option<Duration> {
         let last_sign = self.state.lock().last_sign?;
         Some(now.duration_since(last_sign))
     }
 
     /// Returns why the API server does not show the objects, for example because of a missing
     /// right.
-    pub fn error(&self) -> Option<CallError> {
+    pub(crate) fn error(&self) -> Option<CallError> {
         self.state.lock().error.clone()
     }
 
     /// Returns an error that will not end by itself: a missing right, or the error of lists that
     /// have failed for `LASTING_AFTER`.
-    pub fn lasting_error(&self, now: Instant) -> Option<CallError> {
+    pub(crate) fn lasting_error(&self, now: Instant) -> Option<CallError> {
         let state = self.state.lock();
         match (&state.error, &state.failed_lists) {
             (Some(error), _) if error.is_forbidden() => Some(error.clone()),
@@ -209,12 +209,12 @@ impl WatchHealth {
     }
 
     /// The tasks that need this cache, such as `drain nodes`.
-    pub fn duties(&self) -> Vec<&'static str> {
+    pub(crate) fn duties(&self) -> Vec<&'static str> {
         self.duties.lock().iter().copied().collect()
     }
 
     /// The number of object versions that were ignored as malformed, wholly or in part.
-    pub fn ignored(&self) -> u64 {
+    pub(crate) fn ignored(&self) -> u64 {
         self.ignored.load(Ordering::Relaxed)
     }
 
@@ -223,7 +223,7 @@ impl WatchHealth {
     }
 
     /// Requests a new list, and waits until the cache has it.
-    pub async fn refresh(&self) -> Result<(), CallError> {
+    pub(crate) async fn refresh(&self) -> Result<(), CallError> {
         let mut answers = self.answers.subscribe();
         let request = self.request_list();
         // A list answers the requests that were made before it began.

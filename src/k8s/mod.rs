@@ -1,12 +1,12 @@
 //! Everything that talks to the API server. It uses no rule of the operator, and takes the names
 //! with which the operator marks its objects and Events from [`crate::api`].
 
-pub mod apply;
-pub mod cache;
-pub mod call;
+pub(crate) mod apply;
+pub(crate) mod cache;
+pub(crate) mod call;
 pub(crate) mod claims;
-pub mod client;
-pub mod collection;
+pub(crate) mod client;
+pub(crate) mod collection;
 pub(crate) mod connect;
 pub(crate) mod container;
 pub(crate) mod daemon_set;
@@ -14,22 +14,22 @@ pub(crate) mod deployment;
 pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]
-pub mod fake_api;
-pub mod health;
-pub mod lease;
+pub(crate) mod fake_api;
+pub(crate) mod health;
+pub(crate) mod lease;
 pub(crate) mod metadata;
 mod missing_kind;
 pub(crate) mod not_found;
 pub(crate) mod object;
 pub(crate) mod overrides;
 pub(crate) mod pod;
-pub mod reflectors;
+pub(crate) mod reflectors;
 mod requests;
 mod responses;
 pub(crate) mod shared_call;
 mod transport;
 mod versions;
-pub mod watch;
+pub(crate) mod watch;
 
 // The integration tests compile `fake_api` with their own clock.
 #[cfg(test)]

@@ -14,7 +14,7 @@ use crate::base::{
 
 /// Identifies an object of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ObjectKey {
+pub(crate) struct ObjectKey {
     /// Empty for a cluster-scoped object.
     pub namespace: Box<str>,
     pub name: Box<str>,
@@ -22,7 +22,7 @@ pub struct ObjectKey {
 
 impl ObjectKey {
     /// The key of an object. `namespace` is empty for a cluster-scoped object.
-    pub fn new(namespace: &str, name: &str) -> Self {
+    pub(crate) fn new(namespace: &str, name: &str) -> Self {
         Self {
             namespace: namespace.into(),
             name: name.into(),

@@ -22,7 +22,7 @@ use super::{
 
 /// All caches of a process. Clones share the caches.
 #[derive(Clone)]
-pub struct Reflectors(Arc<StartedCaches>);
+pub(crate) struct Reflectors(Arc<StartedCaches>);
 
 struct StartedCaches {
     client: Client,
@@ -40,7 +40,7 @@ struct StartedCache {
 impl Reflectors {
     /// Returns an empty set of caches, and the task that runs their watches. The task ends only if
     /// a watch panics.
-    pub fn new(client: Client) -> (Self, impl Future<Output = ()> + Send + use<>) {
+    pub(crate) fn new(client: Client) -> (Self, impl Future<Output = ()> + Send + use<>) {
         let (tasks, mut started) = mpsc::unbounded_channel();
         let reflectors = Self(Arc::new(StartedCaches {
             client,
@@ -63,7 +63,7 @@ impl Reflectors {
     }
 
     /// Returns the cache of a collection. The first call starts its watch.
-    pub fn cache<T>(&self, collection: Collection) -> Cache<T>
+    pub(crate) fn cache<T>(&self, collection: Collection) -> Cache<T>
     where
         T: DeserializeOwned + Send + Sync + 'static,
     {
@@ -72,7 +72,7 @@ impl Reflectors {
 
     /// Like [`Self::cache`], for a `T` that needs its own decoder. Only the `decode` of the first
     /// call is used.
-    pub fn cache_with<T: Send + Sync + 'static>(
+    pub(crate) fn cache_with<T: Send + Sync + 'static>(
         &self,
         collection: Collection,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
@@ -97,7 +97,7 @@ impl Reflectors {
     }
 
     /// Returns the status of each cache.
-    pub fn status(&self) -> Vec<CacheStatus> {
+    pub(crate) fn status(&self) -> Vec<CacheStatus> {
         let caches = self.0.caches.lock();
         let status =
             |cache: &StartedCache| CacheStatus::of(&*cache.watched, cache.collection.name());

@@ -21,23 +21,23 @@ const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The result of a check. The error is a short sentence without secrets, because every client of
 /// the port can read it.
-pub type CheckResult = Result<(), String>;
+pub(crate) type CheckResult = Result<(), String>;
 
 type HealthCheck = Box<dyn Fn() -> BoxFuture<'static, CheckResult> + Send + Sync>;
 
 /// Named checks, which all have to succeed.
 #[derive(Default)]
-pub struct HealthChecks(Vec<(&'static str, HealthCheck)>);
+pub(crate) struct HealthChecks(Vec<(&'static str, HealthCheck)>);
 
 impl HealthChecks {
     /// Creates an empty set of checks, which always succeeds.
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::default()
     }
 
     /// Adds a check.
     #[must_use]
-    pub fn with<F, R>(mut self, name: &'static str, check: F) -> Self
+    pub(crate) fn with<F, R>(mut self, name: &'static str, check: F) -> Self
     where
         F: Fn() -> R + Send + Sync + 'static,
         R: Future<Output = CheckResult> + Send + 'static,
@@ -47,7 +47,7 @@ impl HealthChecks {
     }
 
     /// Runs all checks at the same time.
-    pub async fn run(&self) -> HealthReport {
+    pub(crate) async fn run(&self) -> HealthReport {
         let results = self.0.iter().map(async |(name, check)| {
             let result = tokio::time::timeout(CHECK_TIMEOUT, check())
                 .await
@@ -60,16 +60,16 @@ impl HealthChecks {
 
 /// The results of all checks.
 #[derive(Debug)]
-pub struct HealthReport(Vec<(&'static str, CheckResult)>);
+pub(crate) struct HealthReport(Vec<(&'static str, CheckResult)>);
 
 impl HealthReport {
     /// Returns whether every check succeeded.
-    pub fn is_ok(&self) -> bool {
+    pub(crate) fn is_ok(&self) -> bool {
         self.first_error().is_none()
     }
 
     /// Returns the name and the error of the first check that failed.
-    pub fn first_error(&self) -> Option<(&'static str, &str)> {
+    pub(crate) fn first_error(&self) -> Option<(&'static str, &str)> {
         self.0
             .iter()
             .find_map(|(name, result)| Some((*name, result.as_ref().err()?.as_str())))
@@ -101,7 +101,7 @@ impl HealthReport {
 /// Serves `/healthz` from `live` and `/readyz` from `ready`. The status is 200 if all checks
 /// succeed, and 503 otherwise. The body lists the checks if one of them failed, or if the query
 /// contains `verbose`.
-pub fn router(live: Arc<HealthChecks>, ready: Arc<HealthChecks>) -> Router {
+pub(crate) fn router(live: Arc<HealthChecks>, ready: Arc<HealthChecks>) -> Router {
     let serve = |name, checks| {
         let logged = Mutex::default();
         get(answer).with_state(Arc::new(HealthEndpoint {

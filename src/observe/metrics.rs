@@ -67,56 +67,56 @@ const fn labels(names: &[&str]) -> usize {
 }
 
 metrics! {
-    pub webhook_requests_in_flight: Gauge[webhook], "controller_runtime_webhook_requests_in_flight",
+    pub(crate) webhook_requests_in_flight: Gauge[webhook], "controller_runtime_webhook_requests_in_flight",
         "Admission requests in progress";
-    pub webhook_requests: Counter[webhook, code], "controller_runtime_webhook_requests",
+    pub(crate) webhook_requests: Counter[webhook, code], "controller_runtime_webhook_requests",
         "Admission requests by HTTP status code";
-    pub webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds",
+    pub(crate) webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds",
         "Time from the head of an admission request to its answer";
-    pub decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions",
+    pub(crate) decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions",
         "Decisions about objects, by operation and outcome";
-    pub bugs: Counter[webhook, error], "sriov_operator_admission_errors",
+    pub(crate) bugs: Counter[webhook, error], "sriov_operator_admission_errors",
         "Requests without a decision because of a bug in the operator";
 
-    pub certificate_expiry: Timestamp[certificate],
+    pub(crate) certificate_expiry: Timestamp[certificate],
         "sriov_operator_certificate_expiry_timestamp_seconds",
         "End of validity of the certificates in use, or of the CA that ends their chain earlier, \
          in seconds since 1970";
-    pub certificate_renewal: Timestamp[certificate],
+    pub(crate) certificate_renewal: Timestamp[certificate],
         "sriov_operator_certificate_renewal_deadline_timestamp_seconds",
         "When the last sixth of the lifetime of the certificates in use begins, in seconds since \
          1970";
-    pub certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads",
+    pub(crate) certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads",
         "Serving certificates that a Secret contained, by result: used (succeeded) or ignored \
          (failed)";
     pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid",
         "1 while the Secret of an enabled webhook has a certificate that the operator cannot \
          use";
-    pub rotation_phase: Gauge[phase], "sriov_operator_rotation_phase",
+    pub(crate) rotation_phase: Gauge[phase], "sriov_operator_rotation_phase",
         "The current phase of the CA rotation has the value 1";
 
     pub leader: Gauge[name], "leader_election_master_status",
         "1 while this process holds the Lease, else 0";
     pub reconciles: Counter[controller, result], "controller_runtime_reconcile",
         "Reconciles by result";
-    pub reconcile_time: Histogram[controller], "controller_runtime_reconcile_time_seconds",
+    pub(crate) reconcile_time: Histogram[controller], "controller_runtime_reconcile_time_seconds",
         "Duration of a reconcile";
     pub applies: Counter[component, result], "sriov_operator_applies",
         "Objects that a reconcile checked, by result: applied, skipped because nothing differed, \
          or failed";
-    pub drift_repairs: Counter[component], "sriov_operator_drift_repairs",
+    pub(crate) drift_repairs: Counter[component], "sriov_operator_drift_repairs",
         "Objects that the operator repaired after others had changed or deleted them";
-    pub component_reconcile_time: Histogram[component, result],
+    pub(crate) component_reconcile_time: Histogram[component, result],
         "sriov_operator_component_reconcile_seconds",
         "Duration of the reconcile of one component, by result. A wait counts as success";
 
-    pub store_objects: Gauge[store], "sriov_operator_store_objects", "Objects in a store";
-    pub store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds",
+    pub(crate) store_objects: Gauge[store], "sriov_operator_store_objects", "Objects in a store";
+    pub(crate) store_freshness: Timestamp[store], "sriov_operator_store_fresh_timestamp_seconds",
         "When the API server last sent something to the watch of a store, in seconds since 1970";
-    pub store_unavailable: Gauge[store], "sriov_operator_store_unavailable",
+    pub(crate) store_unavailable: Gauge[store], "sriov_operator_store_unavailable",
         "1 while the API server does not show the objects of a store, for example because of a \
          missing permission";
-    pub store_ignored: Counter[store], "sriov_operator_store_ignored",
+    pub(crate) store_ignored: Counter[store], "sriov_operator_store_ignored",
         "Versions of objects that a store ignored, completely or in part, because they were \
          malformed";
 
@@ -128,11 +128,11 @@ metrics! {
         "1 while the conditions of this object show a problem. A healthy object has no series";
     pub(crate) nodes: Gauge[phase], "sriov_operator_nodes",
         "Node states by their condition `Phase`";
-    pub stalled_nodes: Gauge[], "sriov_operator_stalled_nodes",
+    pub(crate) stalled_nodes: Gauge[], "sriov_operator_stalled_nodes",
         "Nodes whose config daemon keeps failing or makes no progress";
-    pub nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled",
+    pub(crate) nodes_behind_stalled: Gauge[], "sriov_operator_nodes_behind_stalled",
         "Nodes that cannot drain because they wait for a stalled node";
-    pub held_nodes: Gauge[reason], "sriov_operator_held_nodes",
+    pub(crate) held_nodes: Gauge[reason], "sriov_operator_held_nodes",
         "Nodes whose change or drain waits because of a pause, a canary, a maintenance window, \
          an invalid object, or a missing label or object, by reason";
 
@@ -142,7 +142,7 @@ metrics! {
         "VFs of a resource that pods hold. Needs the feature gate `resourceUseMetrics`";
 
     pub connections: Gauge[listener], "sriov_operator_connections", "Open connections";
-    pub connections_ended: Counter[listener, reason], "sriov_operator_connections_ended",
+    pub(crate) connections_ended: Counter[listener, reason], "sriov_operator_connections_ended",
         "Connections that ended, by reason";
     pub tasks: Gauge[], "sriov_operator_tasks",
         "Running asynchronous tasks, including one per connection";
@@ -237,11 +237,11 @@ impl<M: MetricKind, const N: usize> LabeledMetric<M, N> {
 }
 
 /// Counts something in a gauge until it is dropped.
-pub struct InProgress(Gauge);
+pub(crate) struct InProgress(Gauge);
 
 impl InProgress {
     /// Adds one to the gauge.
-    pub fn enter(gauge: &Gauge) -> Self {
+    pub(crate) fn enter(gauge: &Gauge) -> Self {
         gauge.inc();
         Self(gauge.clone())
     }
@@ -261,7 +261,7 @@ impl Default for Metrics {
 
 impl Metrics {
     /// Records a reconcile of a controller. The result is `success`, `error` or `requeue_after`.
-    pub fn record_reconcile(
+    pub(crate) fn record_reconcile(
         &self,
         controller: &'static str,
         result: &'static str,
@@ -273,13 +273,13 @@ impl Metrics {
     }
 
     /// Records the phase of the CA rotation.
-    pub fn set_rotation_phase(&self, phase: &'static str) {
+    pub(crate) fn set_rotation_phase(&self, phase: &'static str) {
         self.rotation_phase.clear();
         self.rotation_phase.with([phase]).set(1);
     }
 
     /// Records when a certificate in use expires, and by when it has to be renewed.
-    pub fn set_validity(
+    pub(crate) fn set_validity(
         &self,
         certificate: &'static str,
         not_after: jiff::Timestamp,
@@ -294,14 +294,14 @@ impl Metrics {
 
     /// Removes the metrics of the CA, because this process does not lead any more, or because there
     /// is no CA.
-    pub fn forget_ca(&self) {
+    pub(crate) fn forget_ca(&self) {
         self.rotation_phase.clear();
         self.certificate_expiry.remove(["ca"]);
         self.certificate_renewal.remove(["ca"]);
     }
 
     /// Runs `refresh` before each scrape.
-    pub fn before_scrape(&self, refresh: impl Fn(&Self) + Send + Sync + 'static) {
+    pub(crate) fn before_scrape(&self, refresh: impl Fn(&Self) + Send + Sync + 'static) {
         self.refresh.lock().push(Box::new(refresh));
     }
 
@@ -324,7 +324,7 @@ impl Metrics {
 }
 
 /// Serves `/metrics`.
-pub fn router(metrics: Arc<Metrics>) -> Router {
+pub(crate) fn router(metrics: Arc<Metrics>) -> Router {
     Router::new()
         .route("/metrics", get(scrape))
         .with_state(metrics)

@@ -1,4 +1,4 @@
 //! The metrics and the health probes of a process.
 
-pub mod health;
-pub mod metrics;
+pub(crate) mod health;
+pub(crate) mod metrics;

@@ -18,8 +18,7 @@ use tracing::{error, info};
 
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
-    caches::Cache,
-    k8s::{call::call_within, connect::connect},
+    k8s::{cache::Cache, call::call_within, connect::connect},
     observe::health::CheckResult,
 };
 

@@ -8,8 +8,8 @@ mod replica_metrics;
 pub(crate) mod serving;
 mod standing;
 mod start;
-pub mod supervisor;
-pub mod telemetry;
+pub(crate) mod supervisor;
+pub(crate) mod telemetry;
 mod templates;
 
 pub(crate) use start::{Process, default_control_switches, runtime};

@@ -7,8 +7,11 @@ use prometheus_client::metrics::counter::Counter;
 
 use super::readiness::Readiness;
 use crate::{
-    base::time, caches::CacheStatus, certs::serving::ServingStatus, k8s::call::CallError,
-    observe::metrics::Metrics, rules::render::OPERATOR_SERVICE,
+    base::time,
+    certs::serving::ServingStatus,
+    k8s::{cache::CacheStatus, call::CallError},
+    observe::metrics::Metrics,
+    rules::render::OPERATOR_SERVICE,
 };
 
 /// Updates the metrics. Call this before each scrape.
@@ -81,7 +84,9 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::certs::{names, serving::ReloadCounts, serving_certificate::UnusableCertificate};
+    use crate::certs::{
+        names, serving::slot::ReloadCounts, serving_certificate::UnusableCertificate,
+    };
 
     #[test]
     fn only_the_certificate_of_an_enabled_webhook_is_invalid() {

@@ -28,7 +28,7 @@ const QUOTES_CLIENTS: &str = "rustls";
 
 /// The log level of the operator's own code. Dependencies always log at `warn`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Verbosity {
+pub(crate) enum Verbosity {
     /// `spec.logLevel: 0`.
     #[default]
     Info,
@@ -42,7 +42,7 @@ impl Verbosity {
     /// Returns the verbosity for `spec.logLevel`. The schema allows only 0 to 2, but an old object
     /// can have another value.
     #[must_use]
-    pub fn from_log_level(level: i64) -> Self {
+    pub(crate) fn from_log_level(level: i64) -> Self {
         match level {
             ..=0 => Self::Info,
             1 => Self::Debug,
@@ -66,11 +66,11 @@ impl Verbosity {
 
 /// Changes the log level while the process runs. Clones change the same level.
 #[derive(Debug, Clone)]
-pub struct LevelHandle(reload::Handle<Targets, Registry>);
+pub(crate) struct LevelHandle(reload::Handle<Targets, Registry>);
 
 impl LevelHandle {
     /// Changes the log level.
-    pub fn set(&self, verbosity: Verbosity) {
+    pub(crate) fn set(&self, verbosity: Verbosity) {
         // Fails only if the subscriber no longer exists.
         if let Err(error) = self.0.reload(verbosity.filter()) {
             tracing::error!(%error, "failed to change the log level");
@@ -97,7 +97,7 @@ impl<W: io::Write> io::Write for EscapedLines<W> {
 }
 
 /// Starts to write logs to standard error, at first with `Verbosity::Info`.
-pub fn init(format: LogFormat) -> Result<LevelHandle, TryInitError> {
+pub(crate) fn init(format: LogFormat) -> Result<LevelHandle, TryInitError> {
     let (subscriber, handle) = subscriber(format, io::stderr);
     subscriber.try_init()?;
     Ok(handle)

@@ -16,12 +16,12 @@
 //! | [`rollout`] | the effect, the holds and the progress of a change |
 //! | [`validate`] | the admission of custom resources |
 
-pub mod drain;
-pub mod inject;
-pub mod model;
-pub mod network;
-pub mod node;
-pub mod node_state;
-pub mod render;
-pub mod rollout;
-pub mod validate;
+pub(crate) mod drain;
+pub(crate) mod inject;
+pub(crate) mod model;
+pub(crate) mod network;
+pub(crate) mod node;
+pub(crate) mod node_state;
+pub(crate) mod render;
+pub(crate) mod rollout;
+pub(crate) mod validate;

@@ -42,22 +42,22 @@ const API_SERVERS: usize = 10;
 #[derive(Clone, Debug)]
 pub struct ServerOptions {
     /// The number of open connections without a successful response.
-    pub new_connections: usize,
+    pub(crate) new_connections: usize,
     /// The number of open connections with a successful response.
-    pub served_connections: usize,
-    pub handshake_timeout: Duration,
+    pub(crate) served_connections: usize,
+    pub(crate) handshake_timeout: Duration,
     /// The time from the first byte of a request to the end of its header.
-    pub header_timeout: Duration,
+    pub(crate) header_timeout: Duration,
     /// The time from the header of a request to the response.
-    pub request_timeout: Duration,
+    pub(crate) request_timeout: Duration,
     /// The time between two requests of a connection.
-    pub idle_timeout: Duration,
+    pub(crate) idle_timeout: Duration,
     /// The time for a request in progress after the eviction of its connection.
-    pub eviction_timeout: Duration,
+    pub(crate) eviction_timeout: Duration,
     /// The time for requests in progress after the listener has closed.
-    pub shutdown_timeout: Duration,
+    pub(crate) shutdown_timeout: Duration,
     /// Canceled after `shutdown_timeout`. The handlers must respond within one second then.
-    pub give_up: CancellationToken,
+    pub(crate) give_up: CancellationToken,
 }
 
 impl Default for ServerOptions {
@@ -89,7 +89,7 @@ impl Default for ServerOptions {
 impl ServerOptions {
     /// The options of the listeners for probes and metrics, with few connections and short
     /// timeouts.
-    pub fn for_probes() -> Self {
+    pub(crate) fn for_probes() -> Self {
         let short = Duration::from_secs(5);
         Self {
             new_connections: 200,
@@ -116,7 +116,7 @@ pub struct ServerShutdown {
 impl ServerShutdown {
     /// Creates the signals for probes and metrics. Every response closes its connection, because
     /// these clients send only one request.
-    pub fn for_probes(stop: CancellationToken) -> Self {
+    pub(crate) fn for_probes(stop: CancellationToken) -> Self {
         let leaving = CancellationToken::new();
         leaving.cancel();
         Self { leaving, stop }

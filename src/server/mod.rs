@@ -13,7 +13,7 @@ mod connection;
 mod connection_limit;
 mod listener;
 mod time_share;
-pub mod tls;
+pub(crate) mod tls;
 
 pub use accept::{ListenerMetrics, ServerOptions, ServerShutdown, serve};
 pub use listener::bind;

@@ -17,7 +17,7 @@ use super::client_auth::{self, ClientCaError};
 use crate::settings::{ClientCa, tls::TlsSettings};
 
 /// The TLS configuration of a listener. It can be replaced, and new connections use the new one.
-pub type SharedTlsConfig = Arc<ArcSwap<ServerConfig>>;
+pub(crate) type SharedTlsConfig = Arc<ArcSwap<ServerConfig>>;
 
 /// The reason why there is no TLS configuration.
 #[derive(Debug, thiserror::Error)]

@@ -22,13 +22,13 @@ pub struct AdmissionSettings {
     /// addresses.
     #[arg(long = "webhook-bind-address", env = "WEBHOOK_BIND_ADDRESS")]
     #[arg(value_name = "ADDRESS", default_value = ":6443", value_parser = webhook_address)]
-    pub bind_address: BindAddress,
+    pub(crate) bind_address: BindAddress,
     /// Accept NICs that are not in the ConfigMap supported-nic-ids.
     #[arg(long, env, value_name = "BOOLEAN", default_value = "", value_parser = DevMode::parse)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub dev_mode: DevMode,
     #[command(flatten)]
-    pub secret_names: SecretNames,
+    pub(crate) secret_names: SecretNames,
     #[command(flatten)]
     pub tls: TlsOptions,
     /// File with the PEM certificates of a CA. The webhook server accepts only clients with a
@@ -56,7 +56,7 @@ impl AdmissionSettings {
     }
 
     /// Returns which clients may connect, or `None` if clients need no certificate.
-    pub fn client_ca(&self) -> Option<ClientCa> {
+    pub(crate) fn client_ca(&self) -> Option<ClientCa> {
         Some(ClientCa {
             file: self.client_ca_file.clone()?,
             allowed_names: self.client_allowed_names.clone(),
@@ -70,7 +70,7 @@ pub struct ClientCa {
     /// File with PEM certificates.
     pub file: PathBuf,
     /// If the list is not empty, the certificate of a client must contain one of these names.
-    pub allowed_names: Vec<String>,
+    pub(crate) allowed_names: Vec<String>,
 }
 
 const OPERATOR_SECRET: &str = "operator-webhook-cert";
@@ -81,7 +81,7 @@ const INJECTOR_SECRET_NAME: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_
 /// The names of the Secrets with the serving certificates.
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Certificates")]
-pub struct SecretNames {
+pub(crate) struct SecretNames {
     /// Secret with the serving certificate of the operator webhook.
     #[arg(id = "operator_secret", long = "operator-secret", value_name = "NAME")]
     #[arg(env = OPERATOR_SECRET_NAME)]
@@ -172,21 +172,21 @@ pub struct InjectorSettings {
         env = "NETWORK_RESOURCE_NAME_KEYS"
     )]
     #[arg(value_name = "KEYS", default_value = "k8s.v1.cni.cncf.io/resourceName", value_parser = annotation_keys)]
-    pub resource_name_keys: List<String>,
+    pub(crate) resource_name_keys: List<String>,
     /// Add the resources of the networks to the resources that the pod already requests. Otherwise,
     /// the injector only adds what is missing. The ConfigMap nri-control-switches overrides this
     /// setting.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
-    pub honor_resources: bool,
+    pub(crate) honor_resources: bool,
     /// Add the hugepage requests and limits of a pod to its podnetinfo volume. The ConfigMap
     /// nri-control-switches overrides this setting, and the operator creates the ConfigMap with the
     /// value true.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
-    pub inject_hugepage_down_api: bool,
+    pub(crate) inject_hugepage_down_api: bool,
     /// Namespace of Multus, in which the injector looks for default networks without a namespace.
     /// On OpenShift, kube-system means openshift-multus.
     #[arg(long, env, value_name = "NAMESPACE", default_value = MULTUS_NAMESPACE, value_parser = dns_label)]
-    pub multus_namespace: String,
+    pub(crate) multus_namespace: String,
 }
 
 fn annotation_keys(text: &str) -> Result<Vec<String>, String> {

@@ -13,9 +13,9 @@ use super::{
 };
 
 /// The variable with the CA certificates of the operator webhook.
-pub const OPERATOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_CA_CRT";
+pub(crate) const OPERATOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_OPERATOR_CA_CRT";
 /// The variable with the CA certificates of the injector.
-pub const INJECTOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_CA_CRT";
+pub(crate) const INJECTOR_CA_CRT: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_CA_CRT";
 
 /// The party that issues the serving certificates and sets `caBundle`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +124,7 @@ const LONGEST_LIFETIME: Duration = Duration::from_secs(36_500 * 86_400);
 /// The time for which the certificates of the operator are valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Certificates")]
-pub struct Lifetimes {
+pub(crate) struct Lifetimes {
     /// Lifetime of a CA that the operator creates. The operator renews the CA in the last third.
     #[arg(long = "ca-lifetime", env = "CA_LIFETIME", value_name = "DURATION")]
     #[arg(default_value = "3650d", value_parser = positive_duration)]
@@ -146,7 +146,7 @@ pub struct Lifetimes {
         value_name = "DURATION"
     )]
     #[arg(default_value = "60s", value_parser = duration)]
-    pub settle_time: Duration,
+    pub(crate) settle_time: Duration,
 }
 
 impl Lifetimes {

@@ -49,7 +49,7 @@ pub struct ComponentSettings {
     pub cluster_type: ClusterType,
     /// Prefix of the names of SR-IOV resources, such as openshift.io.
     #[arg(long, env, value_name = "PREFIX", value_parser = dns_subdomain)]
-    pub resource_prefix: String,
+    pub(crate) resource_prefix: String,
     /// Pods that serve the webhooks.
     #[arg(long = "admission-serving", env = "ADMISSION_SERVING")]
     #[arg(value_name = "PODS", default_value = "in-process", value_enum)]
@@ -57,7 +57,7 @@ pub struct ComponentSettings {
     /// Directory of templates that replace the built-in templates.
     #[arg(long, env, value_name = "PATH")]
     #[serde(skip)]
-    pub templates_dir: Option<PathBuf>,
+    pub(crate) templates_dir: Option<PathBuf>,
     /// Value of the annotation release.openshift.io/version.
     #[arg(long, env, value_name = "VERSION")]
     releaseversion: Option<String>,
@@ -66,7 +66,7 @@ pub struct ComponentSettings {
     release_version: Option<String>,
     /// Pull secrets of all pods that the operator deploys, separated by commas.
     #[arg(long, env, value_name = "NAMES", default_value = "", value_parser = list(dns_subdomain))]
-    pub image_pull_secrets: List<String>,
+    pub(crate) image_pull_secrets: List<String>,
     /// Tolerations, resources and priority classes of the DaemonSets that the operator deploys, as
     /// YAML or JSON.
     #[arg(long, env, value_name = "MAPPING", default_value = "", value_parser = daemon_sets)]
@@ -74,28 +74,28 @@ pub struct ComponentSettings {
     /// Directory on the nodes for CNI plugins.
     #[arg(long = "sriov-cni-bin-path", env = "SRIOV_CNI_BIN_PATH")]
     #[arg(value_name = "PATH", default_value = "/var/lib/cni/bin", value_parser = absolute_path)]
-    pub cni_bin_path: String,
+    pub(crate) cni_bin_path: String,
     /// Create NetworkAttachmentDefinitions for networks outside the namespace of the operator.
     /// Without the ValidatingAdmissionPolicies of the chart, every user who may create a network
     /// then gets root on the nodes.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "true", value_parser = boolean)]
     #[serde(skip)]
-    pub networks_in_all_namespaces: bool,
+    pub(crate) networks_in_all_namespaces: bool,
     /// Let another controller drain the nodes.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
-    pub use_external_drainer: bool,
+    pub(crate) use_external_drainer: bool,
     /// Time in minutes after which the operator deletes the SriovNetworkNodeState of a deleted
     /// node.
     #[arg(long = "stale-node-state-cleanup-delay-minutes")]
     #[arg(env = "STALE_NODE_STATE_CLEANUP_DELAY_MINUTES")]
     #[arg(value_name = "MINUTES", default_value = "30", value_parser = minutes)]
     #[serde(skip)]
-    pub stale_node_state_cleanup_delay: Duration,
+    pub(crate) stale_node_state_cleanup_delay: Duration,
     /// Time after which the operator reports a node that makes no progress, for example because its
     /// reboot does not end.
     #[arg(long, env, value_name = "DURATION", default_value = "30m", value_parser = positive_duration)]
     #[serde(skip)]
-    pub node_progress_timeout: Duration,
+    pub(crate) node_progress_timeout: Duration,
     /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs
     /// the permissions of the chart value dra.enabled.
     #[arg(long = "sriov-dra-driver-image", env = "SRIOV_DRA_DRIVER_IMAGE")]
@@ -137,32 +137,32 @@ pub struct ComponentSettings {
     #[arg(long = "operator-webhook-network-policy-port")]
     #[arg(env = "OPERATOR_WEBHOOK_NETWORK_POLICY_PORT")]
     #[arg(value_name = "PORT", default_value = "6443", value_parser = policy_port)]
-    pub operator_api_server_port: PolicyPort,
+    pub(crate) operator_api_server_port: PolicyPort,
     /// Port of the API server in the NetworkPolicy of the injector, if a DaemonSet serves the
     /// injector.
     #[arg(long = "injector-webhook-network-policy-port")]
     #[arg(env = "INJECTOR_WEBHOOK_NETWORK_POLICY_PORT")]
     #[arg(value_name = "PORT", default_value = "6443", value_parser = policy_port)]
-    pub injector_api_server_port: PolicyPort,
+    pub(crate) injector_api_server_port: PolicyPort,
     /// Clients that can connect to the DaemonSets of the webhooks: a JSON list, as in ingress.from
     /// of a NetworkPolicy. An empty list means every client.
     #[arg(long, env, value_name = "JSON", default_value = "[]", value_parser = network_policy_peers)]
-    pub webhook_clients: List<NetworkPolicyPeer>,
+    pub(crate) webhook_clients: List<NetworkPolicyPeer>,
     /// Clients that can read the metrics of these DaemonSets, in the same form. An empty list means
     /// no client. By default, every client can read them.
     #[arg(long, env, value_name = "JSON", value_parser = network_policy_peers)]
-    pub metrics_clients: Option<List<NetworkPolicyPeer>>,
+    pub(crate) metrics_clients: Option<List<NetworkPolicyPeer>>,
     #[command(flatten)]
     pub images: Images,
     #[command(flatten)]
-    pub injector_webhook: InjectorWebhook,
+    pub(crate) injector_webhook: InjectorWebhook,
     #[command(flatten)]
-    pub metrics_exporter: MetricsExporterSettings,
+    pub(crate) metrics_exporter: MetricsExporterSettings,
 }
 
 impl ComponentSettings {
     /// Returns the value of the annotation `release.openshift.io/version`, which may be empty.
-    pub fn release_version(&self) -> &str {
+    pub(crate) fn release_version(&self) -> &str {
         let version = self
             .releaseversion
             .as_deref()
@@ -183,31 +183,31 @@ pub struct Images {
     /// SR-IOV CNI plugin.
     #[arg(long = "sriov-cni-image", env = "SRIOV_CNI_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub sriov_cni: String,
+    pub(crate) sriov_cni: String,
     /// InfiniBand SR-IOV CNI plugin.
     #[arg(
         long = "sriov-infiniband-cni-image",
         env = "SRIOV_INFINIBAND_CNI_IMAGE"
     )]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub infiniband_cni: String,
+    pub(crate) infiniband_cni: String,
     /// OVS CNI plugin. Without an image, the operator does not install the plugin.
     #[arg(long = "ovs-cni-image", env = "OVS_CNI_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub ovs_cni: String,
+    pub(crate) ovs_cni: String,
     /// RDMA CNI plugin. Without an image, the operator does not install the plugin.
     #[arg(long = "rdma-cni-image", env = "RDMA_CNI_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub rdma_cni: String,
+    pub(crate) rdma_cni: String,
     /// Device plugin.
     #[arg(long = "sriov-device-plugin-image", env = "SRIOV_DEVICE_PLUGIN_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub device_plugin: String,
+    pub(crate) device_plugin: String,
     /// Image of this operator for the DaemonSet of the operator webhook.
     #[arg(long = "sriov-network-webhook-image")]
     #[arg(env = "SRIOV_NETWORK_WEBHOOK_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub operator_webhook: String,
+    pub(crate) operator_webhook: String,
     /// Image of this operator for the DaemonSet of the injector.
     #[arg(long = "network-resources-injector-image")]
     #[arg(env = "NETWORK_RESOURCES_INJECTOR_IMAGE")]
@@ -216,27 +216,27 @@ pub struct Images {
     /// Metrics exporter.
     #[arg(long = "metrics-exporter-image", env = "METRICS_EXPORTER_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub metrics_exporter: String,
+    pub(crate) metrics_exporter: String,
     /// The kube-rbac-proxy, which controls access to the metrics exporter.
     #[arg(long = "metrics-exporter-kube-rbac-proxy-image")]
     #[arg(env = "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
-    pub kube_rbac_proxy: String,
+    pub(crate) kube_rbac_proxy: String,
 }
 
 /// The webhook configuration of the injector.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
 #[command(next_help_heading = "Injector")]
-pub struct InjectorWebhook {
+pub(crate) struct InjectorWebhook {
     /// Failure policy of the injector. The default is Fail with the feature gate
     /// resourceInjectorMatchCondition, and Ignore without it.
     #[arg(long = "injector-failure-policy", env = "INJECTOR_FAILURE_POLICY")]
     #[arg(value_name = "POLICY", value_enum)]
-    pub failure_policy: Option<FailurePolicy>,
+    pub(crate) failure_policy: Option<FailurePolicy>,
     /// Time for which the API server waits for the injector, from 1s to 30s.
     #[arg(long = "injector-timeout", env = "INJECTOR_TIMEOUT")]
     #[arg(value_name = "DURATION", default_value = "10s", value_parser = webhook_timeout)]
-    pub timeout_seconds: u32,
+    pub(crate) timeout_seconds: u32,
     /// Namespaces in which the injector changes no pods, separated by commas. It never changes pods
     /// in kube-system and in the namespace of the operator.
     #[arg(
@@ -244,13 +244,13 @@ pub struct InjectorWebhook {
         env = "INJECTOR_EXEMPT_NAMESPACES"
     )]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(dns_label))]
-    pub exempt_namespaces: List<String>,
+    pub(crate) exempt_namespaces: List<String>,
 }
 
 /// The Secret of the metrics exporter, which `sriov-operator cleanup` also needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
 #[command(next_help_heading = "Metrics exporter")]
-pub struct ExporterSecret {
+pub(crate) struct ExporterSecret {
     /// Secret with the serving certificate of the metrics exporter.
     #[arg(long = "metrics-exporter-secret-name")]
     #[arg(env = EXPORTER_SECRET_NAME)]
@@ -274,7 +274,7 @@ impl ExporterSecret {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, clap::Args)]
 #[command(next_help_heading = "Metrics exporter")]
-pub struct MetricsExporterSettings {
+pub(crate) struct MetricsExporterSettings {
     /// Port of the metrics exporter on each node.
     #[arg(long = "metrics-exporter-port", env = "METRICS_EXPORTER_PORT")]
     #[arg(value_name = "PORT", default_value = "9110", value_parser = port)]
@@ -286,31 +286,31 @@ pub struct MetricsExporterSettings {
     #[arg(long = "metrics-exporter-prometheus-operator-enabled")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED")]
     #[arg(value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
-    pub prometheus_operator: bool,
+    pub(crate) prometheus_operator: bool,
     /// Create a PrometheusRule too.
     #[arg(long = "metrics-exporter-prometheus-deploy-rules")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_DEPLOY_RULES")]
     #[arg(value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
-    pub prometheus_rules: bool,
+    pub(crate) prometheus_rules: bool,
     /// Labels by which your Prometheus selects the ServiceMonitor, such as
     /// {"release":"prometheus"}.
     #[arg(long = "metrics-exporter-service-monitor-labels")]
     #[arg(env = "METRICS_EXPORTER_SERVICE_MONITOR_LABELS")]
     #[arg(value_name = "JSON", default_value = "{}", value_parser = labels)]
-    pub service_monitor_labels: BTreeMap<String, String>,
+    pub(crate) service_monitor_labels: BTreeMap<String, String>,
     /// Labels by which your Prometheus selects the PrometheusRule, in the same form.
     #[arg(long = "metrics-exporter-prometheus-rule-labels")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_RULE_LABELS")]
     #[arg(value_name = "JSON", default_value = "{}", value_parser = labels)]
-    pub prometheus_rule_labels: BTreeMap<String, String>,
+    pub(crate) prometheus_rule_labels: BTreeMap<String, String>,
     /// ServiceAccount of Prometheus.
     #[arg(long = "metrics-exporter-prometheus-operator-service-account")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_SERVICE_ACCOUNT")]
     #[arg(value_name = "NAME", default_value = "prometheus-k8s", value_parser = dns_subdomain)]
-    pub prometheus_service_account: String,
+    pub(crate) prometheus_service_account: String,
     /// Namespace of Prometheus.
     #[arg(long = "metrics-exporter-prometheus-operator-namespace")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_NAMESPACE")]
     #[arg(value_name = "NAMESPACE", default_value = "monitoring", value_parser = dns_label)]
-    pub prometheus_namespace: String,
+    pub(crate) prometheus_namespace: String,
 }

@@ -13,7 +13,7 @@ use super::{Settings, SettingsError, invalid_setting, without_empty_flags};
 /// The settings that a user gives to a command, as flags. The command accepts all flags and
 /// variables of `sriov-operator run`, and requires none.
 #[derive(Clone, Debug, Default)]
-pub struct GivenSettings(pub Vec<OsString>);
+pub(crate) struct GivenSettings(pub Vec<OsString>);
 
 impl Args for GivenSettings {
     fn augment_args(mut command: Command) -> Command {
@@ -54,7 +54,9 @@ impl FromArgMatches for GivenSettings {
 impl Settings {
     /// Reads the settings from these flags only, and not from the process. The last flag of a
     /// setting counts.
-    pub fn from_flags(flags: impl IntoIterator<Item = OsString>) -> Result<Self, SettingsError> {
+    pub(crate) fn from_flags(
+        flags: impl IntoIterator<Item = OsString>,
+    ) -> Result<Self, SettingsError> {
         let invalid = |error: clap::Error| {
             invalid_setting(&error).unwrap_or_else(|| SettingsError(error.to_string()))
         };
@@ -90,7 +92,7 @@ impl Settings {
 }
 
 /// Returns the flags that mean the same as these variables. Ignores variables that are no settings.
-pub fn flags_of_variables<K, V>(variables: impl IntoIterator<Item = (K, V)>) -> Vec<OsString>
+pub(crate) fn flags_of_variables<K, V>(variables: impl IntoIterator<Item = (K, V)>) -> Vec<OsString>
 where
     K: AsRef<OsStr>,
     V: AsRef<OsStr>,
@@ -108,7 +110,7 @@ where
 
 /// Returns the settings among the arguments of a container. Ignores unknown flags, because another
 /// version can have them.
-pub fn flags_among(arguments: &[String]) -> Vec<OsString> {
+pub(crate) fn flags_among(arguments: &[String]) -> Vec<OsString> {
     let command = Settings::command();
     let flags = arguments.iter().enumerate().filter_map(|(index, text)| {
         let text = text.strip_prefix("--")?;

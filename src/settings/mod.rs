@@ -7,7 +7,7 @@
 //! [`Settings::checked`] compares settings that depend on each other.
 
 mod admission;
-mod certificates;
+pub(crate) mod certificates;
 mod components;
 mod daemon_sets;
 mod error;
@@ -16,8 +16,8 @@ mod installation;
 mod process;
 #[cfg(test)]
 mod tests;
-pub mod tls;
-pub mod tls_profile;
+pub(crate) mod tls;
+pub(crate) mod tls_profile;
 mod values;
 
 use std::{
@@ -27,29 +27,25 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
-pub use admission::{
+pub(crate) use admission::{
     AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
     SecretNames,
 };
-pub use certificates::{
+pub(crate) use certificates::{
     CertificateMode, CertificateSettings, INJECTOR_CA_CRT, Lifetimes, OPERATOR_CA_CRT,
-    ProvidedBundles,
 };
-pub use components::{
-    AdmissionServing, ClusterType, ComponentSettings, ExporterSecret, Images, InjectorWebhook,
-    MetricsExporterSettings,
+pub(crate) use components::{
+    AdmissionServing, ClusterType, ComponentSettings, ExporterSecret, Images, KUBELET_ROOT_DIR,
+    MISSING_LABEL_DELAY, SERVICE_PORT,
 };
-pub(crate) use components::{KUBELET_ROOT_DIR, MISSING_LABEL_DELAY, SERVICE_PORT};
-pub use daemon_sets::{DaemonSetSettings, PodSettings, ResourceSettings, Toleration};
-pub use error::SettingsError;
-pub use given::{GivenSettings, flags_among, flags_of_variables};
+pub(crate) use error::SettingsError;
+pub(crate) use given::{GivenSettings, flags_among, flags_of_variables};
 pub(crate) use installation::InstallationSettings;
-pub use process::{LeaderElection, LogFormat, ProcessSettings};
-pub use values::{BindAddress, PolicyPort, duration, format_duration};
-pub(crate) use values::{dns_label, dns_subdomain};
+pub(crate) use process::{LeaderElection, LogFormat, ProcessSettings};
+pub(crate) use values::{BindAddress, dns_label, dns_subdomain, duration, format_duration};
 
 /// The resource prefix that the chart sets, for commands that cannot read the setting.
-pub const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";
+pub(crate) const DEFAULT_RESOURCE_PREFIX: &str = "openshift.io";
 
 /// The settings of `sriov-operator run`.
 #[derive(Clone, Debug, clap::Parser)]
@@ -63,18 +59,18 @@ pub struct Settings {
     /// more than one replica.
     #[arg(long, env, value_name = "BOOLEAN", help_heading = "Leader election")]
     #[arg(action = ArgAction::Set, default_value = "true", value_parser = values::boolean)]
-    pub leader_elect: bool,
+    pub(crate) leader_elect: bool,
     #[command(flatten)]
-    pub leader_election: LeaderElection,
+    pub(crate) leader_election: LeaderElection,
     /// Time for which a new leader starts no drain and releases no held node, so that the last
     /// writes of the previous leader can end. Only tests without a previous leader may shorten it.
     #[arg(long, env, hide = true, value_name = "DURATION", default_value = "3s", value_parser = values::duration)]
     #[arg(help_heading = "Leader election")]
-    pub leader_settle_time: std::time::Duration,
+    pub(crate) leader_settle_time: std::time::Duration,
     #[command(flatten)]
     pub certificates: CertificateSettings,
     #[command(flatten)]
-    pub lifetimes: Lifetimes,
+    pub(crate) lifetimes: Lifetimes,
     #[command(flatten)]
     pub components: ComponentSettings,
 }
@@ -91,7 +87,7 @@ pub struct WebhookSettings {
 
 impl Settings {
     /// Compares the settings that depend on each other, and sets the defaults of the platform.
-    pub fn checked(mut self) -> Result<Self, SettingsError> {
+    pub(crate) fn checked(mut self) -> Result<Self, SettingsError> {
         let multus_namespace = &mut self.admission.injector.multus_namespace;
         let is_openshift = self.components.cluster_type == ClusterType::OpenShift;
         if is_openshift && multus_namespace == MULTUS_NAMESPACE {
@@ -130,7 +126,7 @@ impl Settings {
 
 impl WebhookSettings {
     /// Compares the settings that depend on each other.
-    pub fn checked(self) -> Result<Self, SettingsError> {
+    pub(crate) fn checked(self) -> Result<Self, SettingsError> {
         self.admission.check()?;
         Ok(self)
     }
@@ -163,7 +159,7 @@ pub(crate) fn ignore_empty_variable(setting: Arg) -> Arg {
 
 /// Removes settings with an empty value, such as `--log-format=`, because manifests pass optional
 /// settings in this form.
-pub fn without_empty_flags(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+pub(crate) fn without_empty_flags(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let command = Settings::command();
     let is_setting = |argument: &str| {
         let flag = argument.strip_prefix("--");
@@ -186,6 +182,6 @@ pub fn without_empty_flags(arguments: impl IntoIterator<Item = OsString>) -> Vec
 }
 
 /// Returns the error about an invalid setting, or `None` if the command line has another error.
-pub fn invalid_setting(error: &clap::Error) -> Option<SettingsError> {
+pub(crate) fn invalid_setting(error: &clap::Error) -> Option<SettingsError> {
     SettingsError::from_clap(error, &Settings::command())
 }

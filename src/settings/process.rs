@@ -22,24 +22,24 @@ pub struct ProcessSettings {
     pub namespace: String,
     /// Name of this pod. It identifies the replica in the Lease and in Events.
     #[arg(long, env, value_name = "NAME")]
-    pub pod_name: Option<String>,
+    pub(crate) pod_name: Option<String>,
     /// Kubeconfig files for access to the cluster, separated by colons and merged as kubectl does.
     /// Without them, the operator uses the ServiceAccount of its pod.
     #[arg(long, env, value_name = "PATHS", default_value = "", value_parser = paths)]
     pub kubeconfig: List<PathBuf>,
     /// Address of the health probes /healthz and /readyz, or 0 to turn them off.
     #[arg(long, env, value_name = "ADDRESS", default_value = ":8081", value_parser = optional_address)]
-    pub health_probe_bind_address: OptionalAddress,
+    pub(crate) health_probe_bind_address: OptionalAddress,
     /// Address of the metrics endpoint /metrics, or 0 to turn it off.
     #[arg(long, env, value_name = "ADDRESS", default_value = ":8080", value_parser = optional_address)]
-    pub metrics_bind_address: OptionalAddress,
+    pub(crate) metrics_bind_address: OptionalAddress,
     /// Time for which the webhook server still answers after SIGTERM, so that the endpoints of the
     /// Services can change first.
     #[arg(long, env, value_name = "DURATION", default_value = "5s", value_parser = duration)]
-    pub shutdown_delay: Duration,
+    pub(crate) shutdown_delay: Duration,
     /// Format of the log lines. Their level follows spec.logLevel of the SriovOperatorConfig.
     #[arg(long, env, value_name = "FORMAT", default_value = "text", value_enum)]
-    pub log_format: LogFormat,
+    pub(crate) log_format: LogFormat,
 }
 
 /// Ignores empty paths, as kubectl does.
@@ -50,7 +50,7 @@ fn paths(text: &str) -> Result<Vec<PathBuf>, Infallible> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum LogFormat {
+pub(crate) enum LogFormat {
     Text,
     Json,
 }
@@ -58,14 +58,14 @@ pub enum LogFormat {
 /// The durations of leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Leader election")]
-pub struct LeaderElection {
+pub(crate) struct LeaderElection {
     /// Time after which other replicas acquire a Lease that the leader does not renew.
     #[arg(
         long = "leader-elect-lease-duration",
         env = "LEADER_ELECT_LEASE_DURATION"
     )]
     #[arg(value_name = "DURATION", default_value = "15s", value_parser = positive_duration)]
-    pub lease_duration: Duration,
+    pub(crate) lease_duration: Duration,
     /// Time for which the leader tries to renew the Lease before it gives up. Must be shorter than
     /// the lease duration.
     #[arg(
@@ -73,17 +73,17 @@ pub struct LeaderElection {
         env = "LEADER_ELECT_RENEW_DEADLINE"
     )]
     #[arg(value_name = "DURATION", default_value = "10s", value_parser = positive_duration)]
-    pub renew_deadline: Duration,
+    pub(crate) renew_deadline: Duration,
     /// Time between two tries to get or renew the Lease. Must be shorter than the renew deadline
     /// divided by 1.2.
     #[arg(long = "leader-elect-retry-period", env = "LEADER_ELECT_RETRY_PERIOD")]
     #[arg(value_name = "DURATION", default_value = "2s", value_parser = positive_duration)]
-    pub retry_period: Duration,
+    pub(crate) retry_period: Duration,
 }
 
 impl LeaderElection {
     /// Returns the defaults of the flags, whatever the environment contains.
-    pub fn defaults() -> Result<Self, clap::Error> {
+    pub(crate) fn defaults() -> Result<Self, clap::Error> {
         let command = Self::augment_args(clap::Command::new("defaults"));
         let command = command.mut_args(|setting| setting.env(Resettable::Reset));
         Self::from_arg_matches(&command.try_get_matches_from(["defaults"])?)

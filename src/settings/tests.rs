@@ -1,6 +1,7 @@
 //! The values of settings. `tests/offline/settings.rs` tests how the program reads flags and
 //! variables.
 
+use super::{certificates::ProvidedBundles, values::PolicyPort};
 use clap::Parser as _;
 
 use super::*;

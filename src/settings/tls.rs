@@ -85,7 +85,7 @@ pub struct CipherSuite(&'static str);
 
 impl CipherSuite {
     /// Returns the cipher suite with this IANA or OpenSSL name.
-    pub fn from_name(name: &str) -> Result<Self, &'static str> {
+    pub(crate) fn from_name(name: &str) -> Result<Self, &'static str> {
         CIPHER_SUITES
             .lines()
             .find(|names| names.split(' ').any(|known| known == name))
@@ -138,11 +138,11 @@ const CURVES: [&str; 7] = [
 
 /// A known key exchange group, by its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Curve(&'static str);
+pub(crate) struct Curve(&'static str);
 
 impl Curve {
     /// Returns the group with this name.
-    pub fn from_name(name: &str) -> Result<Self, String> {
+    pub(crate) fn from_name(name: &str) -> Result<Self, String> {
         CURVES
             .into_iter()
             .find(|known| *known == name)
@@ -196,13 +196,13 @@ pub struct TlsOptions {
     /// VersionTLS12, and the operator reports this.
     #[arg(long = "tls-min-version", env = "TLS_MIN_VERSION")]
     #[arg(value_name = "VERSION", value_enum)]
-    pub min_version: Option<TlsVersion>,
+    pub(crate) min_version: Option<TlsVersion>,
     /// Key exchange groups of the webhook server, in order of preference, separated by commas:
     /// X25519, secp256r1, secp384r1, X25519MLKEM768 or SecP256r1MLKEM768. The operator ignores
     /// secp521r1 and SecP384r1MLKEM1024, which rustls does not support, and reports them.
     #[arg(long = "tls-curve-preferences", env = "TLS_CURVE_PREFERENCES")]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_setting))]
-    pub curves: List<Curve>,
+    pub(crate) curves: List<Curve>,
 }
 
 /// The TLS versions and cipher suites that the webhook server offers.
@@ -290,7 +290,7 @@ impl TlsOptions {
 
     /// Returns the arguments that pass the options on to `sriov-operator webhook`, except those
     /// that it would reject.
-    pub fn webhook_arguments(&self) -> Vec<String> {
+    pub(crate) fn webhook_arguments(&self) -> Vec<String> {
         let suites: Vec<&str> = self
             .cipher_suites
             .iter()
@@ -312,7 +312,7 @@ impl TlsOptions {
 
     /// Returns the arguments for kube-rbac-proxy, and what they leave out. The proxy is a Go
     /// program without a flag for groups.
-    pub fn proxy_arguments(&self) -> (Vec<String>, Vec<TlsWarning>) {
+    pub(crate) fn proxy_arguments(&self) -> (Vec<String>, Vec<TlsWarning>) {
         let suites = self.cipher_suites.iter().copied();
         let (secure, unsupported): (Vec<CipherSuite>, Vec<CipherSuite>) =
             suites.partition(|suite| suite.is_secure_in_go());

@@ -46,7 +46,7 @@ const OLD: &[&str] = &[
 /// Returns `None` if `spec.tlsAdherence` is empty or `LegacyAdheringComponentsOnly`, or if there is
 /// no profile of a known type. Ignores unknown names with a warning, because values from the
 /// cluster must never end the process.
-pub fn cluster_profile(api_server: &Value) -> Option<(TlsOptions, Vec<TlsWarning>)> {
+pub(crate) fn cluster_profile(api_server: &Value) -> Option<(TlsOptions, Vec<TlsWarning>)> {
     let spec = api_server.get("spec")?;
     let adherence = spec.get("tlsAdherence").and_then(Value::as_str);
     if matches!(adherence, None | Some("" | "LegacyAdheringComponentsOnly")) {

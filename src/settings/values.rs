@@ -25,7 +25,7 @@ pub(super) type List<T> = Vec<T>;
 
 /// The address of a listener, such as `:6443`, `127.0.0.1:6443` or `[::1]:6443`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BindAddress {
+pub(crate) struct BindAddress {
     /// `None` means all IPv4 and IPv6 addresses.
     pub host: Option<IpAddr>,
     /// If the port is 0, the kernel chooses one.
@@ -44,7 +44,7 @@ impl fmt::Display for BindAddress {
 /// A port in a NetworkPolicy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum PolicyPort {
+pub(crate) enum PolicyPort {
     Number(u16),
     Name(String),
 }
@@ -61,7 +61,7 @@ pub(super) fn boolean(text: &str) -> Result<bool, &'static str> {
 
 /// Parses a duration such as `90s`, `1h30m` or `3650d`. The limit is 200 years, because later dates
 /// do not fit into certificates.
-pub fn duration(text: &str) -> Result<Duration, &'static str> {
+pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
     const LONGEST: Duration = Duration::from_secs(200 * 366 * 86_400);
     // humantime panics if the sum overflows, which needs a longer text.
     Some(text)
@@ -72,7 +72,7 @@ pub fn duration(text: &str) -> Result<Duration, &'static str> {
 }
 
 /// Writes a duration so that [`duration`] can parse it.
-pub fn format_duration(duration: Duration) -> String {
+pub(crate) fn format_duration(duration: Duration) -> String {
     match SignedDuration::try_from(duration) {
         Ok(duration) => format!("{duration:#}"),
         Err(_) => format!("{duration:?}"),

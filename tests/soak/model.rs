@@ -5,16 +5,10 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
-use sriov_operator::base::field_error::join_errors;
-use sriov_operator::cli::check::schema::Schema;
-use sriov_operator::rules::inject::{
-    self, CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,
-    PodReview,
-};
-use sriov_operator::rules::{
-    model::Cluster,
-    validate::{self, ResourceKind, ValidationSettings, ValidationSubject},
-};
+use sriov_operator::{internals::join_errors};
+use sriov_operator::{internals::Schema};
+use sriov_operator::{internals::inject::self, internals::inject::CONFIG_KEY, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview};
+use sriov_operator::{internals::Cluster, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSettings, internals::validate::ValidationSubject};
 
 use crate::history::{Fact, State};
 use crate::support::NAMESPACE;
@@ -309,7 +303,7 @@ impl Model {
                 &pod,
                 nads,
                 &control_switches,
-                sriov_operator::settings::MULTUS_NAMESPACE,
+                sriov_operator::internals::MULTUS_NAMESPACE,
             ) {
                 Injection::Unchanged { warnings } => Outcome::Allowed {
                     changeable_parts: request.changeable_parts(&object),

@@ -16,7 +16,7 @@ use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 
 /// The most values that the operator decodes from a text of a user. A decoded value can need a
 /// hundred times the memory of its text.
-pub const MAX_VALUES: usize = 50_000;
+pub(crate) const MAX_VALUES: usize = 50_000;
 
 /// The bytes that the search in a string compares together.
 const WORD: usize = 8;
@@ -29,20 +29,20 @@ const BACKSLASHES: u64 = LOW_BITS * b'\\' as u64;
 /// A position in a JSON text. If a method returns `None`, the text does not have the expected
 /// format. Do not use the scanner after that.
 #[derive(Debug, Clone)]
-pub struct Scanner<'a> {
+pub(crate) struct Scanner<'a> {
     text: &'a str,
     at: usize,
 }
 
 impl<'a> Scanner<'a> {
-    pub fn new(text: &'a str) -> Self {
+    pub(crate) fn new(text: &'a str) -> Self {
         Self { text, at: 0 }
     }
 
     /// Calls `member` for each member of an object, with the key and with the scanner at the value.
     /// `member` must move the scanner past the value, for example with [`value`](Self::value).
     /// Returns `None` if `member` does, or if a key contains escapes.
-    pub fn members(
+    pub(crate) fn members(
         &mut self,
         mut member: impl FnMut(&'a str, &mut Self) -> Option<()>,
     ) -> Option<()> {
@@ -70,7 +70,10 @@ impl<'a> Scanner<'a> {
 
     /// Calls `element` for each element of a list, with the scanner at the element. `element` must
     /// move the scanner past the element.
-    pub fn elements(&mut self, mut element: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
+    pub(crate) fn elements(
+        &mut self,
+        mut element: impl FnMut(&mut Self) -> Option<()>,
+    ) -> Option<()> {
         self.expect(b'[')?;
         if self.peek()? == b']' {
             return self.expect(b']');
@@ -86,7 +89,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Moves past a value, and returns its text.
-    pub fn value(&mut self) -> Option<&'a str> {
+    pub(crate) fn value(&mut self) -> Option<&'a str> {
         let first = self.peek()?;
         let start = self.at;
         match first {
@@ -109,17 +112,17 @@ impl<'a> Scanner<'a> {
     }
 
     /// Returns true if the value at this place is an object.
-    pub fn is_at_object(&mut self) -> bool {
+    pub(crate) fn is_at_object(&mut self) -> bool {
         self.peek() == Some(b'{')
     }
 
     /// Moves past a null. Returns `None` if the value is not null.
-    pub fn skip_null(&mut self) -> Option<()> {
+    pub(crate) fn skip_null(&mut self) -> Option<()> {
         (self.peek()? == b'n' && self.value()? == "null").then_some(())
     }
 
     /// Returns true if only white space follows.
-    pub fn is_at_end(&mut self) -> bool {
+    pub(crate) fn is_at_end(&mut self) -> bool {
         self.peek().is_none()
     }
 
@@ -164,13 +167,13 @@ impl<'a> Scanner<'a> {
 
 /// Stores the value of a member. Returns `None` if there is already a value, because no client
 /// repeats a member.
-pub fn set_once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
+pub(crate) fn set_once<T>(slot: &mut Option<T>, value: T) -> Option<()> {
     slot.replace(value).is_none().then_some(())
 }
 
 /// Returns the text of a member of an object. Returns `None` if the member is missing or null, if a
 /// key contains an escape, or if the text is no object.
-pub fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
     let [value] = named_members(json, [name])?;
     value
 }
@@ -196,7 +199,7 @@ pub(crate) fn named_members<'a, const N: usize>(
 ///
 /// # Errors
 /// The text is not a valid list.
-pub fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
+pub(crate) fn elements(json: &str) -> Result<Vec<&str>, serde_json::Error> {
     decode_collection::<Vec<IgnoredAny>>(json)?;
     unchecked_elements(json).ok_or_else(|| serde_json::Error::custom("expected a list"))
 }
@@ -213,7 +216,7 @@ pub(crate) fn unchecked_elements(json: &str) -> Option<Vec<&str>> {
 
 /// Decodes a list or an object. Fails early for a string, because serde is slow to quote a long
 /// string in its error.
-pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
+pub(crate) fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
     if json.trim_ascii_start().starts_with('"') {
         return Err(serde_json::Error::custom("invalid type: string"));
     }
@@ -222,7 +225,7 @@ pub fn decode_collection<T: DeserializeOwned>(json: &str) -> Result<T, serde_jso
 
 /// Decodes a JSON string, and borrows the text if it has no escapes. Returns `None` for other
 /// values.
-pub fn string(json: &str) -> Option<Cow<'_, str>> {
+pub(crate) fn string(json: &str) -> Option<Cow<'_, str>> {
     #[derive(serde::Deserialize)]
     struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
     serde_json::from_str(json).ok().map(|Text(text)| text)
@@ -230,20 +233,20 @@ pub fn string(json: &str) -> Option<Cow<'_, str>> {
 
 /// Returns true if a JSON text can have more than `max` values: if it has more opening brackets and
 /// commas outside of strings.
-pub fn has_more_values(json: &str, max: usize) -> bool {
+pub(crate) fn has_more_values(json: &str, max: usize) -> bool {
     json.len() > max && count_values(json) > max
 }
 
 /// Returns the number of opening brackets and commas outside of strings, which limits the number of
 /// values.
-pub fn count_values(json: &str) -> usize {
+pub(crate) fn count_values(json: &str) -> usize {
     let values = outside_of_strings(json).filter(|byte| matches!(byte, b'[' | b'{' | b','));
     values.count()
 }
 
 /// Decodes a whole object that a node or a user has written. Fails if it has more than
 /// [`MAX_VALUES`] values.
-pub fn decode_limited<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
+pub(crate) fn decode_limited<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::Error> {
     if has_more_values(json, MAX_VALUES) {
         return Err(serde_json::Error::custom(format!(
             "more than {MAX_VALUES} values"
@@ -253,7 +256,7 @@ pub fn decode_limited<T: DeserializeOwned>(json: &str) -> Result<T, serde_json::
 }
 
 /// Returns true if a JSON text has more than `max` levels of lists and objects.
-pub fn has_more_levels(json: &str, max: usize) -> bool {
+pub(crate) fn has_more_levels(json: &str, max: usize) -> bool {
     let mut depth = 0_usize;
     outside_of_strings(json).any(|byte| {
         match byte {

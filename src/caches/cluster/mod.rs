@@ -16,7 +16,6 @@ use tracing::{Instrument as _, debug_span};
 use super::{
     index::SharedIndex, network_names::NetworkNames, recent::RecentPolicies, shared::Caches,
 };
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
     k8s::{
@@ -33,7 +32,11 @@ use crate::{
             supported_nics::{NicIds, SupportedNics},
         },
         network::NetworkSettings,
-        rollout::{hold::rollout_settings, status::DaemonReport, stored::NodeStateSummary},
+        rollout::{
+            hold::rollout_settings,
+            status::DaemonReport,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        },
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
     },
 };
@@ -43,7 +46,7 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// No decision is possible at the moment. The API server should ask again.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum StoreUnavailable {
+pub(crate) enum StoreUnavailable {
     /// A cache is not filled yet.
     #[error("{0}")]
     NotFilled(String),
@@ -56,7 +59,7 @@ pub enum StoreUnavailable {
 pub(crate) type PolicyList = Result<(), StoreUnavailable>;
 
 /// The state of the cluster that custom resources are validated against.
-pub struct ClusterStores {
+pub(crate) struct ClusterStores {
     nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
     policies: Cache<StoredPolicy>,
@@ -72,7 +75,7 @@ pub struct ClusterStores {
 
 impl ClusterStores {
     /// Creates the stores, and subscribes them to the caches.
-    pub fn new(caches: &Caches) -> Arc<Self> {
+    pub(crate) fn new(caches: &Caches) -> Arc<Self> {
         let cluster: SharedIndex<Cluster> = SharedIndex::default();
         let recent = Arc::new(RecentPolicies::default());
         let nodes = caches.nodes();
@@ -122,7 +125,7 @@ impl ClusterStores {
     /// new list too. After the denial of a renamed policy, the nodes would lose their VFs. If
     /// the list fails, the conflict is a temporary error. Without a verdict, the API server would
     /// repeat the review, and then report an unreachable webhook.
-    pub fn validate(
+    pub(crate) fn validate(
         &self,
         subject: &ValidationSubject<'_>,
         settings: &ValidationSettings,
@@ -221,7 +224,7 @@ impl ClusterStores {
 
     /// Waits until the cache has a new list of the policies. Reviews that wait at the same time
     /// share a list.
-    pub async fn list_policies(&self) -> PolicyList {
+    pub(crate) async fn list_policies(&self) -> PolicyList {
         let list = self
             .policy_list
             .outcome()
@@ -230,12 +233,12 @@ impl ClusterStores {
     }
 
     /// Calls `read` with the cluster, which does not change meanwhile.
-    pub fn read<R>(&self, read: impl FnOnce(&Cluster) -> R) -> R {
+    pub(crate) fn read<R>(&self, read: impl FnOnce(&Cluster) -> R) -> R {
         self.cluster.read(read)
     }
 
     /// Checks that every cache has ended its first list.
-    pub fn check_filled(&self) -> Result<(), String> {
+    pub(crate) fn check_filled(&self) -> Result<(), String> {
         self.nodes.check_filled()?;
         self.states.check_filled()?;
         self.policies.check_filled()?;

@@ -50,7 +50,7 @@ impl NadChanges<'_> {
 }
 
 /// The networks and settings that the injector uses.
-pub struct PodStores {
+pub(crate) struct PodStores {
     cache: Cache<StoredNad>,
     config_map: Cache<LiveObject>,
     /// An index of the cache, because a review looks up each network of its pod.
@@ -66,7 +66,11 @@ pub struct PodStores {
 impl PodStores {
     /// Creates the stores, and subscribes them to the caches. Requests that a review waits for use
     /// `review_client`. `start_up` has the values that the `ConfigMap` does not set.
-    pub fn new(caches: &Caches, review_client: &Client, start_up: &ControlSwitches) -> Arc<Self> {
+    pub(crate) fn new(
+        caches: &Caches,
+        review_client: &Client,
+        start_up: &ControlSwitches,
+    ) -> Arc<Self> {
         let nads: SharedIndex<Nads> = SharedIndex::default();
         let cache = caches.nads();
         let nad_changes = watch::Sender::new(());
@@ -125,7 +129,7 @@ impl PodStores {
     }
 
     /// Calls `read` with the NADs that the watch has shown. They do not change meanwhile.
-    pub fn read<R>(&self, read: impl FnOnce(&Nads) -> R) -> Result<R, String> {
+    pub(crate) fn read<R>(&self, read: impl FnOnce(&Nads) -> R) -> Result<R, String> {
         self.check_filled()?;
         Ok(read(&self.nads.snapshot()))
     }
@@ -135,7 +139,7 @@ impl PodStores {
     ///
     /// # Errors
     /// The list failed or takes longer than `limit`, or too many reviews wait for one.
-    pub async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
+    pub(crate) async fn list_unwatched(&self, limit: Duration) -> Result<Arc<Nads>, NadListError> {
         self.lister.unwatched(limit).await
     }
 
@@ -156,7 +160,7 @@ impl PodStores {
     }
 
     /// Returns true if the watch of the NADs works.
-    pub fn is_watching(&self) -> bool {
+    pub(crate) fn is_watching(&self) -> bool {
         self.cache.health().is_live(Instant::now())
     }
 
@@ -168,17 +172,17 @@ impl PodStores {
     }
 
     /// Returns the current settings from the ConfigMap `nri-control-switches`.
-    pub fn control_switches(&self) -> Arc<LoadedControlSwitches> {
+    pub(crate) fn control_switches(&self) -> Arc<LoadedControlSwitches> {
         Arc::clone(&self.control_switches.borrow())
     }
 
     /// Follows the settings from the ConfigMap `nri-control-switches`.
-    pub fn watch_control_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
+    pub(crate) fn watch_control_switches(&self) -> watch::Receiver<Arc<LoadedControlSwitches>> {
         self.control_switches.clone()
     }
 
     /// Checks that every cache has ended its first list.
-    pub fn check_filled(&self) -> Result<(), String> {
+    pub(crate) fn check_filled(&self) -> Result<(), String> {
         self.cache.check_filled()?;
         self.config_map.check_filled()
     }

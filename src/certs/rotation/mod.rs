@@ -21,10 +21,10 @@
 //! configurations.
 
 mod plan;
-pub mod serving_secret;
-pub mod state;
+pub(crate) mod serving_secret;
+pub(crate) mod state;
 
-pub use plan::{CaChange, RotationInput, RotationPhase, RotationPlan, plan};
+pub(crate) use plan::{CaChange, RotationInput, RotationPhase, RotationPlan, plan};
 
 #[cfg(test)]
 mod simulation;

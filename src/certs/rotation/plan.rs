@@ -26,11 +26,11 @@ const OUTDATED_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Everything that decides the next step.
 #[derive(Clone, Debug)]
-pub struct RotationInput<'a> {
+pub(crate) struct RotationInput<'a> {
     /// The wall clock.
     pub now: Timestamp,
     /// The configured durations.
-    pub lifetimes: Lifetimes,
+    pub(crate) lifetimes: Lifetimes,
     /// The content of the CA Secret.
     pub state: CaState,
     /// The serving Secrets, one for each Service.
@@ -42,22 +42,22 @@ pub struct RotationInput<'a> {
 
 /// The next step.
 #[derive(Debug)]
-pub struct RotationPlan {
+pub(crate) struct RotationPlan {
     /// The new content of the CA Secret.
     pub state: CaState,
     /// The action for each serving Secret, in the order of [`RotationInput::secrets`].
-    pub actions: Vec<SecretAction>,
+    pub(crate) actions: Vec<SecretAction>,
     /// The bundle for `ca.crt` and every `caBundle`.
     pub bundle: Bundle,
     /// The changes of the CA, for Events.
     pub changes: Vec<CaChange>,
     /// The latest time of the next reconcile.
-    pub check_at: Timestamp,
+    pub(crate) check_at: Timestamp,
 }
 
 /// The phase of the rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RotationPhase {
+pub(crate) enum RotationPhase {
     /// One CA issues, and no successor exists.
     Stable,
     /// A successor exists, and not every live bundle contains it.
@@ -68,7 +68,7 @@ pub enum RotationPhase {
 
 /// A change of the operator's CA.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CaChange {
+pub(crate) enum CaChange {
     /// A new CA exists: the first one, or a successor.
     Created {
         /// The expiry time.
@@ -111,7 +111,7 @@ impl fmt::Display for CaChange {
 
 impl RotationPhase {
     /// The name in logs and metrics.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Stable => "stable",
             Self::Publishing => "publishing",
@@ -122,7 +122,7 @@ impl RotationPhase {
 
 impl RotationPlan {
     /// The phase after the plan is carried out.
-    pub fn phase(&self) -> RotationPhase {
+    pub(crate) fn phase(&self) -> RotationPhase {
         match &self.state.next {
             None => RotationPhase::Stable,
             Some(next) if next.published.is_none() => RotationPhase::Publishing,
@@ -133,7 +133,7 @@ impl RotationPlan {
 
 /// Decides the next step. Planning again after that step returns the same state and no further
 /// step.
-pub fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
+pub(crate) fn plan(input: RotationInput<'_>) -> Result<RotationPlan, CaError> {
     let RotationInput {
         now,
         lifetimes,

@@ -17,7 +17,7 @@ use crate::{
 
 /// The content of a serving Secret, parsed once.
 #[derive(Clone, Debug)]
-pub struct ServingSecret {
+pub(crate) struct ServingSecret {
     service: ServiceName,
     certificate: Result<CertificateWithKey, UnusableCertificate>,
     ca_crt: Vec<u8>,
@@ -25,7 +25,7 @@ pub struct ServingSecret {
 
 /// The next step for a serving Secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SecretAction {
+pub(crate) enum SecretAction {
     /// The Secret does not change.
     Keep,
     /// Write the current bundle to `ca.crt`. The certificate does not change.
@@ -36,7 +36,7 @@ pub enum SecretAction {
 
 /// The reason why a new certificate is issued.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum IssueReason {
+pub(crate) enum IssueReason {
     /// The Secret contains no usable certificate.
     #[error("{0}")]
     Unusable(UnusableCertificate),
@@ -63,7 +63,7 @@ pub(super) struct IssuingState<'a> {
 
 impl ServingSecret {
     /// Reads the Secret for `service`. `None` means that there is no Secret.
-    pub fn new(service: ServiceName, data: Option<&SecretData>) -> Self {
+    pub(crate) fn new(service: ServiceName, data: Option<&SecretData>) -> Self {
         Self {
             service,
             certificate: CertificateWithKey::from_secret(data),

@@ -10,20 +10,20 @@ use k8s_openapi::ByteString;
 use crate::certs::{SecretData, bundle::Bundle, key::CertificateWithKey};
 
 /// Certificate of the CA that issues.
-pub const CURRENT_CRT: &str = "ca.crt";
+pub(crate) const CURRENT_CRT: &str = "ca.crt";
 /// Private key of the CA that issues.
-pub const CURRENT_KEY: &str = "ca.key";
+pub(crate) const CURRENT_KEY: &str = "ca.key";
 /// Certificate of the successor.
-pub const NEXT_CRT: &str = "next.crt";
+pub(crate) const NEXT_CRT: &str = "next.crt";
 /// Private key of the successor.
-pub const NEXT_KEY: &str = "next.key";
+pub(crate) const NEXT_KEY: &str = "next.key";
 /// The time since which every live bundle has contained the successor, in RFC 3339.
-pub const NEXT_PUBLISHED: &str = "next.published";
+pub(crate) const NEXT_PUBLISHED: &str = "next.published";
 /// The certificates of the CAs that no longer issue and have not expired.
-pub const RETIRED: &str = "retired.crt";
+pub(crate) const RETIRED: &str = "retired.crt";
 
 /// Every key of the Secret that the operator owns.
-pub const ALL_KEYS: [&str; 6] = [
+pub(crate) const ALL_KEYS: [&str; 6] = [
     CURRENT_CRT,
     CURRENT_KEY,
     NEXT_CRT,
@@ -34,28 +34,28 @@ pub const ALL_KEYS: [&str; 6] = [
 
 /// The state of a rotation between two reconciles.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CaState {
+pub(crate) struct CaState {
     /// Issues the serving certificates. Missing before the first CA is created, and after damage
     /// until a new CA is trusted.
     pub current: Option<CertificateWithKey>,
     /// Replaces the current CA when every live bundle contains it.
     pub next: Option<SuccessorCa>,
     /// The CAs that no longer issue. Their keys are deleted.
-    pub retired: Bundle,
+    pub(crate) retired: Bundle,
 }
 
 /// A CA that does not issue yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SuccessorCa {
+pub(crate) struct SuccessorCa {
     pub ca: CertificateWithKey,
     /// The time since which every live bundle has contained it.
-    pub published: Option<Timestamp>,
+    pub(crate) published: Option<Timestamp>,
 }
 
 impl CaState {
     /// The bundle to publish: every known CA, the oldest first. The order is the same in all phases
     /// of a rotation.
-    pub fn bundle(&self) -> Bundle {
+    pub(crate) fn bundle(&self) -> Bundle {
         let issuers = self
             .current
             .iter()
@@ -66,7 +66,7 @@ impl CaState {
     }
 
     /// The complete data of the Secret.
-    pub fn encode(&self) -> SecretData {
+    pub(crate) fn encode(&self) -> SecretData {
         let mut data = SecretData::new();
         let mut put = |key: &str, value: Vec<u8>| data.insert(key.to_owned(), ByteString(value));
         if let Some(current) = &self.current {
@@ -87,7 +87,7 @@ impl CaState {
     }
 
     /// Reads the data of the Secret. Also returns a message for each invalid value.
-    pub fn decode(data: &SecretData) -> (Self, Vec<String>) {
+    pub(crate) fn decode(data: &SecretData) -> (Self, Vec<String>) {
         let mut damage = Vec::new();
         let mut state = Self {
             retired: Bundle::from_live(value(data, RETIRED)),

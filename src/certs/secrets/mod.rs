@@ -9,7 +9,7 @@
 mod new_issuer;
 mod object;
 pub(crate) mod prospect;
-pub mod removal;
+pub(crate) mod removal;
 mod report;
 
 use std::{
@@ -43,23 +43,24 @@ use super::{
     serving_certificate::CA_CRT,
 };
 use crate::{
-    api::CA_SECRET,
-    base::time::span,
-    caches::{Cache, Cached, Caches},
+    api::{CA_SECRET, FIELD_MANAGER},
+    base::{object::Cached, time::span},
+    caches::Caches,
     k8s::{
-        apply::{FIELD_MANAGER, patch_params, post_params},
+        apply::{patch_params, post_params},
+        cache::Cache,
         call::{CallError, call},
     },
     settings::Lifetimes,
 };
 
-pub use new_issuer::NewIssuer;
+pub(crate) use new_issuer::NewIssuer;
 use object::is_owned_by;
 use report::ATTEMPTS;
-pub use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
+pub(crate) use report::{CertificateChange, SecretError, SecretInput, SecretOutcome};
 
 /// Reconciles the Secrets with the CA and the serving certificates.
-pub struct SecretReconciler {
+pub(crate) struct SecretReconciler {
     api: Api<Secret>,
     namespace: String,
     lifetimes: Lifetimes,
@@ -73,7 +74,7 @@ type StoredSecret = Arc<Cached<Secret>>;
 
 impl SecretReconciler {
     /// Creates a reconciler for the CA Secret and the serving Secrets with these names.
-    pub fn new<'a>(
+    pub(crate) fn new<'a>(
         client: Client,
         caches: &Caches,
         names: impl IntoIterator<Item = &'a str>,
@@ -92,7 +93,7 @@ impl SecretReconciler {
     }
 
     /// Calls `on_change` after each change of a Secret, until dropped.
-    pub async fn follow(&self, on_change: impl Fn() + Sync) {
+    pub(crate) async fn follow(&self, on_change: impl Fn() + Sync) {
         let on_change = &on_change;
         let follow = self.secrets.values().map(|secret| {
             let mut changes = secret.changes();
@@ -112,7 +113,10 @@ impl SecretReconciler {
     /// # Errors
     /// If the CA Secret cannot be read or written. The errors of single serving Secrets are in
     /// [`SecretOutcome::errors`].
-    pub async fn reconcile(&self, input: SecretInput<'_>) -> Result<SecretOutcome, SecretError> {
+    pub(crate) async fn reconcile(
+        &self,
+        input: SecretInput<'_>,
+    ) -> Result<SecretOutcome, SecretError> {
         let mut changes = Vec::new();
         for _ in 0..ATTEMPTS {
             match self.attempt(input, &mut changes).await {
@@ -275,7 +279,7 @@ impl SecretReconciler {
     ///
     /// # Errors
     /// The first request that fails. The other Secrets are deleted anyway.
-    pub async fn remove(&self, owner: &OwnerReference) -> Result<(), CallError> {
+    pub(crate) async fn remove(&self, owner: &OwnerReference) -> Result<(), CallError> {
         self.is_outdated.store(true, Ordering::Relaxed);
         let serving: Vec<String> = self
             .secrets
@@ -288,7 +292,7 @@ impl SecretReconciler {
     }
 
     /// Returns the CAs that verify the certificate of cert-manager in the Secret of this Service.
-    pub fn cas_of_cert_manager(&self, endpoint: &TlsEndpoint, now: Timestamp) -> Bundle {
+    pub(crate) fn cas_of_cert_manager(&self, endpoint: &TlsEndpoint, now: Timestamp) -> Bundle {
         let secret = self.secret(&endpoint.secret);
         let view = ServingView { endpoint, secret };
         view.cas_of_cert_manager(now).into_iter().collect()

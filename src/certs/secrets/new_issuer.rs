@@ -11,7 +11,7 @@ use crate::{
 
 /// The way in which the issuer of another mode writes its certificates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NewIssuer {
+pub(crate) enum NewIssuer {
     /// It writes to existing Secrets: cert-manager, or an administrator.
     UpdatesSecrets,
     /// It only writes to Secrets that it has created: OpenShift's service CA.
@@ -25,7 +25,7 @@ impl SecretReconciler {
     ///
     /// # Errors
     /// If a request fails. The next call continues.
-    pub async fn release_to_issuer(
+    pub(crate) async fn release_to_issuer(
         &self,
         input: SecretInput<'_>,
         issuer: NewIssuer,
@@ -70,7 +70,7 @@ impl SecretReconciler {
     /// # Errors
     /// If another client has created the Secret, if it was created for another Service, or if a
     /// request fails.
-    pub async fn check_service_ca(
+    pub(crate) async fn check_service_ca(
         &self,
         endpoint: &TlsEndpoint,
         service_uid: Option<&str>,

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{CA_SECRET, MANAGED_BY, MANAGED_BY_LABEL, annotations::CERT_MANAGER_CERTIFICATE},
+    base::object::Cached,
     certs::{
         SecretData,
         bundle::Bundle,
@@ -21,10 +22,7 @@ use crate::{
         rotation::state::ALL_KEYS,
         serving_certificate::{CA_CRT, TLS_CRT, TLS_KEY},
     },
-    k8s::{
-        apply::{is_controlled_by, is_created},
-        cache::Cached,
-    },
+    k8s::apply::{is_controlled_by, is_created},
 };
 
 /// The keys of a serving Secret that the operator owns.

@@ -74,7 +74,7 @@ mod tests {
             secrets::object::serving_secret,
             testing::{HOUR, ca, now, operator_service, outlasting_certificate},
         },
-        settings::ProvidedBundles,
+        settings::certificates::ProvidedBundles,
     };
 
     #[test]

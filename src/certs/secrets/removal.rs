@@ -11,10 +11,10 @@ use crate::{
 };
 
 /// The metadata of each Secret that exists, and the error of each failed request.
-pub type SecretResults = Vec<Result<ObjectMeta, CallError>>;
+pub(crate) type SecretResults = Vec<Result<ObjectMeta, CallError>>;
 
 /// Returns the CA Secret and these serving Secrets, if the operator manages them.
-pub async fn find_managed(
+pub(crate) async fn find_managed(
     api: &Api<Secret>,
     serving: &[String],
     owner: &OwnerReference,
@@ -24,7 +24,7 @@ pub async fn find_managed(
 }
 
 /// Deletes the Secrets that [`find_managed`] returns. Continues after an error.
-pub async fn delete_managed(
+pub(crate) async fn delete_managed(
     api: &Api<Secret>,
     serving: &[String],
     owner: &OwnerReference,
@@ -34,7 +34,7 @@ pub async fn delete_managed(
 
 /// Deletes those of the Secrets that cert-manager has written, because it keeps the Secrets of
 /// deleted Certificates.
-pub async fn delete_of_cert_manager(api: &Api<Secret>, names: &[String]) -> SecretResults {
+pub(crate) async fn delete_of_cert_manager(api: &Api<Secret>, names: &[String]) -> SecretResults {
     delete(
         api,
         find(api, names, object::is_annotated_by_cert_manager).await,

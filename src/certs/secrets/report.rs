@@ -27,7 +27,7 @@ const CERT_MANAGER: &str = "ADMISSION_CONTROLLERS_CERTIFICATES_CERT_MANAGER_ENAB
 
 /// The input of a reconcile, beside the Secrets.
 #[derive(Clone, Copy, Debug)]
-pub struct SecretInput<'a> {
+pub(crate) struct SecretInput<'a> {
     /// The wall clock.
     pub now: Timestamp,
     /// The `SriovOperatorConfig`, which owns the Secrets.
@@ -40,16 +40,16 @@ pub struct SecretInput<'a> {
 
 /// The result of a reconcile.
 #[derive(Debug)]
-pub struct SecretOutcome {
+pub(crate) struct SecretOutcome {
     /// The bundle for every webhook configuration.
     pub bundle: Bundle,
     /// The phase of the rotation.
-    pub phase: RotationPhase,
+    pub(crate) phase: RotationPhase,
     /// The longest delay until the next reconcile. A change of a Secret or `caBundle` triggers it
     /// earlier.
-    pub check_again_in: Duration,
+    pub(crate) check_again_in: Duration,
     /// The validity period of the CA that issues.
-    pub ca_validity: Option<Validity>,
+    pub(crate) ca_validity: Option<Validity>,
     /// The changes, for Events.
     pub changes: Vec<CertificateChange>,
     /// The errors of single serving Secrets.
@@ -58,7 +58,7 @@ pub struct SecretOutcome {
 
 /// A change of the operator's certificates.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CertificateChange {
+pub(crate) enum CertificateChange {
     /// The CA changed.
     Ca(CaChange),
     /// A serving certificate was issued.
@@ -90,7 +90,7 @@ impl fmt::Display for CertificateChange {
 
 /// The reason why a Secret is not as the operator needs it.
 #[derive(Debug, thiserror::Error)]
-pub enum SecretError {
+pub(crate) enum SecretError {
     /// Others manage a serving Secret.
     #[error(
         "Secret {namespace}/{name} exists, and the operator did not create it. To let the \
@@ -156,7 +156,7 @@ pub enum SecretError {
 
 impl SecretError {
     /// Returns whether the error can end without help, so that it is worth a retry.
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         matches!(self, Self::Call(_) | Self::Ca(_) | Self::Contended { .. })
     }
 

@@ -6,7 +6,7 @@
 //! contains an unusable certificate, the old one stays in use, and [`ServingStore::status`] says
 //! why and when the old one expires.
 
-pub mod slot;
+pub(crate) mod slot;
 
 use std::{collections::HashMap, fmt, sync::Arc, time::Duration};
 
@@ -22,7 +22,7 @@ use rustls::{
 use tokio::{sync::watch, time::sleep};
 
 use self::slot::CertificateSlot;
-pub use self::slot::{ReloadCounts, ServingStatus};
+pub(crate) use self::slot::ServingStatus;
 use super::{
     SecretData,
     bundle::Bundle,
@@ -36,7 +36,7 @@ use crate::{base::time, caches::Caches};
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The serving certificates of this replica.
-pub struct ServingStore {
+pub(crate) struct ServingStore {
     slots: Mutex<Vec<CertificateSlot>>,
     table: ArcSwap<CertificateTable>,
     changed: watch::Sender<u64>,
@@ -51,7 +51,7 @@ struct CertificateTable {
 
 impl ServingStore {
     /// Creates a store for these Services.
-    pub fn new(endpoints: impl IntoIterator<Item = TlsEndpoint>) -> Self {
+    pub(crate) fn new(endpoints: impl IntoIterator<Item = TlsEndpoint>) -> Self {
         let slots = endpoints.into_iter().map(CertificateSlot::new);
         Self {
             slots: Mutex::new(slots.collect()),
@@ -61,7 +61,7 @@ impl ServingStore {
     }
 
     /// Sets the data of the Secret `name`. `None` means that there is no Secret.
-    pub fn update_secret(&self, name: &str, data: Option<&SecretData>, now: Timestamp) {
+    pub(crate) fn update_secret(&self, name: &str, data: Option<&SecretData>, now: Timestamp) {
         self.change(now, |slot| {
             if slot.endpoint().secret == name {
                 slot.set_secret(data);
@@ -92,7 +92,7 @@ impl ServingStore {
 
     /// Follows the serving Secrets until dropped. If the API server does not answer, the
     /// certificates stay in use.
-    pub async fn follow_secrets(&self, caches: &Caches) {
+    pub(crate) async fn follow_secrets(&self, caches: &Caches) {
         let mut names: Vec<String> = self.endpoints().into_iter().map(|one| one.secret).collect();
         names.sort();
         names.dedup();
@@ -114,12 +114,12 @@ impl ServingStore {
     }
 
     /// Checks the dates again.
-    pub fn recheck(&self, now: Timestamp) {
+    pub(crate) fn recheck(&self, now: Timestamp) {
         self.change(now, |_| {});
     }
 
     /// The status of each Service.
-    pub fn status(&self) -> Vec<ServingStatus> {
+    pub(crate) fn status(&self) -> Vec<ServingStatus> {
         self.slots
             .lock()
             .iter()
@@ -128,7 +128,7 @@ impl ServingStore {
     }
 
     /// The certificate in use for `service`.
-    pub fn certificate(&self, service: &ServiceName) -> Option<CertificateWithKey> {
+    pub(crate) fn certificate(&self, service: &ServiceName) -> Option<CertificateWithKey> {
         let slots = self.slots.lock();
         let slot = slots
             .iter()
@@ -137,24 +137,24 @@ impl ServingStore {
     }
 
     /// Returns whether every Secret was read.
-    pub fn is_filled(&self) -> bool {
+    pub(crate) fn is_filled(&self) -> bool {
         self.slots.lock().iter().all(CertificateSlot::is_filled)
     }
 
     /// The Services and their Secrets.
-    pub fn endpoints(&self) -> Vec<TlsEndpoint> {
+    pub(crate) fn endpoints(&self) -> Vec<TlsEndpoint> {
         let slots = self.slots.lock();
         slots.iter().map(|slot| slot.endpoint().clone()).collect()
     }
 
     /// Returns a receiver that is notified when every Secret has been read, and when a certificate
     /// or its status changes.
-    pub fn changes(&self) -> watch::Receiver<u64> {
+    pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
     }
 
     /// The certificate for the name in SNI. For an unknown name, it is the first certificate.
-    pub fn pick(&self, name: Option<&str>) -> Option<Arc<CertifiedKey>> {
+    pub(crate) fn pick(&self, name: Option<&str>) -> Option<Arc<CertifiedKey>> {
         let table = self.table.load();
         match name.and_then(|name| table.by_name.get(&name.to_ascii_lowercase())) {
             Some(known) => known.clone(),

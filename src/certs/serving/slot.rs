@@ -22,34 +22,34 @@ use crate::{
 
 /// The time for which a certificate must be unusable before this counts as an error. cert-manager
 /// writes a Secret shortly before the `caBundle` that verifies it.
-pub const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
+pub(crate) const UNUSABLE_GRACE: Duration = Duration::from_secs(3);
 
 /// The certificate of one Service, for conditions and metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServingStatus {
+pub(crate) struct ServingStatus {
     /// The Service and its Secret.
     pub endpoint: TlsEndpoint,
     /// The validity period of the certificate in use, or of the CA that ends its chain earlier.
-    pub validity: Option<Validity>,
+    pub(crate) validity: Option<Validity>,
     /// The reason why the Secret's certificate is not used. An error that ends within some seconds
     /// does not count.
-    pub unusable: Option<UnusableCertificate>,
+    pub(crate) unusable: Option<UnusableCertificate>,
     /// The number of new certificates since the start.
-    pub reloads: ReloadCounts,
+    pub(crate) reloads: ReloadCounts,
 }
 
 /// Counts the certificates that a Secret has contained.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ReloadCounts {
+pub(crate) struct ReloadCounts {
     /// Certificates that are or were in use.
-    pub taken: u64,
+    pub(crate) taken: u64,
     /// Certificates that could not be used.
     pub failed: u64,
 }
 
 /// A Service with the certificate in use and the content of its Secret.
 #[derive(Debug)]
-pub struct CertificateSlot {
+pub(crate) struct CertificateSlot {
     endpoint: TlsEndpoint,
     /// The bundles of the entries that call the Service.
     live: Vec<Bundle>,
@@ -75,7 +75,7 @@ struct UnusableSecret {
 
 impl CertificateSlot {
     /// Creates a slot without a certificate.
-    pub fn new(endpoint: TlsEndpoint) -> Self {
+    pub(crate) fn new(endpoint: TlsEndpoint) -> Self {
         Self {
             endpoint,
             live: Vec::new(),
@@ -89,22 +89,22 @@ impl CertificateSlot {
     }
 
     /// The Service and its Secret.
-    pub fn endpoint(&self) -> &TlsEndpoint {
+    pub(crate) fn endpoint(&self) -> &TlsEndpoint {
         &self.endpoint
     }
 
     /// The certificate in use. It may have expired if there is no better one.
-    pub fn current(&self) -> Option<&CertificateWithKey> {
+    pub(crate) fn current(&self) -> Option<&CertificateWithKey> {
         self.current.as_ref()
     }
 
     /// Returns whether the Secret was read.
-    pub fn is_filled(&self) -> bool {
+    pub(crate) fn is_filled(&self) -> bool {
         self.offered.is_some()
     }
 
     /// The certificate in use, and why the Secret's certificate is not in use.
-    pub fn status(&self) -> ServingStatus {
+    pub(crate) fn status(&self) -> ServingStatus {
         let last = self.current.as_ref().map(|current| {
             let chain = current.chain();
             chain.end(&self.live, &self.of_secret, self.checked)
@@ -118,7 +118,7 @@ impl CertificateSlot {
     }
 
     /// Sets the data of the Secret. `None` means that there is no Secret.
-    pub fn set_secret(&mut self, data: Option<&SecretData>) {
+    pub(crate) fn set_secret(&mut self, data: Option<&SecretData>) {
         self.offered = Some(CertificateWithKey::from_secret(data));
         self.of_secret = cas_of_secret(data);
     }
@@ -136,7 +136,7 @@ impl CertificateSlot {
 
     /// Chooses the certificate again. Returns true if the certificate in use or the error has
     /// changed.
-    pub fn choose_again(&mut self, now: Timestamp) -> bool {
+    pub(crate) fn choose_again(&mut self, now: Timestamp) -> bool {
         self.checked = now;
         let Some(offered) = &self.offered else {
             return false;

@@ -1,6 +1,6 @@
 //! Tests which certificate is served when Secrets and bundles change.
 
-use super::*;
+use super::{slot::ReloadCounts, *};
 use crate::{
     base::time::{self, after},
     certs::{

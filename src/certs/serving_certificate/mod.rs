@@ -16,11 +16,11 @@ use super::{bundle::Bundle, certificate::Certificate, names::ServiceName};
 use crate::base::{text::quote, time::span};
 
 /// The key with the certificate in a Secret of type `kubernetes.io/tls`.
-pub const TLS_CRT: &str = "tls.crt";
+pub(crate) const TLS_CRT: &str = "tls.crt";
 /// The key with the private key.
-pub const TLS_KEY: &str = "tls.key";
+pub(crate) const TLS_KEY: &str = "tls.key";
 /// The key with the CA bundle.
-pub const CA_CRT: &str = "ca.crt";
+pub(crate) const CA_CRT: &str = "ca.crt";
 
 /// The largest number of intermediate certificates. The search for a path is exponential, and
 /// anybody may write the Secret.
@@ -30,14 +30,14 @@ const MAX_PATH: usize = 4;
 
 /// A serving certificate and the intermediate certificates that a server sends with it.
 #[derive(Clone, Debug)]
-pub struct CertificateChain {
+pub(crate) struct CertificateChain {
     certificate: Certificate,
     intermediates: Vec<Certificate>,
 }
 
 /// The reason why a certificate cannot be used. No message contains a part of a key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum UnusableCertificate {
+pub(crate) enum UnusableCertificate {
     /// There is no Secret.
     #[error("the Secret does not exist")]
     NoSecret,
@@ -89,7 +89,7 @@ pub enum UnusableCertificate {
 
 impl CertificateChain {
     /// Reads the certificates that a server sends, its own first.
-    pub fn new(
+    pub(crate) fn new(
         certificates: impl IntoIterator<Item = Certificate>,
     ) -> Result<Self, UnusableCertificate> {
         let mut certificates = certificates.into_iter();
@@ -102,18 +102,18 @@ impl CertificateChain {
     }
 
     /// Returns the serving certificate, without the intermediate certificates.
-    pub fn certificate(&self) -> &Certificate {
+    pub(crate) fn certificate(&self) -> &Certificate {
         &self.certificate
     }
 
     /// Returns the serving certificate, and then the intermediate certificates.
-    pub fn certificates(&self) -> impl Iterator<Item = &Certificate> {
+    pub(crate) fn certificates(&self) -> impl Iterator<Item = &Certificate> {
         [&self.certificate].into_iter().chain(&self.intermediates)
     }
 
     /// Checks if the API server accepts the certificate at `now` when it calls `service` with
     /// `bundle` as the `caBundle`. Without a bundle, this checks only the name and the dates.
-    pub fn verify(
+    pub(crate) fn verify(
         &self,
         service: &ServiceName,
         bundle: Option<&Bundle>,

@@ -23,9 +23,10 @@ use crate::{
         serving::{self, AdmissionServer},
         supervisor::ShutdownStage,
     },
-    rules::model::installation::Installation,
-    rules::model::platform::ApiServerConfig,
-    rules::network::NetworkSettings,
+    rules::{
+        model::{installation::Installation, platform::ApiServerConfig},
+        network::NetworkSettings,
+    },
     server::tls::SharedTlsConfig,
     settings::{ClusterType, Settings},
 };

@@ -10,7 +10,7 @@
 //! A part that several commands need is a [`cluster::part::Part`]. The reader returns each part as
 //! a [`cluster::readable::Readable`].
 
-pub(super) mod api_server;
+pub(crate) mod api_server;
 pub(super) mod cluster;
-pub(super) mod files;
+pub(crate) mod files;
 pub(super) mod preview;

@@ -5,7 +5,7 @@ use std::{borrow::Cow, fmt::Display};
 use prometheus_client::metrics::gauge::Gauge;
 
 use crate::{
-    caches::{Cache, ObjectKey},
+    k8s::{cache::Cache, object::ObjectKey},
     observe::metrics::Metrics,
     rules::rollout::status::{ObjectHealth, ObjectProblem},
 };

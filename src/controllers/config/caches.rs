@@ -10,8 +10,9 @@ use super::{
 };
 use crate::{
     api::{Condition, SriovOperatorConfig},
-    caches::{Cache, Cached},
+    base::object::Cached,
     controllers::{ControllerContext, ControllerInputs},
+    k8s::cache::Cache,
     rules::{
         model::{NamespaceSummary, Nodes},
         render::plugin_volume::is_marked,

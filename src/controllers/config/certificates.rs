@@ -16,7 +16,6 @@ use super::{
 use crate::{
     api::{SriovOperatorConfigSpec, condition_message::invalid_secret},
     base::time,
-    caches::Cache,
     certs::{
         bundle::Bundle,
         lifetimes::Validity,
@@ -28,7 +27,7 @@ use crate::{
         serving::{ServingStatus, ServingStore},
     },
     controllers::ControllerContext,
-    k8s::apply::LiveObject,
+    k8s::{apply::LiveObject, cache::Cache},
     observe::metrics::Metrics,
     rules::render::{Component, EXPORTER_SERVICE},
     settings::{CertificateMode, INJECTOR_CA_CRT, OPERATOR_CA_CRT},

@@ -12,9 +12,8 @@ use super::{
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
     base::{finalizers::FinalizerChange, time},
-    controllers::Error,
     installation::NodeRelease,
-    k8s::apply::is_controlled_by,
+    k8s::{apply::is_controlled_by, call::CallError as Error},
     rules::{drain::DRAIN_COMPLETE, render::CONFIG_DAEMON},
 };
 

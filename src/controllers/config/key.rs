@@ -6,7 +6,7 @@ use crate::{controllers::queue::Queue, rules::render::Component};
 
 /// The subject of a reconcile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ConfigKey {
+pub(crate) enum ConfigKey {
     /// The finalizer of the config, and other installations.
     Config,
     /// The Secrets with the CA and the serving certificates.

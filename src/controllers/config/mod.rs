@@ -42,7 +42,7 @@ use kube::Resource;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-pub use self::key::ConfigKey;
+pub(crate) use self::key::ConfigKey;
 use self::{
     caches::{ConfigCaches, ConfigGoal},
     certificates::CertificateReconciler,
@@ -59,7 +59,7 @@ use self::{
     webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     inputs::{ControllerInputs, FirstLists},
     queue::{Queue, ReconcileOutcome},
 };
@@ -68,6 +68,7 @@ use crate::{
     certs::dry_run::WebhookTest,
     k8s::{
         apply::{Applier, ObjectRef},
+        call::CallError as Error,
         lease::Leadership,
     },
     rules::{
@@ -82,7 +83,7 @@ use crate::{
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The controller for one leadership.
-pub struct ConfigController {
+pub(crate) struct ConfigController {
     context: ControllerContext,
     caches: Arc<ConfigCaches>,
     /// The lists that the operator needs before it deploys a component.

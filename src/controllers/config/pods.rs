@@ -26,7 +26,6 @@ use crate::{
         text::{one_line, shorten},
         time::after,
     },
-    caches::Cache,
     controllers::{
         ControllerContext, Queue,
         node_table::NodeTable,
@@ -34,7 +33,7 @@ use crate::{
     },
     k8s::{
         apply::LiveObject,
-        cache::Subscription,
+        cache::{Cache, Subscription},
         call::{CALL_TIMEOUT, limit_time},
         collection::Collection,
         event_time::last_seen,

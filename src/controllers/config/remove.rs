@@ -11,12 +11,11 @@ use super::{
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, event_reason::Reason},
-    base::{finalizers::FinalizerChange, text::ShortList},
-    controllers::Error,
+    base::{finalizers::FinalizerChange, object::Cached, text::ShortList},
     installation::NodeRelease,
     k8s::{
         apply::{ObjectRef, teardown},
-        cache::Cached,
+        call::CallError as Error,
     },
     rules::render::inventory,
 };

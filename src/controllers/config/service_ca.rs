@@ -10,13 +10,12 @@ use kube::ResourceExt as _;
 use super::report::KeyReport;
 use crate::{
     api::SriovOperatorConfigSpec,
-    caches::Cache,
     certs::{
         names::{ServiceName, TlsEndpoint},
         published::{PublishedWebhooks, WebhookConfiguration},
         secrets::{SecretError, SecretInput, SecretReconciler},
     },
-    k8s::apply::LiveObject,
+    k8s::{apply::LiveObject, cache::Cache},
     rules::render::Component,
 };
 

@@ -20,11 +20,12 @@ use super::{
 };
 use crate::{
     api::{
-        Condition, SriovOperatorConfig, condition::READY, condition_reason, event_reason::Reason,
+        Condition, FIELD_MANAGER, SriovOperatorConfig, condition::READY, condition_reason,
+        event_reason::Reason,
     },
     base::time,
     controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
-    k8s::{apply::FIELD_MANAGER, call::CallError},
+    k8s::call::CallError,
 };
 
 /// Type of the condition that says if something works but needs attention.

@@ -9,13 +9,14 @@ use tokio::time::Instant;
 
 use crate::{
     base::{fingerprint::fingerprint, time},
-    caches::{Cache, Caches},
+    caches::Caches,
     controllers::{
         pod_health::{ComponentPod, component_pods},
         template_wait::{TemplateWait, changes_field, replaces_pods},
     },
     k8s::{
         apply::{Applier, LiveObject, is_created},
+        cache::Cache,
         daemon_set::{count_outdated, has_unread_spec},
     },
     rules::{

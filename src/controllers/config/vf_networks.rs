@@ -91,9 +91,10 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::RESOURCE_ANNOTATION,
         caches::Caches,
         k8s::{fake_api::FakeApi, reflectors::Reflectors},
-        rules::{inject::ControlSwitches, network::RESOURCE_ANNOTATION},
+        rules::inject::ControlSwitches,
     };
 
     const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";

@@ -9,12 +9,12 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
     base::{text::ShortList, time},
-    caches::{Cache, node_selector},
+    caches::node_selector,
     controllers::{ControllerContext, node_table::NodeTable},
+    k8s::cache::Cache,
     rules::{
         model::{
             Cluster, ClusterView,
@@ -26,6 +26,7 @@ use crate::{
         },
         node_state::placement::daemon_selector,
         render::CONFIG_DAEMON,
+        rollout::stored::{StoredPolicy, StoredPool},
         validate::{ResourceKind, annotation_warnings},
     },
 };

@@ -7,7 +7,8 @@ use serde_json::Value;
 use super::DraController;
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
-    controllers::{Error, ReconcileOutcome},
+    controllers::ReconcileOutcome,
+    k8s::call::CallError as Error,
     rules::{
         node::dra::{
             ClassSettings, DRIVER_DAEMON_SET, device_attributes, device_class, driver_daemon_set,

@@ -30,7 +30,7 @@ use self::{
     objects::DriverObjects,
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     inputs::ControllerInputs,
     patcher::Patcher,
     queue::{Queue, ReconcileOutcome},
@@ -38,10 +38,11 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{Cache, ClusterStores},
+    caches::ClusterStores,
     k8s::{
         apply::{Kind, LiveObject},
-        call::CallSlots,
+        cache::Cache,
+        call::{CallError as Error, CallSlots},
         claims,
         events::Events,
     },

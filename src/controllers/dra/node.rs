@@ -4,15 +4,16 @@ use serde_json::json;
 
 use super::{DraController, is_dra};
 use crate::{
-    api::{SriovNetworkNodeState, SriovOperatorConfig},
+    api::{
+        SriovNetworkNodeState, SriovOperatorConfig, annotations::DRA_DEVICES,
+        labels::HOSTNAME_LABEL,
+    },
     base::fingerprint::fingerprint,
-    controllers::Error,
-    k8s::collection::Collection,
+    k8s::{call::CallError as Error, collection::Collection},
     rules::{
         drain::DRAIN_COMPLETE,
-        model::allocation::DRA_DEVICES,
         node::{
-            dra::{HOSTNAME_LABEL, count_published, object_name, resource_policy},
+            dra::{count_published, object_name, resource_policy},
             resources::resources_by_address,
         },
         rollout::status::DaemonReport,

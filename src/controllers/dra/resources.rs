@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{DraController, key::DraKey};
 use crate::{
     api::SriovOperatorConfig,
-    controllers::Error,
+    k8s::call::CallError as Error,
     rules::node::dra::{ClassSettings, device_attributes, device_class, object_name},
 };
 

@@ -13,18 +13,18 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 
 use super::key::{BATCH_DELAY, DrainKey};
-use crate::rules::rollout::stored::StoredPool;
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
-    caches::{Cache, CacheChange, Caches},
+    caches::Caches,
     controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
+    k8s::cache::{Cache, CacheChange},
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
             hold::{CurrentHolds, NodeWait, rollout_settings},
             status::NodePhase,
-            stored::NodeStateSummary,
+            stored::{NodeStateSummary, StoredPool},
         },
     },
     settings::ClusterType,

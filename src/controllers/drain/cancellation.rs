@@ -25,10 +25,12 @@ use tokio::time::Instant;
 use super::{DrainController, record::DrainHistory};
 use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
-    base::{fingerprint::fingerprint, time},
-    caches::Cached,
-    controllers::{Error, ReconcileOutcome, pod_health::ComponentPod},
-    k8s::{call::found, pod::why_not_running},
+    base::{fingerprint::fingerprint, object::Cached, time},
+    controllers::{ReconcileOutcome, pod_health::ComponentPod},
+    k8s::{
+        call::{CallError as Error, found},
+        pod::why_not_running,
+    },
     rules::{
         drain::{
             DRAIN_COMPLETE, DRAIN_REQUIRED,
@@ -322,9 +324,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::rules::{
-        drain::{CURRENT_STATE, DRAINING, EXTERNAL_DRAINER, IDLE, REBOOT_REQUIRED, STATE},
-        rollout::stored::KEEP_UNTIL,
+    use crate::{
+        api::annotations::{CURRENT_STATE, EXTERNAL_DRAINER, STATE},
+        rules::{
+            drain::{DRAINING, IDLE, REBOOT_REQUIRED},
+            rollout::stored::KEEP_UNTIL,
+        },
     };
 
     #[test]

@@ -8,7 +8,8 @@ use super::{
 use crate::{
     api::event_reason::Reason,
     base::time,
-    controllers::{Error, ReconcileOutcome},
+    controllers::ReconcileOutcome,
+    k8s::call::CallError as Error,
     rules::{drain::protocol, rollout::tracker::RolloutTracker},
 };
 

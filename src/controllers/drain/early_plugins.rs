@@ -8,7 +8,10 @@ use std::sync::Arc;
 use tracing::info;
 
 use super::DrainController;
-use crate::{controllers::Error, k8s::call::found, rules::rollout::status::DaemonReport};
+use crate::{
+    k8s::call::{CallError as Error, found},
+    rules::rollout::status::DaemonReport,
+};
 
 impl DrainController {
     /// Deletes the pods that have started early, and that have outlasted the configuration.

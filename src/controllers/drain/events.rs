@@ -8,8 +8,7 @@ use tracing::info;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::{annotations::RESTART_AFTER_DRAIN, event_reason::Reason},
-    base::text::ShortList,
-    caches::Cached,
+    base::{object::Cached, text::ShortList},
     controllers::{
         ControllerContext, NodeDelays, Queue,
         calls::{NODE_STATE, ResourceRef},

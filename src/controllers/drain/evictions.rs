@@ -16,10 +16,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::{key::DrainKey, pod_calls::PodCalls};
 use crate::{
-    base::text::ShortList,
-    controllers::{Error, Queue},
+    base::{object::Cached, text::ShortList},
+    controllers::Queue,
     k8s::{
-        cache::{Cache, Cached, Subscription, from_json},
+        cache::{Cache, Subscription, from_json},
+        call::CallError as Error,
         collection::Collection,
     },
     rules::{

@@ -8,7 +8,8 @@ use crate::{
         fingerprint::fingerprint,
         time::{self, span},
     },
-    controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
+    controllers::{ReconcileOutcome, hold_lists::ListTicket},
+    k8s::call::CallError as Error,
     rules::{
         drain::DrainRequest,
         model::NodeSummary,

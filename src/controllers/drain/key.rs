@@ -7,7 +7,7 @@ use std::time::Duration;
 pub(super) const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum DrainKey {
+pub(crate) enum DrainKey {
     /// A node, by name.
     Node(Box<str>),
     /// The annotations of a pool, by its name.

@@ -13,10 +13,9 @@ use super::{
     writer::DrainWriter,
 };
 use crate::{
-    base::{names::check_dns_subdomain, text::quote},
-    caches::Cached,
-    controllers::{Error, NodeDelays},
-    k8s::call::found,
+    base::{names::check_dns_subdomain, object::Cached, text::quote},
+    controllers::NodeDelays,
+    k8s::call::{CallError as Error, found},
     rules::{
         drain::{
             MachinePool,

@@ -49,7 +49,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use kube::Client;
 use parking_lot::Mutex;
 
-pub use self::key::DrainKey;
+pub(crate) use self::key::DrainKey;
 use self::{
     caches::{DrainCaches, on_verdict},
     events::DrainEvents,
@@ -61,7 +61,7 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     hold_lists::HoldLists,
     inputs::ControllerInputs,
     leader::NewLeader,
@@ -71,12 +71,17 @@ use super::{
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
-    caches::{Cache, ClusterStores},
-    k8s::{apply::LiveObject, call::CallSlots, daemon_set::count_outdated},
+    caches::ClusterStores,
+    k8s::{
+        apply::LiveObject,
+        cache::Cache,
+        call::{CallError as Error, CallSlots},
+        daemon_set::count_outdated,
+    },
 };
 
 /// The controller of drains.
-pub struct DrainController {
+pub(crate) struct DrainController {
     client: Client,
     namespace: String,
     resource_prefix: String,

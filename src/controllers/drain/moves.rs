@@ -5,9 +5,9 @@ use std::time::Duration;
 use super::{DrainController, vf_pods::VfPods};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, event_reason::Reason},
-    base::time,
-    caches::Cached,
-    controllers::{Error, ReconcileOutcome},
+    base::{object::Cached, time},
+    controllers::ReconcileOutcome,
+    k8s::call::CallError as Error,
     rules::{
         drain::{DRAIN_COMPLETE, IDLE},
         model::{NodeSummary, allocation::MoveStep},

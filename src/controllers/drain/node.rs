@@ -2,14 +2,12 @@
 
 use super::{DrainController, moves::can_move};
 use crate::{
-    api::event_reason::Reason,
-    base::text::quote,
-    caches::Cached,
-    controllers::{Error, ReconcileOutcome},
+    api::{annotations::STATE, event_reason::Reason},
+    base::{object::Cached, text::quote},
+    controllers::ReconcileOutcome,
+    k8s::call::CallError as Error,
     rules::{
-        drain::{
-            CordonAction, DRAIN_COMPLETE, DrainStep, NodeView, STATE, find_next_step, protocol,
-        },
+        drain::{CordonAction, DRAIN_COMPLETE, DrainStep, NodeView, find_next_step, protocol},
         model::NodeSummary,
         rollout::stored::NodeStateSummary,
     },

@@ -11,12 +11,11 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, STARTED_EARLY, WAIT_FOR_CONFIG},
-    base::json_scan::decode_limited,
-    controllers::{Error, calls::undecodable},
+    base::{json_scan::decode_limited, object::Cached},
+    controllers::calls::undecodable,
     k8s::{
         apply::{Kind, patch_params},
-        cache::Cached,
-        call::{CallError, CallSlots, found, patch_as_text, with_uid},
+        call::{CallError, CallError as Error, CallSlots, found, patch_as_text, with_uid},
         claims,
         collection::Collection,
     },

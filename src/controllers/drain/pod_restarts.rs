@@ -9,9 +9,8 @@ use tokio::time::timeout;
 use super::{DrainController, evictions::PARALLEL};
 use crate::{
     api::{annotations::RESTART_AFTER_DRAIN, event_reason::Reason},
-    base::text::ShortList,
-    caches::Cached,
-    controllers::Error,
+    base::{object::Cached, text::ShortList},
+    k8s::call::CallError as Error,
     rules::{
         drain::{drained_pod::DrainedPod, vfio::can_restart_early},
         model::NodeSummary,

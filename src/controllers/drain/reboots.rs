@@ -3,8 +3,8 @@
 use super::DrainController;
 use crate::{
     api::event_reason::Reason,
-    caches::Cached,
-    controllers::Error,
+    base::object::Cached,
+    k8s::call::CallError as Error,
     rules::{
         drain::{
             DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED,

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::{
     api::event_reason::Reason,
-    base::time,
-    caches::Cached,
-    controllers::{Error, ReconcileOutcome, hold_lists::ListTicket},
+    base::{object::Cached, time},
+    controllers::{ReconcileOutcome, hold_lists::ListTicket},
+    k8s::call::CallError as Error,
     rules::{
         drain::{DrainDenial, DrainRequest},
         model::{Cluster, NodeSummary},

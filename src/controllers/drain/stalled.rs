@@ -17,14 +17,15 @@ use crate::{
     api::condition_message,
     base::{
         json_scan::decode_limited,
+        object::Cached,
         text::{ShortList, node_count},
     },
-    caches::Cached,
     controllers::{
-        ControllerContext, Error,
+        ControllerContext,
         node_table::{NodeTable, StateWithVerdict},
     },
     k8s::{
+        call::CallError as Error,
         collection::Collection,
         pod::{is_for_node, why_not_running},
     },

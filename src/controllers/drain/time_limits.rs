@@ -5,12 +5,12 @@ use jiff::Timestamp;
 use super::{DrainController, key::DrainKey};
 use crate::{
     api::event_reason::Reason,
-    base::time,
-    caches::Cached,
+    base::{object::Cached, time},
     controllers::{
-        Error, ReconcileOutcome,
+        ReconcileOutcome,
         calls::{POOL, ResourceRef},
     },
+    k8s::call::CallError as Error,
     rules::{
         drain::{TimeLimit, protocol},
         model::{NodeSummary, drain_timeout::TimeoutAction},

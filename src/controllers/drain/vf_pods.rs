@@ -3,7 +3,7 @@
 use super::DrainController;
 use crate::{
     base::text::ShortList,
-    controllers::Error,
+    k8s::call::CallError as Error,
     rules::{
         drain::{DrainRequest, drained_pod::DrainedPod, pods::should_evict},
         model::NodeSummary,

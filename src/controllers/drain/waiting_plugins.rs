@@ -11,12 +11,16 @@ use tracing::info;
 
 use super::{DrainController, has_old_pods};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, event_reason::Reason},
+    api::{
+        DEVICE_PLUGIN_LABEL, PLUGIN_DRA, PLUGIN_ENABLED, annotations::CURRENT_STATE,
+        event_reason::Reason,
+    },
     base::fingerprint::fingerprint,
-    controllers::{Error, ReconcileOutcome},
+    controllers::ReconcileOutcome,
+    k8s::call::CallError as Error,
     rules::{
         drain::{
-            CURRENT_STATE, DRAINING,
+            DRAINING,
             protocol::{has_drain_request, is_draining_or_drained},
         },
         model::Cluster,

@@ -10,24 +10,30 @@ use serde_json::{Value, json};
 
 use super::caches::DrainCaches;
 use crate::{
-    api::{Condition, SriovNetworkNodeState, SriovOperatorConfig},
-    base::time::{self, annotation_text},
-    caches::Cached,
+    api::{
+        Condition, SriovNetworkNodeState, SriovOperatorConfig,
+        annotations::{
+            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP,
+            DRAIN_LEFT_POOL, DRAIN_STARTED, STATE,
+        },
+    },
+    base::{
+        object::Cached,
+        time::{self, annotation_text},
+    },
     controllers::{
-        ControllerContext, Error,
+        ControllerContext,
         calls::{NODE_STATE, ResourceRef},
         patcher::{Patcher, for_version},
     },
     k8s::{
         apply::{Kind, patch_params},
-        call::CallSlots,
+        call::{CallError as Error, CallSlots},
         collection::Collection,
     },
     rules::{
         drain::{
-            CORDONED_BY, CURRENT_STATE, CordonAction, DESIRED_STATE, DRAIN_CANCELED,
-            DRAIN_COMPLETE, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL, DRAIN_REQUIRED,
-            DRAIN_STARTED, DRAINING, IDLE, MachinePool, STATE, pause,
+            CordonAction, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, MachinePool, pause,
             reboots::full_drain_annotations,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},

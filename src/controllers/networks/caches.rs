@@ -10,10 +10,11 @@ use parking_lot::Mutex;
 use super::key::NetworkKey;
 use crate::{
     api::SriovOperatorConfig,
+    base::object::Cached,
     caches::Caches,
     controllers::ControllerInputs,
     k8s::{
-        cache::{Cache, CacheChange, Cached},
+        cache::{Cache, CacheChange},
         object::ObjectKey,
     },
     rules::{

@@ -4,7 +4,7 @@ use crate::rules::network::NetworkRef;
 
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum NetworkKey {
+pub(crate) enum NetworkKey {
     /// A network, and its `NetworkAttachmentDefinition`s in the namespaces that it names.
     Network(NetworkRef),
     /// A `NetworkAttachmentDefinition` of a network in any other namespace. A user can forge such

@@ -20,15 +20,19 @@ use tracing::{info, warn};
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
     calls::ResourceRef,
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
     api::{Condition, condition::READY, event_reason::Reason},
-    base::{finalizers::FinalizerChange, fingerprint::fingerprint, time},
-    k8s::{apply::Kind, apply::RepairReason, cache::Cached, call::Deletion, events::Events},
+    base::{finalizers::FinalizerChange, fingerprint::fingerprint, object::Cached, time},
+    k8s::{
+        apply::{Kind, RepairReason},
+        call::{CallError as Error, Deletion},
+        events::Events,
+    },
     rules::network::{
         NadDifference, NetworkRef, NetworkSettings, WantedNad,
         plan::{
@@ -42,7 +46,7 @@ use crate::{
 const COMPONENT: &str = "networks";
 
 /// The controller of networks.
-pub struct NetworkController {
+pub(crate) struct NetworkController {
     settings: NetworkSettings,
     caches: NetworkCaches,
     writer: NetworkWriter,

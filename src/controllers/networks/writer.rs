@@ -8,23 +8,21 @@ use kube::{
 use serde_json::json;
 
 use crate::{
-    api::{Condition, NETWORK_FINALIZER},
-    base::finalizers::{FinalizerChange, Finalizers},
-    controllers::{
-        Error,
-        calls::{ResourceRef, network_kind, undecodable},
+    api::{
+        Condition, FIELD_MANAGER, NETWORK_FINALIZER,
+        annotations::{LAST_NAMESPACE_ANNOTATION, OWNER_ANNOTATION},
     },
+    base::{
+        finalizers::{FinalizerChange, Finalizers},
+        object::Cached,
+    },
+    controllers::calls::{ResourceRef, network_kind, undecodable},
     k8s::{
-        apply::{
-            AdoptedFields, FIELD_MANAGER, Kind, Mark, adoption_with_copies, patch_params,
-            post_params,
-        },
-        cache::Cached,
-        call::{Deletion, call, delete, found, patch_as_text, with_uid},
+        apply::{AdoptedFields, Kind, Mark, adoption_with_copies, patch_params, post_params},
+        call::{CallError as Error, Deletion, call, delete, found, patch_as_text, with_uid},
     },
     rules::network::{
-        LAST_NAMESPACE_ANNOTATION, NetworkRef, OWNER_ANNOTATION, StoredNad, WantedNad,
-        plan::StaleNad, stored_network::StoredNetwork,
+        NetworkRef, StoredNad, WantedNad, plan::StaleNad, stored_network::StoredNetwork,
     },
 };
 

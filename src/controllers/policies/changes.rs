@@ -9,12 +9,12 @@ use super::{
     key::{PolicyKey, PolicyQueue},
     waits::WaitTimes,
 };
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{CacheChange, Cached, ClusterStores, node_selector},
+    base::object::Cached,
+    caches::{ClusterStores, node_selector},
     controllers::node_table::VerdictChange,
-    k8s::apply::LiveObject,
+    k8s::{apply::LiveObject, cache::CacheChange},
     rules::{
         model::NodeSummary,
         node::dra::DRIVER_DAEMON_SET,
@@ -25,7 +25,7 @@ use crate::{
         rollout::{
             hold::rollout_settings,
             plugin_map::{PluginMap, changed_nodes},
-            stored::NodeStateSummary,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::RolloutEvent,
         },
     },

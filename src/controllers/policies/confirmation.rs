@@ -3,7 +3,7 @@
 use super::{PolicyController, snapshot::NodeTarget};
 use crate::{
     base::fingerprint::fingerprint,
-    controllers::Error,
+    k8s::call::CallError as Error,
     rules::{
         drain::protocol::is_draining_or_drained,
         node_state::{

@@ -7,9 +7,9 @@ use super::key::{PolicyKey, PolicyQueue};
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkPoolConfig},
     base::fingerprint::stable_hash,
-    caches::{Cache, Caches},
+    caches::Caches,
     controllers::ControllerInputs,
-    k8s::collection::Collection,
+    k8s::{cache::Cache, collection::Collection},
 };
 
 #[derive(Deserialize)]

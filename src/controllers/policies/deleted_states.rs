@@ -9,8 +9,7 @@ use std::{collections::HashMap, sync::Arc};
 use parking_lot::Mutex;
 
 use crate::{
-    caches::{CacheChange, Cached},
-    rules::rollout::stored::NodeStateSummary,
+    base::object::Cached, k8s::cache::CacheChange, rules::rollout::stored::NodeStateSummary,
 };
 
 type StatesByNode = HashMap<Box<str>, Arc<Cached<NodeStateSummary>>>;
@@ -68,7 +67,7 @@ pub(super) fn unknown_state() -> Arc<Cached<NodeStateSummary>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::caches::ObjectKey;
+    use crate::k8s::object::ObjectKey;
 
     #[test]
     fn a_deleted_node_state_is_known_until_there_is_a_new_one() {

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use crate::{
-    caches::{Cache, CacheChange},
     controllers::{ControllerInputs, NodeDelays, Queue, ReconcileOutcome},
+    k8s::cache::{Cache, CacheChange},
     rules::rollout::tracker::{ReconcileStep, RolloutEvent, RolloutTracker},
 };
 
@@ -14,7 +14,7 @@ pub(super) const BATCH_DELAY: Duration = Duration::from_secs(1);
 
 /// The subject of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum PolicyKey {
+pub(crate) enum PolicyKey {
     /// All nodes and policies. The reconcile adds a key for each of them.
     All,
     /// A policy. The reconcile records the parts that have no effect.

@@ -52,7 +52,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{Client, Resource};
 use parking_lot::Mutex;
 
-pub use self::key::PolicyKey;
+pub(crate) use self::key::PolicyKey;
 use self::{
     changes::{
         on_config, on_daemon_set, on_first_plugin_map, on_node, on_plugin_map, on_policy, on_pool,
@@ -69,7 +69,7 @@ use self::{
 };
 use super::{
     calls::{NODE_STATE, POLICY, POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     drift::Drift,
     hold_lists::HoldLists,
     inputs::ControllerInputs,
@@ -79,13 +79,14 @@ use super::{
     patcher::Patcher,
     queue::ReconcileOutcome,
 };
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    caches::{Cache, Cached, ClusterStores},
+    base::object::Cached,
+    caches::ClusterStores,
     k8s::{
         apply::{Kind, LiveObject},
-        call::CallSlots,
+        cache::Cache,
+        call::{CallError as Error, CallSlots},
         events::Events,
     },
     rules::{
@@ -96,7 +97,7 @@ use crate::{
         },
         rollout::{
             hold::WaitReason,
-            stored::NodeStateSummary,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
             tracker::{ReconcileStep, RolloutEvent},
         },
     },
@@ -106,7 +107,7 @@ use crate::{
 type HoldSource = Option<Arc<str>>;
 
 /// The controller of node policies.
-pub struct PolicyController {
+pub(crate) struct PolicyController {
     cluster: Arc<ClusterStores>,
     config: Cache<SriovOperatorConfig>,
     nodes: Cache<NodeSummary>,

@@ -6,15 +6,18 @@ use serde_json::{Value, json};
 
 use super::{PolicyController, snapshot::NodeTarget, writer::NodeWriteError};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, event_reason::Reason},
-    caches::Cached,
-    controllers::{Error, patcher::for_version},
-    k8s::call::found,
+    api::{
+        DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, annotations::ALLOCATION_PROBLEM,
+        event_reason::Reason,
+    },
+    base::object::Cached,
+    controllers::patcher::for_version,
+    k8s::call::{CallError as Error, found},
     rules::{
         drain::protocol::is_draining_or_drained,
         model::{
             NodeSummary,
-            allocation::{ALLOCATION_PROBLEM, MoveStep, NodeAllocation},
+            allocation::{MoveStep, NodeAllocation},
         },
         node::dra::DRIVER_DAEMON_SET,
         rollout::{

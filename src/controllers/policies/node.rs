@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     api::event_reason::Reason,
-    caches::Cached,
+    base::object::Cached,
     controllers::drift::WriteCause,
     k8s::apply::FieldManagerConflict,
     rules::{

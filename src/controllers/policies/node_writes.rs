@@ -12,14 +12,17 @@ use super::{
     writer::{NodeWriteError, SpecWrite},
 };
 use crate::{
-    api::{PLUGIN_DISABLED, SriovNetworkNodeStateSpec, event_reason::Reason},
+    api::{
+        PLUGIN_DISABLED, SriovNetworkNodeStateSpec,
+        annotations::{FORMER_RESOURCES, STATE},
+        event_reason::Reason,
+    },
     base::time,
-    caches::ObjectKey,
     controllers::drift::WriteCause,
-    k8s::{apply::RepairReason, call::found},
+    k8s::{apply::RepairReason, call::found, object::ObjectKey},
     rules::{
-        drain::{IDLE, STATE, protocol::has_drain_request},
-        node_state::{FORMER_RESOURCES, NodePlan, ResourceNames, hash_spec},
+        drain::{IDLE, protocol::has_drain_request},
+        node_state::{NodePlan, ResourceNames, hash_spec},
         rollout::{
             change::{next::NextChange, origin::SpecOrigin},
             hold::CanaryMark,

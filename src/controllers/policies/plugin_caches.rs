@@ -6,9 +6,13 @@
 use std::sync::{Arc, OnceLock};
 
 use crate::{
-    caches::{Cache, CacheChange, Cached, Caches},
-    controllers::Error,
-    k8s::{apply::LiveObject, cache::Subscription},
+    base::object::Cached,
+    caches::Caches,
+    k8s::{
+        apply::LiveObject,
+        cache::{Cache, CacheChange, Subscription},
+        call::CallError as Error,
+    },
     rules::{
         render::{
             DEVICE_PLUGIN,

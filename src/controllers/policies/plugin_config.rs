@@ -19,10 +19,10 @@ use tracing::{debug, info};
 
 use super::{plugin_caches::PluginCaches, writer::NodeWriteError};
 use crate::{
-    controllers::{Error, calls::undecodable},
+    controllers::calls::undecodable,
     k8s::{
         apply::{is_controlled_by, patch_params, post_params},
-        call::{CallSlots, patch_as_text, with_uid},
+        call::{CallError as Error, CallSlots, patch_as_text, with_uid},
     },
     rules::{
         node_state::ResourceNames,

@@ -9,8 +9,11 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     base::time,
     caches::ClusterStores,
-    controllers::{ControllerContext, Error},
-    k8s::{call::CallSlots, collection::Collection},
+    controllers::ControllerContext,
+    k8s::{
+        call::{CallError as Error, CallSlots},
+        collection::Collection,
+    },
     rules::{
         drain::reboots::{annotations_for_spec, is_partial_drain},
         model::Cluster,

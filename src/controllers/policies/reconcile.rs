@@ -9,9 +9,8 @@ use super::{
     writer::NodeWriteError,
 };
 use crate::{
-    caches::Cached,
-    controllers::Error,
-    k8s::collection::Collection,
+    base::object::Cached,
+    k8s::{call::CallError as Error, collection::Collection},
     rules::{
         model::{LabelList, NodeSummary},
         rollout::{

@@ -14,14 +14,14 @@ use crate::{
     api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
     base::{
         fingerprint::fingerprint,
+        object::Cached,
         time::{self, span},
     },
-    caches::{Cached, ObjectKey},
     controllers::{
-        Error,
         calls::{POOL, ResourceRef},
         node_table::StateWithVerdict,
     },
+    k8s::{call::CallError as Error, object::ObjectKey},
     rules::{
         drain::protocol::has_drain_request,
         model::{Cluster, NodeSummary, pool::Pool, rollout_settings::RolloutSettings},

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use super::{PolicyController, deleted_states::unknown_state};
 use crate::{
     api::SriovOperatorConfig,
-    caches::{Cached, node_selector},
+    base::object::Cached,
+    caches::node_selector,
     controllers::hold_lists::ListTicket,
     rules::{
         model::{NodeSummary, pool::Pool},
@@ -87,7 +88,7 @@ impl PolicyController {
                 find_placement(name, cluster, Some(&config), &pools, rdma_mode, deployed);
             let mut selected = match placement {
                 DaemonPlacement::Selected(selected) => selected,
-                DaemonPlacement::NoConfig { .. } => return Err(NoSnapshot::NoConfig),
+                DaemonPlacement::NoConfig => return Err(NoSnapshot::NoConfig),
                 DaemonPlacement::InvalidSelector => return Err(NoSnapshot::InvalidSelector),
                 DaemonPlacement::Unselected { has_label } => {
                     return Err(NoSnapshot::Unselected { has_label });

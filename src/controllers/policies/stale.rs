@@ -12,8 +12,10 @@ use jiff::Timestamp;
 
 use super::{PolicyController, ReconcileOutcome, writer::NodeWriteError};
 use crate::{
-    base::time::{self, after, span},
-    caches::Cached,
+    base::{
+        object::Cached,
+        time::{self, after, span},
+    },
     k8s::call::Deletion,
     rules::{
         model::NodeSummary,
@@ -162,9 +164,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::rules::{
-        drain::CURRENT_STATE,
-        rollout::stored::{AWAY_UNTIL, KEEP_UNTIL},
+    use crate::{
+        api::annotations::CURRENT_STATE,
+        rules::rollout::stored::{AWAY_UNTIL, KEEP_UNTIL},
     };
 
     #[test]

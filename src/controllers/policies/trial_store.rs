@@ -8,11 +8,12 @@ use serde_json::json;
 
 use super::{PolicyKey, key::PolicyQueue};
 use crate::{
-    caches::{Cache, Cached},
-    controllers::{ControllerContext, ControllerInputs, Error, patcher::Patcher},
+    base::object::Cached,
+    controllers::{ControllerContext, ControllerInputs, patcher::Patcher},
     k8s::{
         apply::{Kind, post_params},
-        call::{CallSlots, call},
+        cache::Cache,
+        call::{CallError as Error, CallSlots, call},
         collection::Collection,
     },
     rules::rollout::hold::{TRIALS, Trials},

@@ -13,23 +13,28 @@ use tracing::{debug, info, warn};
 
 use super::reboot_guard::RebootGuard;
 use crate::{
-    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
-    base::{json_scan::member, text::json_error, time::annotation_text},
-    caches::Cached,
-    controllers::{ControllerContext, Error, calls::undecodable, patcher::for_version},
+    api::{
+        SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+        annotations::{DRAIN_DOUBT, SPEC_ORIGIN},
+    },
+    base::{json_scan::member, object::Cached, text::json_error, time::annotation_text},
+    controllers::{ControllerContext, calls::undecodable, patcher::for_version},
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,
-        call::{CALL_TIMEOUT, CallSlots, Deletion, delete, found, limit_time, with_uid},
+        call::{
+            CALL_TIMEOUT, CallError as Error, CallSlots, Deletion, delete, found, limit_time,
+            with_uid,
+        },
         collection::Collection,
         metadata::decode_without_field_sets,
         object::RawObject,
     },
     rules::{
-        drain::{DOUBTFUL, DRAIN_DOUBT},
+        drain::DOUBTFUL,
         render::DEVICE_PLUGIN,
         rollout::{
-            change::origin::{SPEC_ORIGIN, SpecOrigin},
+            change::origin::SpecOrigin,
             state_object::{new_state, state_patch},
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState},
         },

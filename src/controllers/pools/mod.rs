@@ -23,19 +23,19 @@ use tracing::info;
 use self::writer::PoolWriter;
 use super::{
     calls::{POOL, ResourceRef},
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     drift::{Drift, WriteCause},
     inputs::ControllerInputs,
     queue::ReconcileOutcome,
 };
-use crate::rules::rollout::stored::StoredPool;
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},
-    base::finalizers::FinalizerChange,
-    caches::{Cache, Cached, Caches},
+    base::{finalizers::FinalizerChange, object::Cached},
+    caches::Caches,
     k8s::{
         apply::{FieldManagerConflict, LiveObject, RepairReason},
-        call::Deletion,
+        cache::Cache,
+        call::{CallError as Error, Deletion},
         events::Events,
     },
     rules::{
@@ -44,7 +44,7 @@ use crate::{
         render::machine_config::{
             ExistingObjects, MachineConfigPlan, machine_config_name, machine_pool_of, plan,
         },
-        rollout::stored::to_offload_pool,
+        rollout::stored::{StoredPool, to_offload_pool},
     },
     settings::ClusterType,
 };
@@ -53,7 +53,7 @@ use crate::{
 type StoredPools = BTreeMap<Box<str>, Arc<Cached<StoredPool>>>;
 
 /// The controller of pools with hardware offload.
-pub struct PoolController {
+pub(crate) struct PoolController {
     config: Cache<SriovOperatorConfig>,
     pools: Cache<StoredPool>,
     openshift: Option<OpenShift>,

@@ -5,21 +5,22 @@ use kube::{
     api::{DynamicObject, Patch, PatchParams},
 };
 
-use crate::rules::rollout::stored::StoredPool;
 use crate::{
-    api::POOL_FINALIZER,
-    base::finalizers::{FinalizerChange, Finalizers},
-    caches::Cached,
-    controllers::{
-        Error,
-        calls::{POOL, ResourceRef},
+    api::{FIELD_MANAGER, POOL_FINALIZER},
+    base::{
+        finalizers::{FinalizerChange, Finalizers},
+        object::Cached,
     },
+    controllers::calls::{POOL, ResourceRef},
     k8s::{
-        apply::{FIELD_MANAGER, Kind},
-        call::{Deletion, call, delete, found, with_uid},
+        apply::Kind,
+        call::{CallError as Error, Deletion, call, delete, found, with_uid},
     },
-    rules::render::machine_config::{
-        is_current, machine_config, machine_config_name, machine_pool_of,
+    rules::{
+        render::machine_config::{
+            is_current, machine_config, machine_config_name, machine_pool_of,
+        },
+        rollout::stored::StoredPool,
     },
 };
 

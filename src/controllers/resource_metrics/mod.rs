@@ -19,17 +19,19 @@ use parking_lot::Mutex;
 
 use self::{pod_watch::PodWatch, series::ResourceSeries};
 use super::{
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     inputs::ControllerInputs,
     queue::{Queue, ReconcileOutcome},
 };
-use crate::rules::rollout::stored::StoredPolicy;
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
-    caches::Cache,
-    rules::model::{
-        NodeSummary,
-        vf_totals::{VfTotals, capacities},
+    k8s::{cache::Cache, call::CallError as Error},
+    rules::{
+        model::{
+            NodeSummary,
+            vf_totals::{VfTotals, capacities},
+        },
+        rollout::stored::StoredPolicy,
     },
 };
 

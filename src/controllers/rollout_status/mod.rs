@@ -30,20 +30,23 @@ use self::{
 };
 use super::{
     calls::NODE_STATE,
-    controller::{Controller, ControllerContext, Error},
+    controller::{Controller, ControllerContext},
     inputs::ControllerInputs,
     leader::NewLeader,
     node_delays::NodeDelays,
     node_table::{NodeTable, StateWithVerdict, TableReader},
     queue::{Queue, ReconcileOutcome},
 };
-use crate::rules::rollout::stored::{StoredPolicy, StoredPool};
 use crate::{
     api::SriovOperatorConfig,
     base::time,
-    caches::{Cache, ClusterStores, ObjectKey},
-    k8s::apply::Repairs,
-    rules::rollout::{status::StoredConditions, stored::NodeStateSummary, tracker::RolloutTracker},
+    caches::ClusterStores,
+    k8s::{apply::Repairs, cache::Cache, call::CallError as Error, object::ObjectKey},
+    rules::rollout::{
+        status::StoredConditions,
+        stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        tracker::RolloutTracker,
+    },
 };
 
 /// The time for which the controller collects the changes of an object before it writes the status.
@@ -54,7 +57,7 @@ const SETTLE_MARGIN: Duration = Duration::from_secs(2);
 
 /// The object whose status a reconcile writes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum StatusKey {
+pub(crate) enum StatusKey {
     NodeState(Box<str>),
     Policy(Box<str>),
     Pool(Box<str>),
@@ -64,7 +67,7 @@ pub enum StatusKey {
 type PendingSince = HashMap<StatusKey, Instant>;
 
 /// The controller of the status.
-pub struct RolloutStatusController {
+pub(crate) struct RolloutStatusController {
     namespace: String,
     config: Cache<SriovOperatorConfig>,
     states: Cache<NodeStateSummary>,

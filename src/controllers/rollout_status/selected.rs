@@ -5,13 +5,12 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{BATCH_DELAY, Error, ReconcileOutcome, RolloutStatusController, StatusKey};
+use super::{BATCH_DELAY, ReconcileOutcome, RolloutStatusController, StatusKey};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
-    base::time,
-    caches::Cached,
+    base::{object::Cached, time},
     controllers::calls::{POLICY, POOL},
-    k8s::apply::Kind,
+    k8s::{apply::Kind, call::CallError as Error},
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::placement::daemon_selector,

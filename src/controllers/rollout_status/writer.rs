@@ -7,15 +7,14 @@ use kube::Client;
 use serde_json::Value;
 
 use crate::{
-    base::json_scan::decode_limited,
-    caches::Cached,
+    base::{json_scan::decode_limited, object::Cached},
     controllers::{
-        ControllerContext, Error,
+        ControllerContext,
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::{
         apply::Kind,
-        call::{CALL_TIMEOUT, CallSlots, limit_time},
+        call::{CALL_TIMEOUT, CallError as Error, CallSlots, limit_time},
         collection::Collection,
         event_time::occurrences,
     },

@@ -26,7 +26,7 @@ use crate::k8s::{
 
 /// The result of an apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ApplyOutcome {
+pub(crate) enum ApplyOutcome {
     /// Nothing was sent, because the object was as rendered or the repair of a harmless change has
     /// to wait.
     Unchanged,
@@ -41,7 +41,7 @@ pub enum ApplyOutcome {
 
 /// The reason for a repair.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RepairReason {
+pub(crate) enum RepairReason {
     /// The object was changed, by this field manager if it is known.
     Changed(Option<String>),
     /// The object was deleted.
@@ -50,7 +50,7 @@ pub enum RepairReason {
 
 impl RepairReason {
     /// Returns the note of the Event about this repair.
-    pub fn describe(&self, object: impl std::fmt::Display) -> String {
+    pub(crate) fn describe(&self, object: impl std::fmt::Display) -> String {
         match self {
             Self::Changed(Some(manager)) => {
                 format!("{object} was changed by {manager} and is repaired")
@@ -70,7 +70,7 @@ enum Write {
 }
 
 /// Applies and deletes objects in the cluster and in the operator's namespace.
-pub struct Applier {
+pub(crate) struct Applier {
     calls: ApplierCalls,
     installation: Mutex<Installation>,
     known: Arc<KnownObjects>,
@@ -84,14 +84,14 @@ pub struct Applier {
 
 impl Applier {
     /// Creates an applier that watches nothing. It sends at least one request about each object.
-    pub fn new(client: Client, namespace: &str) -> Self {
+    pub(crate) fn new(client: Client, namespace: &str) -> Self {
         let known = Arc::new(KnownObjects::without_caches(namespace));
         Self::with(client, namespace, known, Vec::new())
     }
 
     /// Creates an applier that watches `objects`, and calls `on_change` if one of them needs a
     /// reconcile.
-    pub fn watching(
+    pub(crate) fn watching(
         client: Client,
         namespace: &str,
         reflectors: &Reflectors,
@@ -124,7 +124,7 @@ impl Applier {
 
     /// Sets the uid of the `SriovOperatorConfig`. Owner references contain it, so the applier reads
     /// all objects again after a new uid.
-    pub fn set_config_uid(&self, uid: &str) {
+    pub(crate) fn set_config_uid(&self, uid: &str) {
         let mut installation = self.installation.lock();
         if installation.config_uid.as_deref() != Some(uid) {
             installation.config_uid = Some(uid.to_owned());
@@ -133,13 +133,13 @@ impl Applier {
     }
 
     /// Forgets what is known about the objects, so that the next call reads each one.
-    pub fn forget(&self) {
+    pub(crate) fn forget(&self) {
         self.known.forget_all();
     }
 
     /// Calls `on_change` whenever the API server begins to know the kind of an object. Runs until
     /// it is dropped.
-    pub async fn follow_kinds(&self) {
+    pub(crate) async fn follow_kinds(&self) {
         self.known.follow_kinds().await;
     }
 
@@ -157,7 +157,7 @@ impl Applier {
     /// - [`Error::Conflict`]: another field manager keeps breaking the object
     /// - [`Error::Malformed`] and [`Error::Unsupported`]: the template is wrong
     /// - [`Error::Call`]: the API server denied a request
-    pub async fn apply(
+    pub(crate) async fn apply(
         &self,
         rendering: &Value,
         version: Option<&str>,
@@ -215,7 +215,7 @@ impl Applier {
 
     /// Creates an object if it does not exist. Later, this only applies the metadata, because the
     /// rest belongs to the users. An object of others is used as it is.
-    pub async fn create_once(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
+    pub(crate) async fn create_once(&self, rendering: &Value) -> Result<ApplyOutcome, Error> {
         let object = ObjectRef::of(rendering)?;
         let metadata = metadata_of(rendering);
         let applied = async {
@@ -367,7 +367,10 @@ impl Applier {
     }
 
     /// Returns an error that names the other installation, if the object belongs to one.
-    pub async fn other_installation(&self, object: &ObjectRef) -> Result<Option<Error>, Error> {
+    pub(crate) async fn other_installation(
+        &self,
+        object: &ObjectRef,
+    ) -> Result<Option<Error>, Error> {
         let owner = if let Some(KnownObject::OfOthers { owner, .. }) = self.known.get(object) {
             Some(owner)
         } else {
@@ -379,7 +382,7 @@ impl Applier {
     }
 
     /// Deletes an object if it exists and belongs to the operator. Returns whether it did.
-    pub async fn remove(&self, object: &ObjectRef) -> Result<bool, Error> {
+    pub(crate) async fn remove(&self, object: &ObjectRef) -> Result<bool, Error> {
         if let Some(KnownObject::Absent | KnownObject::OfOthers { .. }) = self.known.get(object) {
             return Ok(false);
         }
@@ -401,7 +404,7 @@ impl Applier {
     }
 
     /// Reads an object. `None` if it does not exist or belongs to others.
-    pub async fn get_managed(&self, object: &ObjectRef) -> Result<Option<Value>, Error> {
+    pub(crate) async fn get_managed(&self, object: &ObjectRef) -> Result<Option<Value>, Error> {
         if let Some(KnownObject::OfOthers { .. }) = self.known.get(object) {
             return Ok(None);
         }

@@ -7,7 +7,7 @@ use crate::k8s::{call::CallError, not_found::describe_missing_kind};
 
 /// The reason why an object could not be applied or deleted.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     #[error(transparent)]
     Unsupported(#[from] UnmanagedKind),
     /// The API server does not know the kind, such as `ServiceMonitor` without the Prometheus
@@ -56,7 +56,7 @@ const UNTYPED: &str = "failed to create typed patch object";
 
 impl Error {
     /// The ServiceAccount lacks a right.
-    pub fn is_forbidden(&self) -> bool {
+    pub(crate) fn is_forbidden(&self) -> bool {
         matches!(self, Self::Call(error) if error.is_forbidden())
     }
 

@@ -65,31 +65,31 @@ impl Kind {
     pub const CONFIG_MAP: Self = Self::in_namespace("", "ConfigMap", "configmaps");
     pub const SERVICE: Self = Self::in_namespace("", "Service", "services");
     pub const DAEMON_SET: Self = Self::in_namespace("apps", "DaemonSet", "daemonsets");
-    pub const MUTATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(
+    pub(crate) const MUTATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(
         ADMISSION,
         "MutatingWebhookConfiguration",
         "mutatingwebhookconfigurations",
     );
-    pub const VALIDATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(
+    pub(crate) const VALIDATING_WEBHOOK_CONFIGURATION: Self = Self::in_cluster(
         ADMISSION,
         "ValidatingWebhookConfiguration",
         "validatingwebhookconfigurations",
     );
     pub const MACHINE_CONFIG: Self =
         Self::in_cluster(MACHINE_CONFIG_GROUP, "MachineConfig", "machineconfigs");
-    pub const MACHINE_CONFIG_POOL: Self = Self::in_cluster(
+    pub(crate) const MACHINE_CONFIG_POOL: Self = Self::in_cluster(
         MACHINE_CONFIG_GROUP,
         "MachineConfigPool",
         "machineconfigpools",
     );
-    pub const NETWORK_ATTACHMENT_DEFINITION: Self = Self::in_namespace(
+    pub(crate) const NETWORK_ATTACHMENT_DEFINITION: Self = Self::in_namespace(
         "k8s.cni.cncf.io",
         "NetworkAttachmentDefinition",
         "network-attachment-definitions",
     );
 
     /// Version 1 of a kind whose objects are in a namespace.
-    pub const fn in_namespace(
+    pub(crate) const fn in_namespace(
         group: &'static str,
         kind: &'static str,
         plural: &'static str,
@@ -104,7 +104,11 @@ impl Kind {
     }
 
     /// Version 1 of a cluster-scoped kind.
-    pub const fn in_cluster(group: &'static str, kind: &'static str, plural: &'static str) -> Self {
+    pub(crate) const fn in_cluster(
+        group: &'static str,
+        kind: &'static str,
+        plural: &'static str,
+    ) -> Self {
         Self {
             namespaced: false,
             ..Self::in_namespace(group, kind, plural)
@@ -144,7 +148,7 @@ impl Kind {
     }
 
     /// Returns the API of the objects in all namespaces.
-    pub fn api_in_all_namespaces(&self, client: &Client) -> Api<DynamicObject> {
+    pub(crate) fn api_in_all_namespaces(&self, client: &Client) -> Api<DynamicObject> {
         Api::dynamic(client.clone(), &self.resource(), &Scope::Cluster)
     }
 
@@ -163,7 +167,7 @@ impl Kind {
     }
 
     /// Returns whether the operator watches the objects.
-    pub fn is_watched(&self) -> bool {
+    pub(crate) fn is_watched(&self) -> bool {
         self.watch() != KindWatch::Never
     }
 

@@ -31,10 +31,10 @@ use crate::{
 
 /// An object of a kind that the operator deploys. It can belong to others.
 #[derive(Debug)]
-pub struct LiveObject {
+pub(crate) struct LiveObject {
     pub(super) metadata: AppliedMetadata,
     /// The operator manages the object, or the upstream operator did.
-    pub is_managed: bool,
+    pub(crate) is_managed: bool,
     content: Option<LiveContent>,
 }
 
@@ -50,12 +50,16 @@ enum LiveContent {
 
 impl LiveObject {
     /// Returns the cache of all objects of a kind in the namespace.
-    pub fn watch_all(reflectors: &Reflectors, kind: &'static Kind, namespace: &str) -> Cache<Self> {
+    pub(crate) fn watch_all(
+        reflectors: &Reflectors,
+        kind: &'static Kind,
+        namespace: &str,
+    ) -> Cache<Self> {
         Self::watch(reflectors, kind, Collection::new(kind.path(namespace)))
     }
 
     /// Returns the cache of one object.
-    pub fn watch_named(
+    pub(crate) fn watch_named(
         reflectors: &Reflectors,
         kind: &'static Kind,
         namespace: &str,
@@ -130,28 +134,28 @@ impl LiveObject {
         })
     }
 
-    pub fn as_config_map(&self) -> Option<&ConfigMap> {
+    pub(crate) fn as_config_map(&self) -> Option<&ConfigMap> {
         match &self.content {
             Some(LiveContent::ConfigMap(config_map)) => Some(config_map),
             _ => None,
         }
     }
 
-    pub fn as_daemon_set(&self) -> Option<&DaemonSet> {
+    pub(crate) fn as_daemon_set(&self) -> Option<&DaemonSet> {
         match &self.content {
             Some(LiveContent::DaemonSet(daemon_set)) => Some(daemon_set),
             _ => None,
         }
     }
 
-    pub fn as_service(&self) -> Option<&Service> {
+    pub(crate) fn as_service(&self) -> Option<&Service> {
         match &self.content {
             Some(LiveContent::Service(service)) => Some(service),
             _ => None,
         }
     }
 
-    pub fn as_webhook_configuration(&self) -> Option<&Arc<LiveWebhookConfiguration>> {
+    pub(crate) fn as_webhook_configuration(&self) -> Option<&Arc<LiveWebhookConfiguration>> {
         match &self.content {
             Some(LiveContent::WebhookConfiguration(configuration, _)) => Some(configuration),
             _ => None,

@@ -32,25 +32,22 @@ pub(crate) mod teardown;
 mod tests;
 mod webhook_configuration;
 
-pub use applier::{Applier, ApplyOutcome, RepairReason};
+pub(crate) use applier::{Applier, ApplyOutcome, RepairReason};
 pub(crate) use copies::{Mark, adoption_with_copies};
-pub use error::Error;
+pub(crate) use error::Error;
 pub(crate) use field_set::union;
 pub use kinds::{Kind, KindWatch};
-pub use live::LiveObject;
+pub(crate) use live::LiveObject;
 pub(crate) use merge::apply_fields;
-pub use object::{ObjectRef, UnmanagedKind};
-pub use ownership::{AdoptedFields, adoption, is_controlled_by, is_created, is_managed};
+pub(crate) use object::{ObjectRef, UnmanagedKind};
+pub(crate) use ownership::{AdoptedFields, is_controlled_by, is_created, is_managed};
 pub use preview::Preview;
-pub use repairs::{FieldManagerConflict, Repairs};
-pub use webhook_configuration::LiveWebhookConfiguration;
+pub(crate) use repairs::{FieldManagerConflict, Repairs};
+pub(crate) use webhook_configuration::LiveWebhookConfiguration;
 
 use kube::api::{PatchParams, PostParams};
 
-pub use crate::api::FIELD_MANAGER;
-pub use crate::api::annotations::INSTALLATION_ANNOTATION;
-#[doc(hidden)]
-pub use crate::base::finalizers::{FinalizerChange, Finalizers};
+use crate::api::{FIELD_MANAGER, annotations::INSTALLATION_ANNOTATION};
 
 /// The field manager of objects that belong to the users after their creation.
 const INITIAL_FIELD_MANAGER: &str = "sriov-operator-defaults";
@@ -64,7 +61,7 @@ pub fn patch_params() -> PatchParams {
 }
 
 /// The parameters for the creation of an object.
-pub fn post_params() -> PostParams {
+pub(crate) fn post_params() -> PostParams {
     PostParams {
         field_manager: Some(FIELD_MANAGER.into()),
         ..PostParams::default()

@@ -10,7 +10,7 @@ use crate::base::object::ObjectName;
 /// Kind and name of an object. If its kind has a namespace, the object is in the namespace of the
 /// operator.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ObjectRef {
+pub(crate) struct ObjectRef {
     pub kind: &'static Kind,
     pub name: String,
 }
@@ -18,7 +18,7 @@ pub struct ObjectRef {
 /// No component can have objects of this kind. This is an error in a template.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to apply {kind} {name:?}: the operator does not manage this kind")]
-pub struct UnmanagedKind {
+pub(crate) struct UnmanagedKind {
     /// `apiVersion` and `kind`.
     kind: String,
     name: String,
@@ -26,7 +26,7 @@ pub struct UnmanagedKind {
 
 impl ObjectRef {
     /// Returns the reference, if a component can have objects of this kind.
-    pub fn find(api_version: &str, kind: &str, name: &str) -> Option<Self> {
+    pub(crate) fn find(api_version: &str, kind: &str, name: &str) -> Option<Self> {
         let kind = Kind::find(api_version, kind)?;
         let name = name.to_owned();
         Some(Self { kind, name })
@@ -39,7 +39,7 @@ impl ObjectRef {
     }
 
     /// Reads kind and name of a rendered object.
-    pub fn of(object: &Value) -> Result<Self, UnmanagedKind> {
+    pub(crate) fn of(object: &Value) -> Result<Self, UnmanagedKind> {
         let text = |pointer| {
             let text = object.pointer(pointer).and_then(Value::as_str);
             text.unwrap_or_default()

@@ -72,13 +72,13 @@ impl Installation {
 }
 
 /// Returns whether the operator or the upstream operator has written an object.
-pub fn is_managed(metadata: &ObjectMeta) -> bool {
+pub(crate) fn is_managed(metadata: &ObjectMeta) -> bool {
     let mut entries = entries(metadata);
     is_created(metadata) || entries.any(|entry| is_written_by(entry, UPSTREAM_FIELD_MANAGER))
 }
 
 /// Returns whether this operator has created an object.
-pub fn is_created(metadata: &ObjectMeta) -> bool {
+pub(crate) fn is_created(metadata: &ObjectMeta) -> bool {
     let label = metadata
         .labels
         .as_ref()
@@ -93,7 +93,7 @@ pub fn is_created(metadata: &ObjectMeta) -> bool {
 }
 
 /// Returns whether the `SriovOperatorConfig` with this uid controls an object.
-pub fn is_controlled_by(metadata: &ObjectMeta, config_uid: &str) -> bool {
+pub(crate) fn is_controlled_by(metadata: &ObjectMeta, config_uid: &str) -> bool {
     metadata
         .owner_references
         .iter()
@@ -203,7 +203,7 @@ impl AdoptedFields {
 
 /// Returns the patch that adopts fields. `None` if the object has none of them. The patch fails if
 /// the object has changed.
-pub fn adoption(metadata: &ObjectMeta, fields: AdoptedFields) -> Option<Patch> {
+pub(super) fn adoption(metadata: &ObjectMeta, fields: AdoptedFields) -> Option<Patch> {
     adopt(metadata, |entry| fields.has_entry(entry))
 }
 

@@ -18,7 +18,7 @@ pub struct Preview {
 
 impl Preview {
     /// Returns an object before and after the operator changes a finalizer.
-    pub fn of_finalizer(object: &Value, change: FinalizerChange, finalizer: &str) -> Self {
+    pub(crate) fn of_finalizer(object: &Value, change: FinalizerChange, finalizer: &str) -> Self {
         let mut after = object.clone();
         change.preview(&mut after, finalizer);
         Self {
@@ -55,7 +55,7 @@ impl Applier {
     ///
     /// # Errors
     /// The same as those of [`Self::apply`], as far as they can be known without a write.
-    pub async fn preview(&self, rendering: &Value) -> Result<Preview, Error> {
+    pub(crate) async fn preview(&self, rendering: &Value) -> Result<Preview, Error> {
         let live = self.read_own(rendering).await?;
         let adopted = AdoptedFields::OfUpstream;
         Ok(Preview::of_apply(live.as_ref(), rendering, adopted))
@@ -65,7 +65,7 @@ impl Applier {
     ///
     /// # Errors
     /// The API server denied the request.
-    pub async fn preview_once(&self, rendering: &Value) -> Result<Preview, Error> {
+    pub(crate) async fn preview_once(&self, rendering: &Value) -> Result<Preview, Error> {
         let live = match self.read_own(rendering).await {
             Err(Error::OfOthers(_) | Error::OtherInstallation { .. }) => {
                 return Ok(Preview::default());
@@ -92,7 +92,7 @@ impl Applier {
     ///
     /// # Errors
     /// The API server denied the request.
-    pub async fn preview_removal(&self, object: &ObjectRef) -> Result<Preview, Error> {
+    pub(crate) async fn preview_removal(&self, object: &ObjectRef) -> Result<Preview, Error> {
         Ok(Preview {
             before: self.get_managed(object).await?,
             after: None,

@@ -15,7 +15,7 @@ const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
 
 /// The repairs of each subject. `K` names an object, or one change of an object.
 #[derive(Debug)]
-pub struct Repairs<K>(BTreeMap<K, RepairHistory>);
+pub(crate) struct Repairs<K>(BTreeMap<K, RepairHistory>);
 
 #[derive(Debug)]
 struct RepairHistory {
@@ -26,11 +26,11 @@ struct RepairHistory {
 
 /// Another field manager keeps changing an object.
 #[derive(Debug, PartialEq, Eq)]
-pub struct FieldManagerConflict {
+pub(crate) struct FieldManagerConflict {
     /// The other field manager.
     pub manager: String,
     /// The time until the next repair.
-    pub retry_in: Duration,
+    pub(crate) retry_in: Duration,
 }
 
 impl<K> Default for Repairs<K> {
@@ -42,7 +42,11 @@ impl<K> Default for Repairs<K> {
 impl<K: Clone + Ord> Repairs<K> {
     /// Checks that an object can be repaired now. The error says how long the next repair has to
     /// wait.
-    pub fn check_repair(&self, object: &K, now: Instant) -> Result<(), FieldManagerConflict> {
+    pub(crate) fn check_repair(
+        &self,
+        object: &K,
+        now: Instant,
+    ) -> Result<(), FieldManagerConflict> {
         let Some(repaired) = self.0.get(object) else {
             return Ok(());
         };
@@ -75,7 +79,7 @@ impl<K: Clone + Ord> Repairs<K> {
 
     /// Counts a successful repair. `manager` is the field manager that had changed the object, if
     /// it is known.
-    pub fn record_repair(&mut self, object: &K, manager: Option<String>, now: Instant) {
+    pub(crate) fn record_repair(&mut self, object: &K, manager: Option<String>, now: Instant) {
         self.0
             .retain(|_, repaired| now.duration_since(repaired.last) <= FORGOTTEN_AFTER);
         let repaired = self
@@ -92,7 +96,7 @@ impl<K: Clone + Ord> Repairs<K> {
     }
 
     /// Forgets the repairs of an object.
-    pub fn forget(&mut self, object: &K) {
+    pub(crate) fn forget(&mut self, object: &K) {
         self.0.remove(object);
     }
 }

@@ -10,15 +10,15 @@ use crate::api::{annotations::INJECT_SERVICE_CA, dry_run::is_test_entry};
 
 /// A live webhook configuration. Its test entry does not count, because it admits no object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LiveWebhookConfiguration {
+pub(crate) struct LiveWebhookConfiguration {
     /// The `caBundle` of its first webhook, which is the main entry.
-    pub ca_bundle: Option<Vec<u8>>,
+    pub(crate) ca_bundle: Option<Vec<u8>>,
     /// True if the operator has written every bundle, and nobody has changed one since.
-    pub is_own: bool,
+    pub(crate) is_own: bool,
     /// The `resourceVersion`.
     pub version: String,
     /// True if the API server ignores a failed call of each webhook (`failurePolicy: Ignore`).
-    pub ignores_failures: bool,
+    pub(crate) ignores_failures: bool,
     /// True if the configuration asks OpenShift's service CA to write the bundles.
     pub asks_service_ca: bool,
 }

@@ -23,8 +23,8 @@ use serde::Serialize;
 use tokio::sync::watch;
 use tracing::{debug, warn};
 
-pub use self::{
-    cached::{Cached, from_json, version_of},
+pub(crate) use self::{
+    cached::{from_json, version_of},
     status::CacheStatus,
     subscription::{CacheChange, Subscription},
 };
@@ -35,9 +35,10 @@ use super::{
     object::{ObjectKey, RawObject},
     watch::{AnyCache, run},
 };
+use crate::base::object::Cached;
 
 /// The objects of a collection. Clones are the same cache.
-pub struct Cache<T>(Arc<CacheContents<T>>);
+pub(crate) struct Cache<T>(Arc<CacheContents<T>>);
 
 impl<T> Clone for Cache<T> {
     fn clone(&self) -> Self {
@@ -48,7 +49,7 @@ impl<T> Clone for Cache<T> {
 impl<T: Send + Sync + 'static> Cache<T> {
     /// Returns an empty cache, and the task that keeps it equal to the collection. Use
     /// `Reflectors::cache` to share a cache.
-    pub fn new(
+    pub(crate) fn new(
         client: &Client,
         collection: Collection,
         decode: impl Fn(&str) -> Result<T, String> + Send + Sync + 'static,
@@ -59,18 +60,18 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// The name in logs and metrics.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.0.name
     }
 
     /// One object. `namespace` is empty if the kind has none.
-    pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<Cached<T>>> {
+    pub(crate) fn get(&self, namespace: &str, name: &str) -> Option<Arc<Cached<T>>> {
         let key = ObjectKey::new(namespace, name);
         self.0.objects.read().get(&key).cloned()
     }
 
     /// All objects, by namespace and name.
-    pub fn list(&self) -> Vec<Arc<Cached<T>>> {
+    pub(crate) fn list(&self) -> Vec<Arc<Cached<T>>> {
         self.read(|objects| objects.values().cloned().collect())
     }
 
@@ -89,7 +90,10 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Calls `read` with all objects, without a copy. Keep `read` short, because changes of the
     /// cache wait meanwhile.
-    pub fn read<R>(&self, read: impl FnOnce(&BTreeMap<ObjectKey, Arc<Cached<T>>>) -> R) -> R {
+    pub(crate) fn read<R>(
+        &self,
+        read: impl FnOnce(&BTreeMap<ObjectKey, Arc<Cached<T>>>) -> R,
+    ) -> R {
         read(&self.0.objects.read())
     }
 
@@ -97,7 +101,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     ///
     /// `on_change` can read this cache, which has the change already. It must neither wait nor
     /// record writes.
-    pub fn subscribe(
+    pub(crate) fn subscribe(
         &self,
         on_change: impl Fn(&CacheChange<'_, T>) + Send + Sync + 'static,
     ) -> Subscription {
@@ -121,19 +125,19 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Waits until the subscribers know every change that the cache shows.
-    pub fn wait_for_subscribers(&self) {
+    pub(crate) fn wait_for_subscribers(&self) {
         drop(self.0.order.lock());
     }
 
     /// Returns a receiver that is notified after each change. It does not say which object has
     /// changed.
-    pub fn changes(&self) -> watch::Receiver<()> {
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.0.changed.subscribe()
     }
 
     /// Calls `on_change` with an object when the first list has ended and after each change, until
     /// dropped.
-    pub async fn follow(&self, namespace: &str, name: &str, on_change: impl Fn(Option<&T>)) {
+    pub(crate) async fn follow(&self, namespace: &str, name: &str, on_change: impl Fn(Option<&T>)) {
         let mut changes = self.changes();
         self.0.health.wait_filled().await;
         loop {
@@ -149,12 +153,12 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Records the object that the API server returned for a write of this process. The cache has
     /// it from now on, unless the watch has shown it already, or a newer version.
-    pub fn record_write(&self, answer: &impl Serialize) {
+    pub(crate) fn record_write(&self, answer: &impl Serialize) {
         self.record_written_text(&serde_json::to_string(answer).unwrap_or_default());
     }
 
     /// Like [`Self::record_write`], with the JSON text of the object.
-    pub fn record_written_text(&self, text: &str) {
+    pub(crate) fn record_written_text(&self, text: &str) {
         let seen = RawObject::parse(text).map_err(|error| error.to_string());
         let decoded = seen.and_then(|seen| {
             let body = (self.0.decode)(text)?;
@@ -170,7 +174,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Like [`Self::record_write`], if the API server returned only a part of the object.
-    pub fn record(&self, key: &ObjectKey, object: Cached<T>) {
+    pub(crate) fn record(&self, key: &ObjectKey, object: Cached<T>) {
         let mut order = self.0.order.lock();
         if order
             .versions
@@ -182,7 +186,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
 
     /// Records that this process has deleted the object with this uid, and that no finalizer delays
     /// the deletion.
-    pub fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
+    pub(crate) fn record_deletion(&self, namespace: &str, name: &str, uid: &str) {
         let key = ObjectKey::new(namespace, name);
         let mut order = self.0.order.lock();
         let held = self.read(|objects| objects.get(&key).cloned());
@@ -193,18 +197,18 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     /// Logs and counts that a part of an object is ignored because it is malformed.
-    pub fn report_ignored(&self, key: &ObjectKey, reason: &str) {
+    pub(crate) fn report_ignored(&self, key: &ObjectKey, reason: &str) {
         warn!(cache = self.0.name, object = %key, reason, "ignoring malformed object");
         self.0.health.count_ignored();
     }
 
     /// Returns the health of the watch.
-    pub fn health(&self) -> &WatchHealth {
+    pub(crate) fn health(&self) -> &WatchHealth {
         &self.0.health
     }
 
     /// Checks that the first list has ended.
-    pub fn check_filled(&self) -> Result<(), String> {
+    pub(crate) fn check_filled(&self) -> Result<(), String> {
         if self.0.health.is_filled() {
             Ok(())
         } else {
@@ -213,7 +217,7 @@ impl<T: Send + Sync + 'static> Cache<T> {
     }
 
     #[cfg(test)]
-    pub fn status(&self) -> CacheStatus {
+    pub(crate) fn status(&self) -> CacheStatus {
         CacheStatus::of(&*self.0, &self.0.name)
     }
 

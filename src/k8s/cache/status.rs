@@ -8,11 +8,11 @@ use crate::k8s::{call::CallError, watch::AnyCache};
 
 /// The state of a cache for metrics and conditions.
 #[derive(Clone, Debug)]
-pub struct CacheStatus {
+pub(crate) struct CacheStatus {
     /// The plural of the kind, with the object's name if there is only one.
     pub name: String,
     /// The time since the last sign of life of the watch. None before the first.
-    pub silence: Option<Duration>,
+    pub(crate) silence: Option<Duration>,
     /// The number of objects that the cache has.
     pub objects: usize,
     /// The number of object versions that were ignored as malformed, wholly or in part.
@@ -20,9 +20,9 @@ pub struct CacheStatus {
     /// The reason why the API server does not show the objects at the moment.
     pub error: Option<CallError>,
     /// A missing right, or the error of lists that keep failing.
-    pub lasting_error: Option<CallError>,
+    pub(crate) lasting_error: Option<CallError>,
     /// The tasks that need this cache, such as `drain nodes`.
-    pub duties: Vec<&'static str>,
+    pub(crate) duties: Vec<&'static str>,
 }
 
 impl CacheStatus {

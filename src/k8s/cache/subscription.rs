@@ -6,7 +6,7 @@ use super::Cached;
 use crate::k8s::object::ObjectKey;
 
 /// A change of one object.
-pub struct CacheChange<'a, T> {
+pub(crate) struct CacheChange<'a, T> {
     pub key: &'a ObjectKey,
     /// The object before the change. None if it did not exist.
     pub before: Option<&'a Arc<Cached<T>>>,
@@ -17,7 +17,7 @@ pub struct CacheChange<'a, T> {
 impl<'a, T> CacheChange<'a, T> {
     /// Returns whether `part` of the object has changed. Use it to ignore changes that do not
     /// matter.
-    pub fn has_changed<P: PartialEq>(&self, part: impl Fn(&'a T) -> P) -> bool {
+    pub(crate) fn has_changed<P: PartialEq>(&self, part: impl Fn(&'a T) -> P) -> bool {
         self.before.map(|object| part(object)) != self.after.map(|object| part(object))
     }
 }
@@ -29,7 +29,7 @@ pub(super) struct Subscriber<T>(pub(super) Box<OnChange<T>>);
 
 /// Ends a subscription when it is dropped.
 #[must_use = "the subscription ends when this is dropped"]
-pub struct Subscription(
+pub(crate) struct Subscription(
     #[expect(dead_code, reason = "keeps the subscriber")] Arc<dyn Any + Send + Sync>,
 );
 

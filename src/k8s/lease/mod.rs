@@ -47,12 +47,12 @@ use crate::{base::time, settings::LeaderElection};
 /// reference.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the Lease in the operator's namespace.
-pub const LEASE_NAME: &str = "sriov-operator";
+pub(crate) const LEASE_NAME: &str = "sriov-operator";
 const LEASE: &str = "Lease sriov-operator";
 
 /// The role of this replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Leadership {
+pub(crate) enum Leadership {
     /// Another replica is the leader, or there is none yet.
     Following,
     /// This replica is the leader, and can write to the cluster.
@@ -60,7 +60,7 @@ pub enum Leadership {
 }
 
 /// Takes part in the election for as long as it runs.
-pub struct Elector {
+pub(crate) struct Elector {
     /// The replica, and the watch of the Lease. `None` if there is no election.
     candidate: Option<(LeaseCandidate, BoxFuture<'static, Infallible>)>,
     leadership: watch::Sender<Leadership>,
@@ -69,7 +69,7 @@ pub struct Elector {
 impl Elector {
     /// Takes part as `identity`, which has to be unique among the replicas.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         client: Client,
         namespace: &str,
         identity: String,
@@ -96,7 +96,7 @@ impl Elector {
     /// Makes this account the owner of the Lease. Kubernetes then deletes the Lease with the
     /// account. The last replica cannot do that, because an uninstallation deletes its roles first.
     #[must_use]
-    pub fn owned_by(mut self, account: Option<OwnerReference>) -> Self {
+    pub(crate) fn owned_by(mut self, account: Option<OwnerReference>) -> Self {
         if let Some((candidate, _)) = &mut self.candidate {
             candidate.account = account;
         }
@@ -118,7 +118,7 @@ impl Elector {
 
     /// Leads without an election: `--leader-elect=false`.
     #[must_use]
-    pub fn without_election() -> Self {
+    pub(crate) fn without_election() -> Self {
         Self {
             candidate: None,
             leadership: watch::Sender::new(Leadership::Following),
@@ -127,12 +127,12 @@ impl Elector {
 
     /// Follows the role of this replica. It begins as [`Leadership::Following`].
     #[must_use]
-    pub fn leadership(&self) -> watch::Receiver<Leadership> {
+    pub(crate) fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }
 
     /// Runs until `shutdown`, and then releases the Lease.
-    pub async fn run(self, shutdown: CancellationToken) {
+    pub(crate) async fn run(self, shutdown: CancellationToken) {
         let Some((candidate, watch)) = self.candidate else {
             self.leadership.send_replace(Leadership::Leading);
             shutdown.cancelled().await;
@@ -378,7 +378,7 @@ impl LeaseCandidate {
 }
 
 /// Returns the ServiceAccount of this process, if it has one in the namespace.
-pub async fn service_account(client: Client, namespace: &str) -> Option<OwnerReference> {
+pub(crate) async fn service_account(client: Client, namespace: &str) -> Option<OwnerReference> {
     let reviews: Api<SelfSubjectReview> = Api::all(client);
     let params = PostParams::default();
     let review = SelfSubjectReview::default();

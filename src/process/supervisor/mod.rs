@@ -18,11 +18,11 @@ use tracing::{error, info, warn};
 use crate::base::text::panic_message;
 
 /// The error of a task.
-pub type TaskError = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type TaskError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The stages of the shutdown. A stage stops after all tasks of the previous stage have exited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ShutdownStage {
+pub(crate) enum ShutdownStage {
     /// Tasks that write to the cluster while this replica holds the Lease.
     Writing,
     /// The leader election. It releases the Lease, so that another replica does not wait for the
@@ -45,10 +45,10 @@ impl ShutdownStage {
 
 /// The time limit of the shutdown.
 #[derive(Debug, Clone, Copy)]
-pub struct ShutdownTimes {
+pub(crate) struct ShutdownTimes {
     /// Time for which an unready process still serves, so that the endpoints of the Services can
     /// change first.
-    pub delay: Duration,
+    pub(crate) delay: Duration,
     /// Time limit of each stage.
     pub timeout: Duration,
 }
@@ -61,7 +61,7 @@ const STOP_AFTER_FAILURE: ShutdownTimes = ShutdownTimes {
 
 /// The reason why the process exits with an error.
 #[derive(Debug, thiserror::Error)]
-pub enum TaskFailure {
+pub(crate) enum TaskFailure {
     #[error("{task} failed: {source}")]
     Failed { task: String, source: TaskError },
     #[error("{task} panicked: {message}")]
@@ -76,7 +76,7 @@ pub enum TaskFailure {
 
 /// The tasks of the process.
 #[derive(Debug)]
-pub struct Supervisor {
+pub(crate) struct Supervisor {
     tasks: JoinSet<Result<(), TaskError>>,
     names: HashMap<Id, (String, ShutdownStage)>,
     leaving: CancellationToken,
@@ -92,7 +92,7 @@ impl Default for Supervisor {
 impl Supervisor {
     /// Returns a supervisor without tasks.
     #[must_use]
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             tasks: JoinSet::new(),
             names: HashMap::new(),
@@ -104,13 +104,13 @@ impl Supervisor {
     /// Returns a token that is canceled when the shutdown begins. From then on, the process is not
     /// ready, but still serves.
     #[must_use]
-    pub fn shutdown_token(&self) -> CancellationToken {
+    pub(crate) fn shutdown_token(&self) -> CancellationToken {
         self.leaving.clone()
     }
 
     /// Returns a token that is canceled when the tasks of the stage must exit.
     #[must_use]
-    pub fn stop_token(&self, stage: ShutdownStage) -> CancellationToken {
+    pub(crate) fn stop_token(&self, stage: ShutdownStage) -> CancellationToken {
         let [writing, electing, serving, supporting] = &self.stages;
         match stage {
             ShutdownStage::Writing => writing,
@@ -123,7 +123,7 @@ impl Supervisor {
 
     /// Starts a task that runs until [`Self::stop_token`] of its stage is canceled. If the task
     /// exits before, the process fails.
-    pub fn spawn<F, E>(&mut self, name: impl Into<String>, stage: ShutdownStage, task: F)
+    pub(crate) fn spawn<F, E>(&mut self, name: impl Into<String>, stage: ShutdownStage, task: F)
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Into<TaskError>,
@@ -138,7 +138,7 @@ impl Supervisor {
     ///
     /// After a second signal, this returns [`TaskFailure::Forced`] at once and aborts the running
     /// tasks.
-    pub async fn run(
+    pub(crate) async fn run(
         mut self,
         mut signals: mpsc::Receiver<StopSignal>,
         stop: ShutdownTimes,
@@ -293,7 +293,7 @@ fn join_error_message(error: JoinError) -> String {
 
 /// A signal that stops the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StopSignal {
+pub(crate) enum StopSignal {
     /// `SIGTERM`, which the kubelet sends.
     Terminate,
     /// `SIGINT`, which a terminal sends.
@@ -310,7 +310,7 @@ impl fmt::Display for StopSignal {
 }
 
 /// Returns the signals of this process, which no longer end the process by themselves.
-pub fn stop_signals() -> io::Result<mpsc::Receiver<StopSignal>> {
+pub(crate) fn stop_signals() -> io::Result<mpsc::Receiver<StopSignal>> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let (sender, receiver) = mpsc::channel(2);

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
-    api::{DEVICE_PLUGIN_APP, OPERATOR_NAME, WAIT_FOR_CONFIG, annotations::RESTART_AFTER_DRAIN},
+    api::{
+        DEVICE_PLUGIN_APP, OPERATOR_NAME, WAIT_FOR_CONFIG,
+        annotations::{NETWORK_STATUS, RESTART_AFTER_DRAIN},
+    },
     base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::{
-        model::{
-            pod_claims::{MAX_POD_CLAIMS, claim_names},
-            pod_fields::PodFields,
-            taint::NodeTaint,
-            vf_use::is_finished,
-        },
-        node::multus::NETWORK_STATUS,
+    rules::model::{
+        pod_claims::{MAX_POD_CLAIMS, claim_names},
+        pod_fields::PodFields,
+        taint::NodeTaint,
+        vf_use::is_finished,
     },
 };
 

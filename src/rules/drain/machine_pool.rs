@@ -7,7 +7,7 @@ use crate::api::pool_config::LabelSelector;
 
 /// A MachineConfigPool.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-pub struct MachinePool {
+pub(crate) struct MachinePool {
     metadata: MachinePoolMetadata,
     #[serde(default)]
     spec: MachinePoolSpec,
@@ -47,7 +47,7 @@ struct MachineConfigName {
 
 impl MachinePool {
     /// The pool as the rules for pauses see it.
-    pub fn view(&self) -> MachinePoolView<'_> {
+    pub(crate) fn view(&self) -> MachinePoolView<'_> {
         fn name(configuration: Option<&MachineConfigName>) -> Option<&str> {
             configuration?
                 .name
@@ -65,7 +65,7 @@ impl MachinePool {
     }
 
     /// Selects the nodes of the pool.
-    pub fn node_selector(&self) -> Option<&LabelSelector> {
+    pub(crate) fn node_selector(&self) -> Option<&LabelSelector> {
         self.spec.node_selector.as_ref()
     }
 }

@@ -25,14 +25,14 @@
 //! operator. The upstream operator uncordons every node that it drained, and this operator ends the
 //! drains of the upstream operator in the same way.
 
-pub mod budget;
+pub(crate) mod budget;
 pub(crate) mod drained_pod;
 mod machine_pool;
 mod node;
-pub mod pause;
-pub mod pods;
-pub mod protocol;
-pub mod queue;
+pub(crate) mod pause;
+pub(crate) mod pods;
+pub(crate) mod protocol;
+pub(crate) mod queue;
 pub(crate) mod reboots;
 pub(crate) mod replicas;
 #[cfg(test)]
@@ -41,29 +41,26 @@ mod time_limit;
 mod vf_resources;
 pub(crate) mod vfio;
 
-pub use crate::rules::model::pool::Pool;
-pub(crate) use budget::NodeResult;
-pub use budget::{DrainBudget, DrainDenial};
-pub use machine_pool::MachinePool;
-pub use protocol::{CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step};
-pub use time_limit::TimeLimit;
+use crate::rules::model::pool::Pool;
+pub(crate) use budget::{DrainBudget, DrainDenial, NodeResult};
+pub(crate) use machine_pool::MachinePool;
+pub(crate) use protocol::{
+    CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step,
+};
+pub(crate) use time_limit::TimeLimit;
 pub(crate) use vf_resources::VfResources;
 
-pub use crate::api::annotations::{
-    CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_GIVEN_UP, DRAIN_STARTED, EXTERNAL_DRAINER,
-    STATE,
-};
-pub(crate) use crate::api::annotations::{DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_LEFT_POOL};
+use crate::api::annotations::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, EXTERNAL_DRAINER};
 
 /// There is no request, and no drain.
-pub const IDLE: &str = "Idle";
+pub(crate) const IDLE: &str = "Idle";
 /// The config daemon requests the eviction of the pods that use virtual functions.
-pub const DRAIN_REQUIRED: &str = "Drain_Required";
+pub(crate) const DRAIN_REQUIRED: &str = "Drain_Required";
 /// The config daemon requests the eviction of all pods, because it will reboot the node.
-pub const REBOOT_REQUIRED: &str = "Reboot_Required";
+pub(crate) const REBOOT_REQUIRED: &str = "Reboot_Required";
 /// The value of `drain-doubt` until the operator has compared the request with the report.
 pub(crate) const DOUBTFUL: &str = "true";
 /// The node is being drained.
-pub const DRAINING: &str = "Draining";
+pub(crate) const DRAINING: &str = "Draining";
 /// The node is drained, and its config daemon may continue.
-pub const DRAIN_COMPLETE: &str = "DrainComplete";
+pub(crate) const DRAIN_COMPLETE: &str = "DrainComplete";

@@ -6,7 +6,7 @@ use crate::rules::model::NodeSummary;
 impl NodeSummary {
     /// Returns the drain request that applies to the node. A node that moves between the device
     /// plugin and the DRA driver needs a drain even if its config daemon requests none.
-    pub fn drain_request(&self) -> Option<&str> {
+    pub(crate) fn drain_request(&self) -> Option<&str> {
         match self.daemon_request() {
             Some(IDLE) if self.allocation().step.is_some() => Some(DRAIN_REQUIRED),
             request => request,
@@ -14,7 +14,7 @@ impl NodeSummary {
     }
 
     /// The node as the rules for drains see it.
-    pub fn view(&self) -> NodeView<'_> {
+    pub(crate) fn view(&self) -> NodeView<'_> {
         NodeView {
             wanted: self.drain_request(),
             unschedulable: self.is_cordoned(),

@@ -6,24 +6,24 @@
 use super::IDLE;
 
 /// The value of the annotation if the operator paused the pool.
-pub const PAUSED: &str = "Paused";
+pub(crate) const PAUSED: &str = "Paused";
 
 /// The parts of a MachineConfigPool that matter for a drain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct MachinePoolView<'a> {
+pub(crate) struct MachinePoolView<'a> {
     /// The annotation [`super::STATE`].
-    pub record: Option<&'a str>,
+    pub(crate) record: Option<&'a str>,
     /// `spec.paused`.
-    pub paused: bool,
+    pub(crate) paused: bool,
     /// `spec.configuration.name`: the desired configuration of the nodes.
     pub target: Option<&'a str>,
     /// `status.configuration.name`: the configuration that all nodes have.
-    pub reached: Option<&'a str>,
+    pub(crate) reached: Option<&'a str>,
 }
 
 /// The step before the drain of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PauseStep {
+pub(crate) enum PauseStep {
     /// The node may drain.
     Go,
     /// Pause the pool and record the pause.
@@ -33,7 +33,7 @@ pub enum PauseStep {
 }
 
 /// Returns the next step before a node of the pool may drain.
-pub fn step_before_drain(pool: MachinePoolView<'_>) -> PauseStep {
+pub(crate) fn step_before_drain(pool: MachinePoolView<'_>) -> PauseStep {
     let is_paused_by_operator = pool.record == Some(PAUSED);
     if is_paused_by_operator && pool.paused {
         PauseStep::Go
@@ -48,12 +48,12 @@ pub fn step_before_drain(pool: MachinePoolView<'_>) -> PauseStep {
 
 /// Returns whether to resume a pool. `asking` means that the config daemon of one of its nodes
 /// still has a request.
-pub fn can_resume(pool: MachinePoolView<'_>, asking: bool) -> bool {
+pub(crate) fn can_resume(pool: MachinePoolView<'_>, asking: bool) -> bool {
     pool.record == Some(PAUSED) && !asking
 }
 
 /// Returns the annotation and `spec.paused` with or without a pause.
-pub const fn fields_to_write(pause: bool) -> (&'static str, bool) {
+pub(crate) const fn fields_to_write(pause: bool) -> (&'static str, bool) {
     (if pause { PAUSED } else { IDLE }, pause)
 }
 

@@ -19,20 +19,20 @@ const ROUNDS: u32 = 3;
 /// The parts of a pod that decide about its eviction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub struct PodView {
+pub(crate) struct PodView {
     /// True if the pod is a mirror of a static pod, which an eviction does not stop.
-    pub is_mirror: bool,
+    pub(crate) is_mirror: bool,
     /// True if the phase is Succeeded or Failed.
-    pub is_finished: bool,
+    pub(crate) is_finished: bool,
     /// True if an existing DaemonSet controls the pod.
-    pub has_daemon_set: bool,
+    pub(crate) has_daemon_set: bool,
     /// True if a container or an init container requests a resource that a policy defines or
     /// defined, or if a claim has a VF.
-    pub has_virtual_functions: bool,
+    pub(crate) has_virtual_functions: bool,
 }
 
 /// Returns whether to evict a pod.
-pub fn should_evict(pod: PodView, request: DrainRequest) -> bool {
+pub(crate) fn should_evict(pod: PodView, request: DrainRequest) -> bool {
     let leaves = !pod.is_mirror && !pod.is_finished && !pod.has_daemon_set;
     leaves
         && match request {
@@ -43,7 +43,7 @@ pub fn should_evict(pod: PodView, request: DrainRequest) -> bool {
 
 /// Tracks the pods to evict, by uid.
 #[derive(Clone, Debug, Default)]
-pub struct EvictionRounds {
+pub(crate) struct EvictionRounds {
     round: u32,
     waiting: BTreeSet<Box<str>>,
 }
@@ -51,7 +51,7 @@ pub struct EvictionRounds {
 impl EvictionRounds {
     /// Returns the pods that still have to stop. `present` contains all pods to evict. If the
     /// result is empty, the node is drained.
-    pub fn remaining(&mut self, present: &BTreeSet<Box<str>>) -> &BTreeSet<Box<str>> {
+    pub(crate) fn remaining(&mut self, present: &BTreeSet<Box<str>>) -> &BTreeSet<Box<str>> {
         self.waiting.retain(|pod| present.contains(pod));
         if self.waiting.is_empty() && self.round < ROUNDS {
             self.round += 1;

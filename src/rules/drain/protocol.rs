@@ -5,7 +5,7 @@ use super::{DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, REBOOT_REQUIRED};
 
 /// The request of a config daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DrainRequest {
+pub(crate) enum DrainRequest {
     /// Evict the pods that use virtual functions.
     Drain,
     /// Evict all pods.
@@ -14,35 +14,35 @@ pub enum DrainRequest {
 
 /// The parts of a Node that the protocol uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct NodeView<'a> {
+pub(crate) struct NodeView<'a> {
     /// The request of the config daemon.
-    pub wanted: Option<&'a str>,
+    pub(crate) wanted: Option<&'a str>,
     /// `spec.unschedulable`.
     pub unschedulable: bool,
     /// True if the operator cordoned the node.
-    pub cordoned_by_operator: bool,
+    pub(crate) cordoned_by_operator: bool,
 }
 
 /// The parts of a node state that the protocol uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub struct StateView<'a> {
+pub(crate) struct StateView<'a> {
     /// The progress of the operator.
     pub current: Option<&'a str>,
     /// True if the copy of the request exists.
-    pub has_desired: bool,
+    pub(crate) has_desired: bool,
     /// True if another controller drains the node.
-    pub external: bool,
+    pub(crate) external: bool,
     /// True if this operator began the current drain.
-    pub started_by_operator: bool,
+    pub(crate) started_by_operator: bool,
     /// True if the request does not count, because the node no longer runs the config daemon. A
     /// config daemon that is only away keeps a drain that has begun.
-    pub is_stale: bool,
+    pub(crate) is_stale: bool,
 }
 
 /// The next step for a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DrainStep<'a> {
+pub(crate) enum DrainStep<'a> {
     /// Do nothing until an annotation changes.
     Idle,
     /// Set the missing annotations to Idle, because the config daemon waits for them.
@@ -73,7 +73,7 @@ pub enum DrainStep<'a> {
 
 /// The action for the cordon of a node at the end of the drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CordonAction {
+pub(crate) enum CordonAction {
     /// Nothing: the operator did not cordon the node.
     Keep,
     /// Uncordon the node and remove the record.
@@ -83,17 +83,20 @@ pub enum CordonAction {
 }
 
 /// Returns whether the node is draining or drained, so that it counts toward the budget.
-pub fn is_draining_or_drained(current: Option<&str>) -> bool {
+pub(crate) fn is_draining_or_drained(current: Option<&str>) -> bool {
     matches!(current, Some(DRAINING | DRAIN_COMPLETE))
 }
 
 /// Returns whether the config daemon has a request.
-pub fn has_drain_request(wanted: Option<&str>) -> bool {
+pub(crate) fn has_drain_request(wanted: Option<&str>) -> bool {
     wanted.is_some_and(|wanted| wanted != IDLE)
 }
 
 /// Returns the next step for a node. An unknown `current-state` counts as Idle.
-pub fn find_next_step<'a>(node: NodeView<'a>, state: Option<StateView<'a>>) -> DrainStep<'a> {
+pub(crate) fn find_next_step<'a>(
+    node: NodeView<'a>,
+    state: Option<StateView<'a>>,
+) -> DrainStep<'a> {
     let Some(state) = state else {
         // Without a node state, no config daemon can request the end of the drain.
         if !node.cordoned_by_operator {
@@ -143,7 +146,7 @@ pub fn find_next_step<'a>(node: NodeView<'a>, state: Option<StateView<'a>>) -> D
 }
 
 /// Returns what to do about the cordon of a node if the operator gives up the drain.
-pub fn cordon_after_giving_up(node: NodeView<'_>) -> CordonAction {
+pub(crate) fn cordon_after_giving_up(node: NodeView<'_>) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else {

@@ -14,7 +14,7 @@ use crate::rules::model::Nodes;
 
 /// The nodes that drain under one limit: those of a pool, or those without a pool.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DrainQueue<'a> {
+pub(crate) struct DrainQueue<'a> {
     /// `None` for the nodes without a pool, and for nodes in several pools.
     pub pool: Option<Arc<str>>,
     /// The number of these nodes that drain at the same time, or why none of them drains.
@@ -25,7 +25,7 @@ pub struct DrainQueue<'a> {
 }
 
 /// Returns the queues of the nodes in `drained`. `nodes` contains all nodes of the cluster.
-pub fn drain_queues<'a>(
+pub(crate) fn drain_queues<'a>(
     pools: &[Pool],
     nodes: &Nodes,
     drained: &BTreeSet<&'a str>,

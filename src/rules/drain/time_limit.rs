@@ -13,7 +13,7 @@ use crate::{
 
 /// The time limit of a pool for one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TimeLimit {
+pub(crate) struct TimeLimit {
     pub pool: Arc<str>,
     pub timeout: DrainTimeout,
     /// The time when the drain began, or when the operator gave it up.
@@ -23,13 +23,13 @@ pub struct TimeLimit {
 impl TimeLimit {
     /// Returns the time that is left. A start in the future counts as now, because the clock of
     /// another leader can be ahead.
-    pub fn remaining(&self, now: Timestamp) -> Duration {
+    pub(crate) fn remaining(&self, now: Timestamp) -> Duration {
         let elapsed = span(self.since, now);
         self.timeout.after.saturating_sub(elapsed)
     }
 
     /// Returns the message about an exceeded time limit. `reason` says why pods do not stop.
-    pub fn exceeded_message(&self, reason: Option<&str>) -> String {
+    pub(crate) fn exceeded_message(&self, reason: Option<&str>) -> String {
         let Self {
             pool,
             timeout,
@@ -53,7 +53,7 @@ impl TimeLimit {
 
     /// Returns why a node waits after the operator has given up its drain. It waits as long as a
     /// drain may take, so that other nodes of the pool can drain.
-    pub fn given_up(&self) -> String {
+    pub(crate) fn given_up(&self) -> String {
         let since = self.since;
         let retry = after(since, self.timeout.after);
         format!(

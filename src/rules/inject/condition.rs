@@ -3,10 +3,8 @@
 
 use serde_json::Value;
 
-use super::{
-    control_switches::ControlSwitches,
-    selection::{DEFAULT_NETWORK, NETWORKS},
-};
+use super::control_switches::ControlSwitches;
+use crate::api::annotations::{DEFAULT_NETWORK, NETWORKS};
 
 /// Matches an empty text and an empty JSON list, which programs write for "no network".
 const NO_NETWORKS: &str = r"^(\s*\[\s*\]\s*)?$";

@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::resources::INJECTED_RESOURCES;
-use crate::base::{
-    field_error::{FieldError, entry_path},
-    names::check_label_key,
-    text::json_error,
+use crate::{
+    api::annotations::INJECTED_RESOURCES,
+    base::{
+        field_error::{FieldError, entry_path},
+        names::check_label_key,
+        text::json_error,
+    },
 };
 
 /// The key of the ConfigMap's data.

@@ -24,7 +24,7 @@ mod patch;
 mod pod;
 mod podnetinfo;
 mod resources;
-pub mod selection;
+pub(crate) mod selection;
 mod selector;
 mod spec;
 #[cfg(test)]
@@ -43,10 +43,8 @@ pub(crate) use self::claims::{KnownClaims, NeededClaims};
 pub use self::{
     condition::match_condition,
     control_switches::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches},
-    nad::{KnownNads, NODE_SELECTOR, Nad, NadKey, Nads},
+    nad::{KnownNads, Nad, Nads},
     pod::PodReview,
-    resources::INJECTED_RESOURCES,
-    selection::{DEFAULT_NETWORK, NETWORKS},
     vf_networks::VfNetworks,
 };
 use self::{
@@ -58,7 +56,7 @@ use self::{
     resources::MissingDevices,
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
-pub use crate::api::annotations::RESOURCES_CONTAINER;
+use crate::api::annotations::{INJECTED_RESOURCES, RESOURCES_CONTAINER};
 
 /// The number of containers that an error lists.
 const LISTED_CONTAINERS: usize = 10;

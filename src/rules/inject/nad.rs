@@ -3,11 +3,13 @@
 
 use std::{borrow::Cow, collections::HashMap, fmt, sync::Arc};
 
-pub use crate::api::annotations::NODE_SELECTOR;
-use crate::base::text::{escape_control, shorten};
+use crate::{
+    api::annotations::NODE_SELECTOR,
+    base::text::{escape_control, shorten},
+};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct NadKey {
+pub(super) struct NadKey {
     pub namespace: String,
     pub name: String,
 }
@@ -48,7 +50,7 @@ impl Nad {
     }
 
     /// Returns the text of the node selector.
-    pub fn node_selector(&self) -> Option<&str> {
+    pub(crate) fn node_selector(&self) -> Option<&str> {
         self.node_selector.as_deref()
     }
 }
@@ -93,7 +95,7 @@ impl Nads {
         all.map(|(name, nad)| (&**name, nad))
     }
 
-    pub fn has_nad(&self, namespace: &str, name: &str) -> bool {
+    pub(crate) fn has_nad(&self, namespace: &str, name: &str) -> bool {
         self.get(namespace, name).is_some()
     }
 

@@ -6,12 +6,15 @@ use std::{borrow::Cow, collections::BTreeMap};
 use super::{
     nad::{KnownNads, NadKey, NadLookup},
     patch::NoPatch,
-    selection::{self, DEFAULT_NETWORK, NETWORKS, SelectedNetwork},
+    selection::{self, SelectedNetwork},
     selector::RequiredNodeLabels,
 };
-use crate::base::{
-    field_error::{FieldError, annotation_path},
-    text::ShortList,
+use crate::{
+    api::annotations::{DEFAULT_NETWORK, NETWORKS},
+    base::{
+        field_error::{FieldError, annotation_path},
+        text::ShortList,
+    },
 };
 
 /// Ends the error about a missing default network without a namespace.

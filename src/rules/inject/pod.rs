@@ -41,7 +41,7 @@ impl<'a> PodReview<'a> {
     /// Reads the metadata of a pod, from the JSON texts of its parts. `namespace` is the namespace
     /// of the request. If it is empty, the pod is in the namespace of its metadata, or in
     /// `default`.
-    pub fn from_parts(
+    pub(crate) fn from_parts(
         namespace: &'a str,
         metadata: Option<&'a str>,
         spec: Option<&'a str>,

@@ -10,11 +10,13 @@ use super::{
     patch::{Patch, PodPart},
     spec::{ContainerIndex, ContainerParts, PodSpecParts},
 };
-pub use crate::api::annotations::INJECTED_RESOURCES;
-use crate::base::{
-    field_error::{FieldError, annotation_path, entry_path},
-    names::MAX_ANNOTATIONS,
-    quantity::ParsedQuantity,
+use crate::{
+    api::annotations::INJECTED_RESOURCES,
+    base::{
+        field_error::{FieldError, annotation_path, entry_path},
+        names::MAX_ANNOTATIONS,
+        quantity::ParsedQuantity,
+    },
 };
 
 /// The number of devices to add, by resource. Never zero.

@@ -4,14 +4,17 @@
 use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 
 use super::{
-    nad::{NODE_SELECTOR, NadKey},
+    nad::NadKey,
     patch::{Patch, PodPart},
     spec::PodSpecParts,
 };
-use crate::base::{
-    json_scan::string,
-    names::{check_label_key, check_label_value},
-    text::quote,
+use crate::{
+    api::annotations::NODE_SELECTOR,
+    base::{
+        json_scan::string,
+        names::{check_label_key, check_label_value},
+        text::quote,
+    },
 };
 
 /// The most items in the node selectors of all networks of a pod. The selector of one network can

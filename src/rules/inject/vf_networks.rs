@@ -9,9 +9,12 @@ use super::{
     condition::{literal, match_condition, or_injected},
     control_switches::ControlSwitches,
     nad::Nad,
-    selection::{self, DEFAULT_NETWORK, NETWORKS},
+    selection::{self},
 };
-use crate::base::names::check_label_key;
+use crate::{
+    api::annotations::{DEFAULT_NETWORK, NETWORKS},
+    base::names::check_label_key,
+};
 
 /// The most characters of all names, and of all resources.
 const MAX_LIST: usize = 2_000;

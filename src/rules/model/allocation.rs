@@ -4,11 +4,8 @@
 
 use std::fmt;
 
-pub(crate) use crate::api::annotations::{
-    ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES,
-};
 use crate::{
-    api::{PLUGIN_DISABLED, PLUGIN_DRA, PLUGIN_ENABLED},
+    api::{PLUGIN_DISABLED, PLUGIN_DRA, PLUGIN_ENABLED, annotations::DEVICE_ALLOCATION},
     base::field_error::{FieldError, annotation_path},
 };
 

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Returns the node selector of the upstream operator: Linux nodes with the worker label.
-pub fn linux_workers() -> BTreeMap<String, String> {
+pub(crate) fn linux_workers() -> BTreeMap<String, String> {
     let mut labels = linux_nodes();
     labels.insert(WORKER_LABEL.to_owned(), String::new());
     labels
@@ -25,7 +25,7 @@ fn linux_nodes() -> BTreeMap<String, String> {
 ///
 /// `deployed` is the node selector of the existing DaemonSet. A default that is in use stays, so
 /// that a new worker label does not remove the config daemon from the other nodes.
-pub fn default_daemon_nodes(
+pub(crate) fn default_daemon_nodes(
     nodes: &Nodes,
     deployed: Option<&BTreeMap<String, String>>,
 ) -> BTreeMap<String, String> {

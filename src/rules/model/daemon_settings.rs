@@ -13,24 +13,24 @@ use crate::{
     clippy::struct_excessive_bools,
     reason = "the settings are independent"
 )]
-pub struct DaemonSettings {
+pub(crate) struct DaemonSettings {
     /// `configurationMode` is systemd.
-    pub uses_systemd: bool,
+    pub(crate) uses_systemd: bool,
     /// `disableDrain` is true.
-    pub disables_drain: bool,
+    pub(crate) disables_drain: bool,
     /// `disablePlugins` contains the plugin that changes the firmware of Mellanox NICs.
-    pub disables_mellanox_plugin: bool,
+    pub(crate) disables_mellanox_plugin: bool,
     /// The feature gate `manageSoftwareBridges` is on.
-    pub manages_bridges: bool,
+    pub(crate) manages_bridges: bool,
     /// The cluster is known to be OpenShift, where a MachineConfig sets up the services of the
     /// host.
-    pub is_openshift: bool,
+    pub(crate) is_openshift: bool,
     /// The fingerprint of the other settings in the pod of the config daemon. 0 if they have their
     /// defaults.
-    pub daemon_pod: u64,
+    pub(crate) daemon_pod: u64,
     /// The fingerprint of the settings in the pod of the device plugin. 0 if they have their
     /// defaults.
-    pub plugin_pod: u64,
+    pub(crate) plugin_pod: u64,
 }
 
 impl DaemonSettings {

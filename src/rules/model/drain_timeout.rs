@@ -4,20 +4,23 @@
 use std::time::Duration;
 
 use super::annotation_reader::AnnotationReader;
-pub use crate::api::annotations::{DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION};
-use crate::{base::field_error::FieldError, settings::duration};
+use crate::{
+    api::annotations::{DRAIN_TIMEOUT, DRAIN_TIMEOUT_ACTION},
+    base::field_error::FieldError,
+    settings::duration,
+};
 
 /// The time limit for the drain of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DrainTimeout {
+pub(crate) struct DrainTimeout {
     /// The time after the start of the drain.
     pub after: Duration,
-    pub action: TimeoutAction,
+    pub(crate) action: TimeoutAction,
 }
 
 /// The action if a drain takes longer than its time limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum TimeoutAction {
+pub(crate) enum TimeoutAction {
     /// The drain continues, and the operator reports it.
     #[default]
     Report,
@@ -29,7 +32,7 @@ pub enum TimeoutAction {
 
 /// The annotations of one pool.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DrainTimeoutSettings {
+pub(crate) struct DrainTimeoutSettings {
     pub timeout: Option<DrainTimeout>,
     /// The invalid annotations, which count as missing.
     pub errors: Vec<FieldError>,
@@ -37,7 +40,7 @@ pub struct DrainTimeoutSettings {
 
 impl DrainTimeoutSettings {
     /// Parses the annotations. `annotation` returns the value of an annotation.
-    pub fn parse<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
+    pub(crate) fn parse<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
         let mut annotation = AnnotationReader::new(annotation);
         let after = annotation.parse(DRAIN_TIMEOUT, |text| {
             let after = duration(text).ok().filter(|after| !after.is_zero());

@@ -88,14 +88,16 @@ impl Cluster {
                         self.in_progress.remove(name);
                     }
                 }),
-            "SriovNetworkNodePolicy" if is_managed => match decode_field::<SriovNetworkNodePolicy>("", object) {
-                Ok(policy) => self.insert_policy(&policy),
-                Err(error) => Err(IgnoredObject {
-                    kind: "SriovNetworkNodePolicy",
-                    name: name.to_owned(),
-                    error,
-                }),
-            },
+            "SriovNetworkNodePolicy" if is_managed => {
+                match decode_field::<SriovNetworkNodePolicy>("", object) {
+                    Ok(policy) => self.insert_policy(&policy),
+                    Err(error) => Err(IgnoredObject {
+                        kind: "SriovNetworkNodePolicy",
+                        name: name.to_owned(),
+                        error,
+                    }),
+                }
+            }
             "SriovNetworkPoolConfig" if is_managed => {
                 let spec = Option::<SriovNetworkPoolConfigSpec>::deserialize(&object["spec"]);
                 let spec = spec.map(Option::unwrap_or_default);

@@ -14,7 +14,7 @@ const MAX_REQUIREMENTS: usize = 100;
 
 /// A valid label selector. It selects the objects that meet all requirements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ParsedLabelSelector(Vec<LabelRequirement>);
+pub(crate) struct ParsedLabelSelector(Vec<LabelRequirement>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct LabelRequirement {
@@ -35,7 +35,10 @@ enum SelectorOperator {
 impl ParsedLabelSelector {
     /// Parses the selector at the field `path`. A missing selector selects everything. Returns an
     /// error for each invalid part.
-    pub fn parse(path: &str, selector: Option<&LabelSelector>) -> Result<Self, Vec<FieldError>> {
+    pub(crate) fn parse(
+        path: &str,
+        selector: Option<&LabelSelector>,
+    ) -> Result<Self, Vec<FieldError>> {
         let labels = selector
             .iter()
             .flat_map(|s| s.match_labels.iter().flatten());
@@ -82,7 +85,7 @@ impl ParsedLabelSelector {
 
     /// Returns true if an object meets the requirements. `label` returns the value of a label of
     /// the object.
-    pub fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
+    pub(crate) fn is_match<'a>(&self, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         self.0.iter().all(|requirement| {
             let value = label(&requirement.key);
             let is_listed = value.is_some_and(|value| {

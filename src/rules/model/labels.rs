@@ -7,12 +7,12 @@ use serde::{Deserialize, Deserializer};
 /// The labels of a node, as one text with a line `key=value` per label, sorted by key. This saves
 /// memory, because the operator keeps the labels of all nodes. Clones share the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LabelList(Arc<str>);
+pub(crate) struct LabelList(Arc<str>);
 
 impl LabelList {
     /// Returns the value of a label. This is a binary search, because a kubelet can give its node a
     /// hundred thousand labels.
-    pub fn get(&self, key: &str) -> Option<&str> {
+    pub(crate) fn get(&self, key: &str) -> Option<&str> {
         let mut lines = &*self.0;
         loop {
             let mut first_half = lines.bytes().take(lines.len() / 2);
@@ -29,7 +29,7 @@ impl LabelList {
     }
 
     /// Returns the labels, sorted by key.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.lines().filter_map(|label| label.split_once('='))
     }
 }

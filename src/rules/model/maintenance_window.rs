@@ -11,7 +11,7 @@ use jiff::{
 };
 
 /// The form of a valid value.
-pub const ALLOWED_VALUES: &str =
+pub(crate) const ALLOWED_VALUES: &str =
     "must have windows such as \"Sat,Sun 22:00-04:00 Europe/Berlin\", separated by ';'";
 /// The days as users write them, from Monday.
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -23,7 +23,7 @@ const DAYS_AHEAD: i32 = 15;
 
 /// One or more windows. The text of the user is parsed once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MaintenanceWindow(Vec<WeeklyWindow>);
+pub(crate) struct MaintenanceWindow(Vec<WeeklyWindow>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct WeeklyWindow {
@@ -37,7 +37,7 @@ struct WeeklyWindow {
 
 /// The state of a window, and when it changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WindowState {
+pub(crate) enum WindowState {
     Open { closes: Timestamp },
     Closed { opens: Zoned },
 }
@@ -47,7 +47,7 @@ impl MaintenanceWindow {
     ///
     /// # Errors
     /// Says which part is invalid.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let windows: Result<Vec<WeeklyWindow>, String> = text
             .split(';')
             .take(MAX_WINDOWS + 1)
@@ -62,7 +62,7 @@ impl MaintenanceWindow {
 
     /// Returns the state at `now`: open with the closing time, or closed with the next opening
     /// time.
-    pub fn state(&self, now: Timestamp) -> WindowState {
+    pub(crate) fn state(&self, now: Timestamp) -> WindowState {
         let mut closes = None;
         let mut opens: Option<Zoned> = None;
         for window in &self.0 {

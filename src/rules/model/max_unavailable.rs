@@ -6,12 +6,12 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use crate::base::field_error::FieldError;
 
 /// The path of the field.
-pub const FIELD: &str = "spec.maxUnavailable";
+pub(crate) const FIELD: &str = "spec.maxUnavailable";
 const ALLOWED_VALUES: &str = "must be a number from 0, or a percentage from 1% to 100%";
 
 /// The number of nodes of a pool that may drain at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MaxUnavailable {
+pub(crate) enum MaxUnavailable {
     /// A number of nodes. With 0, no node drains.
     Nodes(usize),
     /// A percentage of the nodes, from 1 to 100.
@@ -19,7 +19,7 @@ pub enum MaxUnavailable {
 }
 
 impl MaxUnavailable {
-    pub fn parse(value: &IntOrString) -> Result<Self, FieldError> {
+    pub(crate) fn parse(value: &IntOrString) -> Result<Self, FieldError> {
         let parsed = match value {
             IntOrString::Int(number) => usize::try_from(*number).ok().map(Self::Nodes),
             IntOrString::String(text) if text.parse::<u32>().is_ok() => {
@@ -38,7 +38,7 @@ impl MaxUnavailable {
 
     /// Returns the number of nodes for a pool of `size` nodes. A percentage is rounded down, but
     /// allows at least one node, because the nodes of a small pool would never drain otherwise.
-    pub fn node_count(self, size: usize) -> usize {
+    pub(crate) fn node_count(self, size: usize) -> usize {
         match self {
             Self::Nodes(number) => number,
             Self::Percent(percent) => (size.saturating_mul(percent) / 100).max(1),

@@ -6,38 +6,38 @@
 
 pub(crate) mod allocation;
 mod annotation_reader;
-pub mod daemon_nodes;
-pub mod daemon_settings;
-pub mod drain_timeout;
+pub(crate) mod daemon_nodes;
+pub(crate) mod daemon_settings;
+pub(crate) mod drain_timeout;
 pub(crate) mod drainer;
 pub(crate) mod from_objects;
 pub(crate) mod host_report;
 mod ignored_object;
 pub(crate) mod installation;
-pub mod label_selector;
+pub(crate) mod label_selector;
 mod labels;
-pub mod maintenance_window;
-pub mod max_unavailable;
+pub(crate) mod maintenance_window;
+pub(crate) mod max_unavailable;
 mod namespace;
-pub mod net_filter;
+pub(crate) mod net_filter;
 mod nic_search;
-pub mod nic_selector;
+pub(crate) mod nic_selector;
 pub(crate) mod nics;
-pub mod node_policy;
+pub(crate) mod node_policy;
 mod node_summary;
 mod nodes;
 pub(crate) mod operating_system;
-pub mod platform;
+pub(crate) mod platform;
 pub(crate) mod pod_claims;
 pub(crate) mod pod_fields;
 mod policies;
 pub(crate) mod policy_rules;
-pub mod pool;
+pub(crate) mod pool;
 mod pools;
-pub mod rollout_settings;
-pub mod supported_nics;
+pub(crate) mod rollout_settings;
+pub(crate) mod supported_nics;
 pub(crate) mod taint;
-pub mod vf_range;
+pub(crate) mod vf_range;
 pub(crate) mod vf_totals;
 pub(crate) mod vf_use;
 pub(crate) mod virtual_nic;
@@ -50,7 +50,6 @@ use std::{
 
 use serde::Deserialize;
 
-pub(crate) use self::nodes::SelectionIndex;
 #[cfg(test)]
 pub(crate) use self::nodes::work;
 use self::{
@@ -59,13 +58,13 @@ use self::{
     operating_system::OperatingSystem, policies::Policies, pool::Pool, pools::Pools,
     supported_nics::NicIds,
 };
-pub use self::{
+pub(crate) use self::{
     ignored_object::IgnoredObject,
     labels::LabelList,
     namespace::NamespaceSummary,
     node_policy::ParsedPolicy,
     node_summary::{CORDONED_BY_OPERATOR, NodeSummary},
-    nodes::{Node, NodeSelection, Nodes},
+    nodes::{Node, Nodes, SelectionIndex},
 };
 use crate::{
     api::{SriovNetworkNodePolicy, node_policy::DEFAULT_POLICY_NAME},
@@ -82,16 +81,16 @@ const SUCCEEDED: &str = "Succeeded";
 /// the first report of the config daemon.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct ReportedState {
+pub(crate) struct ReportedState {
     /// The NICs of the node.
     pub interfaces: Vec<Nic>,
     /// `Succeeded`, `Failed` or `InProgress`.
-    pub sync_status: Box<str>,
+    pub(crate) sync_status: Box<str>,
 }
 
 impl ReportedState {
     /// Returns true if the config daemon configures the node, which can include a drain.
-    pub fn is_in_progress(&self) -> bool {
+    pub(crate) fn is_in_progress(&self) -> bool {
         &*self.sync_status == IN_PROGRESS
     }
 }
@@ -132,7 +131,7 @@ impl Cluster {
     }
 
     /// Adds or replaces a node.
-    pub fn insert_node<'a>(
+    pub(crate) fn insert_node<'a>(
         &mut self,
         name: &str,
         labels: impl IntoIterator<Item = (&'a str, &'a str)>,
@@ -152,13 +151,13 @@ impl Cluster {
         Arc::make_mut(&mut self.nodes).set_operating_system(name, system);
     }
 
-    pub fn remove_node(&mut self, name: &str) {
+    pub(crate) fn remove_node(&mut self, name: &str) {
         Arc::make_mut(&mut self.nodes).remove(name);
         self.update_searches(name);
     }
 
     /// Adds or replaces a node state.
-    pub fn insert_state(&mut self, name: &str, mut state: ReportedState) {
+    pub(crate) fn insert_state(&mut self, name: &str, mut state: ReportedState) {
         nics::retain_usable(&mut state.interfaces);
         let is_in_progress = state.is_in_progress();
         let nics = nics::sorted(state.interfaces);
@@ -247,7 +246,7 @@ impl Cluster {
         }
     }
 
-    pub fn remove_state(&mut self, name: &str) {
+    pub(crate) fn remove_state(&mut self, name: &str) {
         self.set_externally_drained(name, false);
         self.set_host(name, &HostReport::default());
         self.states.remove(name);
@@ -283,27 +282,27 @@ impl Cluster {
         }
     }
 
-    pub fn remove_policy(&mut self, name: &str) {
+    pub(crate) fn remove_policy(&mut self, name: &str) {
         self.policies.remove(name);
         self.invalid_policies.remove(name);
         self.nic_searches.forget_policy(name);
     }
 
     /// Returns the names of the policies that cannot be parsed, with their errors.
-    pub fn invalid_policies(&self) -> impl Iterator<Item = (&str, &FieldError)> {
+    pub(crate) fn invalid_policies(&self) -> impl Iterator<Item = (&str, &FieldError)> {
         self.invalid_policies
             .iter()
             .map(|(name, error)| (&**name, error))
     }
 
     #[cfg(test)]
-    pub fn remove_policies(&mut self) {
+    pub(crate) fn remove_policies(&mut self) {
         self.policies = Policies::default();
     }
 
     /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because
     /// it selects no nodes.
-    pub fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
+    pub(crate) fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
         match pool {
             Some(pool) => self.pools.insert(name, pool),
             None => self.pools.remove(name),
@@ -311,12 +310,12 @@ impl Cluster {
     }
 
     /// Replaces the list of supported NICs.
-    pub fn set_nic_ids(&mut self, ids: NicIds) {
+    pub(crate) fn set_nic_ids(&mut self, ids: NicIds) {
         self.nic_ids = ids;
     }
 
     /// Replaces the settings of the config daemon.
-    pub fn set_daemon_settings(&mut self, settings: DaemonSettings) {
+    pub(crate) fn set_daemon_settings(&mut self, settings: DaemonSettings) {
         self.daemon_settings = settings;
     }
 
@@ -329,7 +328,7 @@ impl Cluster {
         self.has_config_canaries
     }
 
-    pub fn daemon_settings(&self) -> DaemonSettings {
+    pub(crate) fn daemon_settings(&self) -> DaemonSettings {
         DaemonSettings {
             is_openshift: self.installation.cluster_type == Some(ClusterType::OpenShift),
             ..self.daemon_settings
@@ -377,17 +376,17 @@ impl Cluster {
     }
 
     /// Returns the NICs of a node as a shared list, which does not borrow the cluster.
-    pub fn shared_nics(&self, node: &str) -> Arc<[Nic]> {
+    pub(crate) fn shared_nics(&self, node: &str) -> Arc<[Nic]> {
         self.states.get(node).cloned().unwrap_or_default()
     }
 
     /// Returns the nodes with a node state, which run the config daemon, sorted by name.
-    pub fn daemon_nodes(&self) -> impl Iterator<Item = &Node> {
+    pub(crate) fn daemon_nodes(&self) -> impl Iterator<Item = &Node> {
         self.states.keys().filter_map(|name| self.nodes.get(name))
     }
 
     /// Returns the names of the nodes whose `syncStatus` is `InProgress`, sorted.
-    pub fn in_progress(&self) -> impl ExactSizeIterator<Item = &str> {
+    pub(crate) fn in_progress(&self) -> impl ExactSizeIterator<Item = &str> {
         self.in_progress.iter().map(AsRef::as_ref)
     }
 
@@ -411,7 +410,7 @@ impl Cluster {
     }
 
     /// Returns the valid policies that select a node, sorted by name.
-    pub fn policies_of(&self, node: &Node) -> Vec<&Arc<ParsedPolicy>> {
+    pub(crate) fn policies_of(&self, node: &Node) -> Vec<&Arc<ParsedPolicy>> {
         self.policies
             .candidates(&[node])
             .into_iter()
@@ -504,7 +503,7 @@ pub struct ClusterView<'a> {
 
 impl<'a> ClusterView<'a> {
     /// Returns all policies except `name`, in no particular order.
-    pub fn policies_except(self, name: &'a str) -> impl Iterator<Item = &'a ParsedPolicy> {
+    pub(crate) fn policies_except(self, name: &'a str) -> impl Iterator<Item = &'a ParsedPolicy> {
         self.with_admitted(self.cluster.policies.iter(), name)
     }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Deserializer};
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default)]
-pub struct NamespaceSummary {
+pub(crate) struct NamespaceSummary {
     metadata: NamespaceMetadata,
 }
 
@@ -35,7 +35,7 @@ fn has_management<'de, D: Deserializer<'de>>(types: D) -> Result<bool, D::Error>
 impl NamespaceSummary {
     /// Returns whether the namespace is being deleted. Nobody can create objects in such a
     /// namespace.
-    pub fn is_terminating(&self) -> bool {
+    pub(crate) fn is_terminating(&self) -> bool {
         self.metadata.deletion_timestamp.is_some()
     }
 

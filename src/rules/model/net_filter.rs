@@ -4,14 +4,14 @@ use std::fmt;
 
 /// A platform that gives virtual functions to its virtual machines as NICs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum CloudProvider {
+pub(crate) enum CloudProvider {
     OpenStack,
     Aws,
 }
 
 impl CloudProvider {
     /// Returns the name that `netFilter` and the `providerID` of a node use.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::OpenStack => "openstack",
             Self::Aws => "aws",
@@ -19,14 +19,14 @@ impl CloudProvider {
     }
 
     /// Returns true if the `providerID` of a node contains the name, in any letter case.
-    pub fn is_named_by(self, provider_id: &str) -> bool {
+    pub(crate) fn is_named_by(self, provider_id: &str) -> bool {
         provider_id.to_ascii_lowercase().contains(self.as_str())
     }
 }
 
 /// The network of a NIC: `openstack/NetworkID:<id>` or `aws/NetworkID:<id>`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct NetFilter {
+pub(crate) struct NetFilter {
     pub provider: CloudProvider,
     /// The id of the network on the platform.
     pub id: Box<str>,
@@ -35,7 +35,7 @@ pub struct NetFilter {
 impl NetFilter {
     /// Parses a filter. Ignores white space around the colon and at both ends. Returns `None` if
     /// the text has another format.
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let (provider, rest) = text.trim_ascii().split_once('/')?;
         let provider = [CloudProvider::OpenStack, CloudProvider::Aws]
             .into_iter()

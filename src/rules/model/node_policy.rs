@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::nic_selector::NicQuery;
-pub(crate) use crate::api::annotations::WAIT_FOR_NODES;
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovNetworkNodePolicySpec,
+        annotations::WAIT_FOR_NODES,
         node_policy::{E_SWITCH_LEGACY, E_SWITCH_SWITCHDEV},
     },
     base::{
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The text that follows the error of a stored policy in Events, conditions and `status`.
-pub const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual \
+pub(crate) const EFFECT_OF_INVALID: &str = "the policy is not applied, and nodes with its virtual \
     functions keep their settings until you correct or delete it";
 
 /// A policy whose selectors and ranges are parsed.
@@ -98,7 +98,7 @@ impl ParsedPolicy {
         format!("{:08x}", self.spec_hash)
     }
 
-    pub fn node_selector(&self) -> &BTreeMap<String, String> {
+    pub(crate) fn node_selector(&self) -> &BTreeMap<String, String> {
         &self.spec.node_selector
     }
 
@@ -118,13 +118,13 @@ impl ParsedPolicy {
     }
 
     /// Compares two policies. The greater one wins where both select a NIC.
-    pub fn compare_strength(&self, other: &Self) -> std::cmp::Ordering {
+    pub(crate) fn compare_strength(&self, other: &Self) -> std::cmp::Ordering {
         let by_priority = other.priority().cmp(&self.priority());
         by_priority.then_with(|| self.name().cmp(other.name()))
     }
 
     /// Returns `numVfs`, or 0 if it is negative.
-    pub fn vf_count(&self) -> u32 {
+    pub(crate) fn vf_count(&self) -> u32 {
         vf_count(&self.spec)
     }
 
@@ -134,22 +134,22 @@ impl ParsedPolicy {
     }
 
     /// Returns the link type, if one is set.
-    pub fn link_type(&self) -> Option<&str> {
+    pub(crate) fn link_type(&self) -> Option<&str> {
         non_empty(self.spec.link_type.as_ref())
     }
 
     /// Returns the mode of the embedded switch.
-    pub fn e_switch_mode(&self) -> &str {
+    pub(crate) fn e_switch_mode(&self) -> &str {
         non_empty(self.spec.e_switch_mode.as_ref()).unwrap_or(E_SWITCH_LEGACY)
     }
 
     /// Returns true if the operator does not manage the physical functions.
-    pub fn is_externally_managed(&self) -> bool {
+    pub(crate) fn is_externally_managed(&self) -> bool {
         self.spec.externally_managed.unwrap_or_default()
     }
 
     /// Returns true if the device plugin does not report the NUMA topology.
-    pub fn is_topology_excluded(&self) -> bool {
+    pub(crate) fn is_topology_excluded(&self) -> bool {
         self.spec.exclude_topology.unwrap_or_default()
     }
 }
@@ -168,12 +168,12 @@ pub(crate) fn parse_wait_for_nodes(value: Option<&str>) -> Result<bool, FieldErr
 }
 
 /// Returns true if a link type means Ethernet.
-pub fn is_ethernet(link_type: &str) -> bool {
+pub(crate) fn is_ethernet(link_type: &str) -> bool {
     link_type.eq_ignore_ascii_case("eth")
 }
 
 /// Returns true if a policy attaches its NICs to a software bridge.
-pub fn has_bridge(spec: &SriovNetworkNodePolicySpec) -> bool {
+pub(crate) fn has_bridge(spec: &SriovNetworkNodePolicySpec) -> bool {
     spec.bridge
         .as_ref()
         .is_some_and(|bridge| bridge.ovs.is_some())
@@ -181,7 +181,7 @@ pub fn has_bridge(spec: &SriovNetworkNodePolicySpec) -> bool {
 
 /// Returns why the software bridge of a policy cannot be created: it needs an Ethernet NIC in
 /// switchdev mode that the operator manages. Returns nothing if the policy asks for no bridge.
-pub fn bridge_errors(spec: &SriovNetworkNodePolicySpec) -> Vec<FieldError> {
+pub(crate) fn bridge_errors(spec: &SriovNetworkNodePolicySpec) -> Vec<FieldError> {
     let mut errors = Vec::new();
     if !has_bridge(spec) {
         return errors;

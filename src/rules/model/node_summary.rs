@@ -19,7 +19,7 @@ use crate::base::{
 };
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
-pub const CORDONED_BY_OPERATOR: &str = "sriov-operator";
+pub(crate) const CORDONED_BY_OPERATOR: &str = "sriov-operator";
 /// The longest `providerID` that is kept, in bytes. A kubelet can set a megabyte, which a review
 /// would search for each NIC.
 const MAX_PROVIDER_ID: usize = 512;
@@ -40,13 +40,13 @@ type Devices = Box<[(Box<str>, u32)]>;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "NodeBody")]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub struct NodeSummary {
+pub(crate) struct NodeSummary {
     pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
-    pub provider_id: Box<str>,
+    pub(crate) provider_id: Box<str>,
     pub(crate) operating_system: OperatingSystem,
     /// True if the condition `Ready` is False or Unknown.
-    pub is_down: bool,
+    pub(crate) is_down: bool,
     /// True if the condition `Ready` is Unknown, because the kubelet does not report.
     pub(crate) is_unreachable: bool,
     /// The time of the last transition of the condition `Ready`.
@@ -276,7 +276,7 @@ impl NodeSummary {
     }
 
     /// OpenShift: the name of the MachineConfig that the node should have.
-    pub fn machine_config(&self) -> Option<&str> {
+    pub(crate) fn machine_config(&self) -> Option<&str> {
         self.annotations.as_ref()?.machine_config.as_deref()
     }
 

@@ -32,7 +32,7 @@ impl Node {
     }
 
     /// Returns `spec.providerID`, or an empty text if the node has none.
-    pub fn provider_id(&self) -> &str {
+    pub(crate) fn provider_id(&self) -> &str {
         &self.provider_id
     }
 
@@ -50,7 +50,7 @@ impl Node {
     }
 
     /// Returns true if the node has all labels of a node selector.
-    pub fn has_labels(&self, selector: &BTreeMap<String, String>) -> bool {
+    pub(crate) fn has_labels(&self, selector: &BTreeMap<String, String>) -> bool {
         selector
             .iter()
             .all(|(key, value)| self.label(key) == Some(value))
@@ -83,7 +83,7 @@ pub struct NodeSelection(Vec<Label>);
 
 impl NodeSelection {
     /// Returns true if the selector selects the node.
-    pub fn is_match(&self, node: &Node) -> bool {
+    pub(crate) fn is_match(&self, node: &Node) -> bool {
         #[cfg(test)]
         work::count();
         self.0.iter().all(|label| node.has_label(label))
@@ -132,7 +132,7 @@ impl SelectionIndex {
 impl Nodes {
     /// The current and the former label of the control plane. Only on OpenShift, a kubelet can set
     /// them.
-    pub const CONTROL_PLANE_LABELS: [&str; 2] = [
+    pub(crate) const CONTROL_PLANE_LABELS: [&str; 2] = [
         "node-role.kubernetes.io/control-plane",
         "node-role.kubernetes.io/master",
     ];
@@ -265,19 +265,19 @@ impl Nodes {
     }
 
     /// Returns true if at least one node has this label.
-    pub fn has_label(&self, key: &str, value: &str) -> bool {
+    pub(crate) fn has_label(&self, key: &str, value: &str) -> bool {
         self.by_label.contains_key(&*label_text(key, value))
     }
 
     /// Returns true if at least one node belongs to the control plane.
-    pub fn has_control_plane(&self) -> bool {
+    pub(crate) fn has_control_plane(&self) -> bool {
         Self::CONTROL_PLANE_LABELS
             .into_iter()
             .any(|key| self.label_values(key).next().is_some())
     }
 
     /// Returns the values of a label on all nodes, sorted and without duplicates.
-    pub fn label_values<'a>(&'a self, key: &str) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn label_values<'a>(&'a self, key: &str) -> impl Iterator<Item = &'a str> {
         let prefix = label_text(key, "");
         let start = (Bound::Included(&*prefix), Bound::Unbounded);
         let labels = self.by_label.range::<str, _>(start);

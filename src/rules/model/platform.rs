@@ -11,21 +11,21 @@ use crate::settings::{
 
 /// The facts about the platform. The default is plain Kubernetes.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Platform {
+pub(crate) struct Platform {
     /// The control plane is hosted in another cluster (Hypershift).
-    pub is_hosted: bool,
+    pub(crate) is_hosted: bool,
     /// The TLS options that replace those of the settings, and the parts of the profile that the
     /// operator ignores.
-    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
+    pub(crate) tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
 }
 
 /// The `APIServer` named `cluster`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Value")]
-pub struct ApiServerConfig {
+pub(crate) struct ApiServerConfig {
     /// The TLS options that the cluster requires, and the parts of its profile that the operator
     /// ignores.
-    pub tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
+    pub(crate) tls_profile: Option<(TlsOptions, Vec<TlsWarning>)>,
 }
 
 impl From<Value> for ApiServerConfig {
@@ -38,7 +38,7 @@ impl From<Value> for ApiServerConfig {
 
 /// The Infrastructure `cluster`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-pub struct Infrastructure {
+pub(crate) struct Infrastructure {
     #[serde(default)]
     status: InfrastructureStatus,
 }
@@ -53,7 +53,7 @@ struct InfrastructureStatus {
 impl Infrastructure {
     /// The control plane is hosted in another cluster (Hypershift). Then there are no
     /// MachineConfigPools.
-    pub fn is_hosted(&self) -> bool {
+    pub(crate) fn is_hosted(&self) -> bool {
         self.status.control_plane_topology.as_deref() == Some("External")
     }
 }

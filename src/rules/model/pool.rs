@@ -4,16 +4,16 @@
 use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
 use super::{
-    Node, Nodes,
-    allocation::{AllocationMode, DEVICE_ALLOCATION},
-    label_selector::ParsedLabelSelector,
-    max_unavailable::MaxUnavailable,
-    rollout_settings::RolloutSettings,
+    Node, Nodes, allocation::AllocationMode, label_selector::ParsedLabelSelector,
+    max_unavailable::MaxUnavailable, rollout_settings::RolloutSettings,
 };
-use crate::{api::SriovNetworkPoolConfigSpec, base::field_error::FieldError};
+use crate::{
+    api::{SriovNetworkPoolConfigSpec, annotations::DEVICE_ALLOCATION},
+    base::field_error::FieldError,
+};
 
 /// The number of nodes without a pool that may drain at the same time.
-pub const WITHOUT_POOL: usize = 1;
+pub(crate) const WITHOUT_POOL: usize = 1;
 /// The most comparisons of nodes with pools in [`common_drain_limit`].
 const MAX_COMPARISONS: usize = 20_000;
 
@@ -49,7 +49,7 @@ impl Pool {
 
     /// Adds the annotations of the pool.
     #[must_use]
-    pub fn with_annotations(mut self, annotations: &BTreeMap<String, String>) -> Self {
+    pub(crate) fn with_annotations(mut self, annotations: &BTreeMap<String, String>) -> Self {
         let annotation = |key: &str| annotations.get(key).map(String::as_str);
         self.rollout = RolloutSettings::of_pool(&self.name, annotation).into();
         self.allocation = AllocationMode::parse(annotation(DEVICE_ALLOCATION));
@@ -62,7 +62,7 @@ impl Pool {
 
     /// Returns true if the pool selects a node. `label` returns the value of a label of the node. A
     /// pool with an invalid selector selects no node.
-    pub fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+    pub(crate) fn is_match<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
         #[cfg(test)]
         super::work::count();
         self.selector
@@ -84,17 +84,17 @@ impl Pool {
     }
 
     /// Returns the first error of an invalid selector.
-    pub fn selector_error(&self) -> Option<&FieldError> {
+    pub(crate) fn selector_error(&self) -> Option<&FieldError> {
         self.selector.as_ref().err()?.first()
     }
 
     /// Describes an invalid selector, for an Event and a condition.
-    pub fn selector_problem(&self) -> Option<String> {
+    pub(crate) fn selector_problem(&self) -> Option<String> {
         let error = self.selector_error()?;
         Some(format!("the pool selects no node: {error}"))
     }
 
-    pub fn selected_nodes<'n>(&self, nodes: &'n Nodes) -> impl Iterator<Item = &'n Node> {
+    pub(crate) fn selected_nodes<'n>(&self, nodes: &'n Nodes) -> impl Iterator<Item = &'n Node> {
         nodes
             .with_rarest(self.required_labels())
             .into_iter()
@@ -104,7 +104,7 @@ impl Pool {
     /// Returns how many nodes may drain at the same time, or the error of an invalid value.
     /// `usize::MAX` means all nodes. `size` counts the nodes of the pool, which only a percentage
     /// needs.
-    pub fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &FieldError> {
+    pub(crate) fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &FieldError> {
         match &self.max_unavailable {
             Ok(None) => Ok(usize::MAX),
             Ok(Some(MaxUnavailable::Nodes(count))) => Ok(*count),
@@ -123,14 +123,14 @@ impl Pool {
         self.allocation.as_ref().copied()
     }
 
-    pub fn rdma_mode(&self) -> Option<&str> {
+    pub(crate) fn rdma_mode(&self) -> Option<&str> {
         self.rdma_mode.as_deref()
     }
 
     /// Returns true if the pool can hold the changes of nodes. A pool that allows no drain also
     /// holds them if its selector is invalid, because its nodes would drain as nodes without a
     /// pool.
-    pub fn can_hold(&self) -> bool {
+    pub(crate) fn can_hold(&self) -> bool {
         // With 100 nodes, only 0 and 0% allow no drain.
         let allows_no_drain = || self.drain_limit(|| 100).is_ok_and(|limit| limit == 0);
         self.rollout.can_hold() || (self.selector.is_err() && allows_no_drain())
@@ -144,7 +144,7 @@ impl Pool {
 
 /// Returns the indexes of the pools that select a node. `label` returns the value of a label of the
 /// node.
-pub fn selecting_pools<'l>(
+pub(crate) fn selecting_pools<'l>(
     pools: &[impl Borrow<Pool>],
     label: impl Fn(&str) -> Option<&'l str>,
 ) -> Vec<usize> {
@@ -156,7 +156,11 @@ pub fn selecting_pools<'l>(
 /// Returns how many of the `drained` nodes drain at the same time, or `usize::MAX` for all of them.
 /// Returns `None` if the nodes have different limits, if they may not drain, or if the answer takes
 /// too long. `nodes` contains all nodes of the cluster.
-pub fn common_drain_limit(pools: &[&Pool], nodes: &Nodes, drained: &[&Node]) -> Option<usize> {
+pub(crate) fn common_drain_limit(
+    pools: &[&Pool],
+    nodes: &Nodes,
+    drained: &[&Node],
+) -> Option<usize> {
     if drained.len().saturating_mul(pools.len()) > MAX_COMPARISONS {
         return None;
     }

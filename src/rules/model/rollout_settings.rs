@@ -7,10 +7,11 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{annotation_reader::AnnotationReader, maintenance_window::MaintenanceWindow};
-pub use crate::api::annotations::{
-    CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO,
+use crate::{
+    api::annotations::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
+    base::field_error::FieldError,
+    settings::duration,
 };
-use crate::{base::field_error::FieldError, settings::duration};
 
 /// The time for which the canaries must be ready if no annotation says it.
 const DEFAULT_READY_FOR: Duration = Duration::from_secs(600);
@@ -21,9 +22,9 @@ const LONGEST_READY_FOR: Duration = Duration::from_secs(30 * 86_400);
 pub struct RolloutSettings {
     /// The pool with the annotations, or `None` for the config.
     pub pool: Option<Arc<str>>,
-    pub is_paused: bool,
+    pub(crate) is_paused: bool,
     pub canary: Option<CanarySettings>,
-    pub window: Option<WindowSettings>,
+    pub(crate) window: Option<WindowSettings>,
     /// The invalid annotations.
     pub errors: Vec<FieldError>,
 }
@@ -34,24 +35,24 @@ pub struct CanarySettings {
     /// The number of the nodes, at least 1.
     pub nodes: usize,
     /// The time for which the canaries must be ready before the others change.
-    pub ready_for: Duration,
+    pub(crate) ready_for: Duration,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WindowSettings {
+pub(crate) struct WindowSettings {
     pub times: MaintenanceWindow,
     /// True if changes without a drain also wait for the window.
-    pub holds_all: bool,
+    pub(crate) holds_all: bool,
 }
 
 impl RolloutSettings {
     /// Parses the annotations of a pool.
-    pub fn of_pool<'a>(name: &str, annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
+    pub(crate) fn of_pool<'a>(name: &str, annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
         Self::parse(Some(name.into()), annotation)
     }
 
     /// Parses the annotations of the config.
-    pub fn of_config<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
+    pub(crate) fn of_config<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Self {
         Self::parse(None, annotation)
     }
 
@@ -102,7 +103,7 @@ impl RolloutSettings {
     }
 
     /// Returns whether the annotations can hold a change.
-    pub fn can_hold(&self) -> bool {
+    pub(crate) fn can_hold(&self) -> bool {
         self.is_paused || self.canary.is_some() || self.window.is_some() || !self.errors.is_empty()
     }
 }

@@ -12,7 +12,7 @@ use super::ignored_object::IgnoredObject;
 use crate::base::field_error::{FieldError, entry_path};
 
 /// The name of the ConfigMap, in the operator's namespace.
-pub const CONFIG_MAP: &str = "supported-nic-ids";
+pub(crate) const CONFIG_MAP: &str = "supported-nic-ids";
 
 /// The PCI ids of the supported NICs, as lower-case hexadecimal text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,24 +55,24 @@ impl NicIds {
         self.vendors.is_empty()
     }
 
-    pub fn has_vendor(&self, vendor: &str) -> bool {
+    pub(crate) fn has_vendor(&self, vendor: &str) -> bool {
         self.vendors.contains_key(vendor)
     }
 
     /// Returns true if the list contains a physical function with this device id, of any vendor.
-    pub fn has_device(&self, device: &str) -> bool {
+    pub(crate) fn has_device(&self, device: &str) -> bool {
         self.vendors.values().any(|d| d.pfs.contains(device))
     }
 
     /// Returns true if the list contains this physical function.
-    pub fn has_pf(&self, vendor: &str, device: &str) -> bool {
+    pub(crate) fn has_pf(&self, vendor: &str, device: &str) -> bool {
         self.vendors
             .get(vendor)
             .is_some_and(|d| d.pfs.contains(device))
     }
 
     /// Returns true if the list contains this virtual function.
-    pub fn has_vf(&self, vendor: &str, device: &str) -> bool {
+    pub(crate) fn has_vf(&self, vendor: &str, device: &str) -> bool {
         self.vendors
             .get(vendor)
             .is_some_and(|d| d.vfs.contains_key(device))
@@ -93,7 +93,7 @@ impl NicIds {
 
     /// Returns the device ids of the virtual functions of a physical function, of one vendor or of
     /// all vendors.
-    pub fn vfs_of_pf<'a>(&'a self, vendor: Option<&'a str>, pf: &str) -> BTreeSet<&'a str> {
+    pub(crate) fn vfs_of_pf<'a>(&'a self, vendor: Option<&'a str>, pf: &str) -> BTreeSet<&'a str> {
         self.devices_of(vendor)
             .flat_map(|d| &d.vfs)
             .filter(|(_, pfs)| pfs.contains(pf))
@@ -103,7 +103,7 @@ impl NicIds {
 
     /// Returns the device ids of the physical functions of a virtual function, of one vendor or of
     /// all vendors.
-    pub fn pfs_of_vf<'a>(&'a self, vendor: Option<&'a str>, vf: &str) -> BTreeSet<&'a str> {
+    pub(crate) fn pfs_of_vf<'a>(&'a self, vendor: Option<&'a str>, vf: &str) -> BTreeSet<&'a str> {
         self.devices_of(vendor)
             .filter_map(|d| d.vfs.get(vf))
             .flatten()
@@ -111,7 +111,7 @@ impl NicIds {
             .collect()
     }
 
-    pub fn vendors(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn vendors(&self) -> impl Iterator<Item = &str> {
         self.vendors.keys().map(AsRef::as_ref)
     }
 
@@ -142,7 +142,7 @@ fn parse_line(line: &str) -> Result<[&str; 3], &'static str> {
 }
 
 /// Returns true if a text is a PCI id in the format of node states: lower-case hexadecimal digits.
-pub fn is_pci_id(text: &str) -> bool {
+pub(crate) fn is_pci_id(text: &str) -> bool {
     !text.is_empty()
         && text
             .bytes()
@@ -158,7 +158,7 @@ struct ConfigMapData {
 /// The `ConfigMap` with the supported NICs.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(from = "ConfigMapData")]
-pub struct SupportedNics {
+pub(crate) struct SupportedNics {
     pub ids: NicIds,
     /// The errors of the lines that are ignored.
     pub ignored: Vec<String>,

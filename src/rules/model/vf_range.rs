@@ -45,7 +45,7 @@ impl VfRange {
     }
 
     /// Returns the virtual functions that both ranges contain.
-    pub fn common(self, other: Self) -> Option<Self> {
+    pub(crate) fn common(self, other: Self) -> Option<Self> {
         Self::new(self.start.max(other.start), self.end.min(other.end))
     }
 
@@ -58,7 +58,7 @@ impl VfRange {
     }
 
     /// Returns true if both ranges contain the same virtual function.
-    pub fn has_overlap(self, other: Self) -> bool {
+    pub(crate) fn has_overlap(self, other: Self) -> bool {
         self.start <= other.end && other.start <= self.end
     }
 }
@@ -98,7 +98,7 @@ impl fmt::Display for VfRange {
 
 /// A parsed entry of `pfNames`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PfName<'a> {
+pub(crate) struct PfName<'a> {
     /// A name or an alternative name of the physical function. Never empty.
     pub name: &'a str,
     /// The range after `#`. `None` means all virtual functions.
@@ -107,7 +107,7 @@ pub struct PfName<'a> {
 
 /// The reason why an entry of `pfNames` is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PfNameError {
+pub(crate) enum PfNameError {
     #[error("names no PF")]
     NoName,
     #[error("has more than one '#'; a second range is a second entry")]
@@ -123,7 +123,7 @@ pub enum PfNameError {
 impl<'a> PfName<'a> {
     /// Parses `ens1f0` or `ens1f0#0-3`. Like the config daemon, it accepts leading zeros and a plus
     /// sign.
-    pub fn parse(text: &'a str) -> Result<Self, PfNameError> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, PfNameError> {
         let Some((name, rest)) = text.split_once('#') else {
             return if text.is_empty() {
                 Err(PfNameError::NoName)
@@ -234,7 +234,7 @@ impl VfClaims {
 
     /// Returns each claim that overlaps an earlier one, as (earlier, later). A claim occurs at most
     /// once as the later one.
-    pub fn overlaps(&self) -> impl Iterator<Item = (&VfClaim, &VfClaim)> {
+    pub(crate) fn overlaps(&self) -> impl Iterator<Item = (&VfClaim, &VfClaim)> {
         let later = self.claims.iter().skip(1).zip(0..);
         later.filter_map(|(later, before)| {
             let earlier = self.last_to_end(before)?;

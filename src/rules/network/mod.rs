@@ -18,20 +18,16 @@ pub(crate) mod taken_name;
 
 use std::fmt;
 
-pub use config::{CommonFields, NetworkSpec};
-pub use nad::{
-    LAST_NAMESPACE_ANNOTATION, NetworkSettings, OWNER_ANNOTATION, RESOURCE_ANNOTATION, WantedNad,
-    check_spec, config_fingerprint,
-};
-pub use passed_metadata::PassedMetadata;
-pub use stored_nad::StoredNad;
-pub(crate) use stored_nad::{NadDifference, NadOwner};
+pub(crate) use config::NetworkSpec;
+pub(crate) use nad::{NetworkSettings, WantedNad, check_spec, config_fingerprint};
+pub(crate) use passed_metadata::PassedMetadata;
+pub(crate) use stored_nad::{NadDifference, NadOwner, StoredNad};
 
 use crate::api::GROUP;
 
 /// The kinds of networks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum NetworkKind {
+pub(crate) enum NetworkKind {
     /// `SriovNetwork`
     Sriov,
     /// `SriovIBNetwork`
@@ -41,10 +37,10 @@ pub enum NetworkKind {
 }
 
 impl NetworkKind {
-    pub const ALL: [Self; 3] = [Self::Sriov, Self::Ib, Self::Ovs];
+    pub(crate) const ALL: [Self; 3] = [Self::Sriov, Self::Ib, Self::Ovs];
 
     /// Returns the value of the field `kind`.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Sriov => "SriovNetwork",
             Self::Ib => "SriovIBNetwork",
@@ -53,12 +49,12 @@ impl NetworkKind {
     }
 
     /// Parses the value of the field `kind`.
-    pub fn parse(kind: &str) -> Option<Self> {
+    pub(crate) fn parse(kind: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|known| known.as_str() == kind)
     }
 
     /// Returns the plural, which is a part of URL paths.
-    pub fn plural(self) -> &'static str {
+    pub(crate) fn plural(self) -> &'static str {
         match self {
             Self::Sriov => "sriovnetworks",
             Self::Ib => "sriovibnetworks",
@@ -69,7 +65,7 @@ impl NetworkKind {
 
 /// A network by kind and name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct NetworkRef {
+pub(crate) struct NetworkRef {
     pub kind: NetworkKind,
     pub namespace: String,
     pub name: String,
@@ -78,7 +74,7 @@ pub struct NetworkRef {
 impl NetworkRef {
     /// Parses the owner annotation of a `NetworkAttachmentDefinition`. Returns `None` if it names
     /// no network.
-    pub fn parse(owner: &str) -> Option<Self> {
+    pub(crate) fn parse(owner: &str) -> Option<Self> {
         let mut parts = owner.split('/');
         let kind = parts.next()?;
         let namespace = parts.next()?;

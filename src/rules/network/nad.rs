@@ -4,11 +4,11 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{NetworkKind, NetworkRef, NetworkSpec, PassedMetadata};
-pub use crate::api::annotations::{
-    LAST_NAMESPACE_ANNOTATION, OWNER_ANNOTATION, RESOURCE_ANNOTATION,
-};
 use crate::{
-    api::{API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},
+    api::{
+        API_VERSION, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec,
+        annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
+    },
     base::{
         field_error::{FieldError, decode_spec},
         fingerprint::fingerprint,
@@ -20,20 +20,20 @@ use crate::{
 
 /// The settings that apply to all networks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NetworkSettings {
+pub(crate) struct NetworkSettings {
     /// The operator's namespace: only networks in it can be for other namespaces.
-    pub operator_namespace: String,
+    pub(crate) operator_namespace: String,
     /// Networks outside the operator's namespace have an effect.
-    pub in_all_namespaces: bool,
+    pub(crate) in_all_namespaces: bool,
     /// The prefix of resource names.
-    pub resource_prefix: String,
+    pub(crate) resource_prefix: String,
     /// The annotations of a `NetworkAttachmentDefinition` that name resources for the injector.
-    pub resource_name_keys: Vec<String>,
+    pub(crate) resource_name_keys: Vec<String>,
 }
 
 impl NetworkSettings {
     /// Returns the settings of an operator in `operator_namespace`.
-    pub fn new(settings: &Settings, operator_namespace: &str) -> Self {
+    pub(crate) fn new(settings: &Settings, operator_namespace: &str) -> Self {
         Self {
             operator_namespace: operator_namespace.to_owned(),
             in_all_namespaces: settings.components.networks_in_all_namespaces,
@@ -45,7 +45,7 @@ impl NetworkSettings {
 
 /// The `NetworkAttachmentDefinition` that a network needs. It has the name of the network.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct WantedNad {
+pub(crate) struct WantedNad {
     pub network: NetworkRef,
     /// The namespace of the `NetworkAttachmentDefinition`.
     pub namespace: String,
@@ -55,7 +55,7 @@ pub struct WantedNad {
     pub config: String,
     /// The uid of the network, if both are in one namespace, because an owner has to be in the
     /// namespace of its objects.
-    pub owner_uid: Option<String>,
+    pub(crate) owner_uid: Option<String>,
     /// The labels and annotations that are copied from the network.
     pub metadata: PassedMetadata,
 }
@@ -66,7 +66,7 @@ impl WantedNad {
     ///
     /// # Errors
     /// Every error of the spec.
-    pub fn new(
+    pub(crate) fn new(
         network: &NetworkRef,
         uid: Option<&str>,
         spec: &Value,
@@ -122,7 +122,11 @@ impl WantedNad {
     /// Adds the labels and annotations of the network. Drops annotations that name a resource,
     /// because they would give pods devices of other networks.
     #[must_use]
-    pub fn with_metadata(mut self, metadata: PassedMetadata, settings: &NetworkSettings) -> Self {
+    pub(crate) fn with_metadata(
+        mut self,
+        metadata: PassedMetadata,
+        settings: &NetworkSettings,
+    ) -> Self {
         self.metadata = metadata;
         for key in &settings.resource_name_keys {
             self.metadata.annotations.remove(key);
@@ -131,7 +135,7 @@ impl WantedNad {
     }
 
     /// Returns the object, with only the fields that the operator owns.
-    pub fn object(&self) -> Value {
+    pub(crate) fn object(&self) -> Value {
         let mut annotations = json!(self.metadata.annotations);
         annotations[OWNER_ANNOTATION] = self.network.to_string().into();
         if let Some(resource) = &self.resource {
@@ -164,7 +168,7 @@ impl WantedNad {
 
 /// Returns the fingerprint of a CNI configuration. It is the same for the same JSON in another
 /// layout.
-pub fn config_fingerprint(config: &str) -> u64 {
+pub(crate) fn config_fingerprint(config: &str) -> u64 {
     if has_more_values(config, MAX_VALUES) {
         return fingerprint(config);
     }
@@ -178,7 +182,7 @@ pub fn config_fingerprint(config: &str) -> u64 {
 ///
 /// # Errors
 /// Every error of the spec.
-pub fn check_spec(
+pub(crate) fn check_spec(
     network: &NetworkRef,
     spec: &impl NetworkSpec,
     operator_namespace: &str,

@@ -30,14 +30,14 @@ const EXCLUDED_KEYS: [&str; 2] = ["app.kubernetes.io/instance", "app.kubernetes.
 
 /// The labels and annotations of a network that its `NetworkAttachmentDefinition` gets too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct PassedMetadata {
+pub(crate) struct PassedMetadata {
     pub labels: BTreeMap<String, String>,
     pub annotations: BTreeMap<String, String>,
 }
 
 impl PassedMetadata {
     /// Keeps the labels and annotations of a network whose keys are not excluded.
-    pub fn new(
+    pub(crate) fn new(
         mut labels: BTreeMap<String, String>,
         mut annotations: BTreeMap<String, String>,
     ) -> Self {

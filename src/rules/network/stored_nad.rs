@@ -12,12 +12,12 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{
-    NetworkRef, OWNER_ANNOTATION, PassedMetadata, RESOURCE_ANNOTATION, WantedNad,
-    config_fingerprint,
-};
+use super::{NetworkRef, PassedMetadata, WantedNad, config_fingerprint};
 use crate::{
-    api::{API_VERSION, FIELD_MANAGER, UPSTREAM_FIELD_MANAGER},
+    api::{
+        API_VERSION, FIELD_MANAGER, UPSTREAM_FIELD_MANAGER,
+        annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
+    },
     base::{fingerprint::fingerprint, text::shorten},
     rules::inject::Nad,
 };
@@ -27,7 +27,7 @@ const MAX_TEXT_BYTES: usize = 1024;
 
 /// A `NetworkAttachmentDefinition`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct StoredNad {
+pub(crate) struct StoredNad {
     /// The annotations that the injector needs.
     pub(crate) nad: Nad,
     /// True if the object is being deleted.

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{LAST_NAMESPACE_ANNOTATION, PassedMetadata};
+use super::PassedMetadata;
 use crate::{
-    api::{Condition, NETWORK_FINALIZER, condition::READY},
+    api::{Condition, NETWORK_FINALIZER, annotations::LAST_NAMESPACE_ANNOTATION, condition::READY},
     base::{
         field_error::FieldError,
         json_scan::{self, decode_limited, member},

@@ -2,7 +2,7 @@
 //! keeps all beliefs about them here.
 
 pub(crate) mod cni;
-pub mod config_daemon;
+pub(crate) mod config_daemon;
 pub(crate) mod device_plugin;
 pub(crate) mod dra;
 pub(crate) mod kubelet;

@@ -10,7 +10,6 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::resources::resources_by_address;
-pub(crate) use crate::api::annotations::NETWORK_STATUS;
 use crate::{
     api::SriovNetworkNodeState,
     base::{text::non_empty, time::span},

@@ -12,14 +12,14 @@ const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 /// Returns a hash that is equal for specs with the same settings. It ignores empty fields and the
 /// order of interfaces, groups and bridges. The operator keeps the hash and not the spec, which
 /// saves memory.
-pub fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
+pub(crate) fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
     let value = serde_json::to_value(spec).unwrap_or_default();
     fingerprint(hash_settings("", &value))
 }
 
 /// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is
 /// equal only to the same text.
-pub fn is_same_plugin_config(a: &str, b: &str) -> bool {
+pub(crate) fn is_same_plugin_config(a: &str, b: &str) -> bool {
     let read = |text| serde_json::from_str::<Value>(text).ok();
     a == b
         || match (read(a), read(b)) {

@@ -8,7 +8,7 @@ use crate::{
 
 /// The input of [`plan`](super::plan) for one node.
 #[derive(Clone, Copy, Debug)]
-pub struct NodeView<'a> {
+pub(crate) struct NodeView<'a> {
     /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is
     /// starting.
     pub nics: &'a [Nic],
@@ -17,9 +17,9 @@ pub struct NodeView<'a> {
     /// The supported NICs, with the device ids of their virtual functions.
     pub nic_ids: &'a NicIds,
     /// The feature gate `manageSoftwareBridges` is on.
-    pub bridges: bool,
+    pub(crate) bridges: bool,
     /// The desired RDMA mode.
-    pub rdma_mode: Option<&'a str>,
+    pub(crate) rdma_mode: Option<&'a str>,
     /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not
     /// confirm. With `None`, the plan follows the report.
     pub stored: Option<&'a SriovNetworkNodeStateSpec>,
@@ -27,7 +27,7 @@ pub struct NodeView<'a> {
 
 /// The desired state of a node.
 #[derive(Clone, Debug, PartialEq)]
-pub struct NodePlan {
+pub(crate) struct NodePlan {
     /// The spec of the node state.
     pub spec: SriovNetworkNodeStateSpec,
     /// The device plugin runs on the node.
@@ -38,5 +38,5 @@ pub struct NodePlan {
     /// The parts of the policies that have no effect on this node.
     pub problems: Vec<PolicyProblem>,
     /// The externally managed NICs that lack virtual functions.
-    pub waiting: Vec<WaitingNic>,
+    pub(crate) waiting: Vec<WaitingNic>,
 }

@@ -21,7 +21,7 @@ use crate::{
 /// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need
 /// less memory than the spec.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ConfiguredNics(Box<[ExpectedNic]>);
+pub(crate) struct ConfiguredNics(Box<[ExpectedNic]>);
 
 /// One NIC in a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]

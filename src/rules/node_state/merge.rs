@@ -49,7 +49,7 @@ impl MergedVfGroup<'_> {
 
 /// A part of a policy that has no effect on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PolicyProblem {
+pub(crate) struct PolicyProblem {
     /// The name of the policy.
     pub policy: Box<str>,
     pub error: FieldError,

@@ -45,9 +45,9 @@ mod incomplete_report;
 mod merge;
 pub(crate) mod misfit;
 mod nic_reports;
-pub mod placement;
-pub mod plugin;
-pub mod rdma;
+pub(crate) mod placement;
+pub(crate) mod plugin;
+pub(crate) mod rdma;
 pub(crate) mod refusal;
 mod resource_names;
 mod spec_resources;
@@ -66,21 +66,18 @@ use crate::{
         node_policy::bridge_errors,
     },
 };
-pub use comparison::{hash_spec, is_same_plugin_config};
-pub use desired_state::{NodePlan, NodeView};
-pub use incomplete_report::ConfiguredNics;
-pub(crate) use incomplete_report::ExpectedNic;
+pub(crate) use comparison::{hash_spec, is_same_plugin_config};
+pub(crate) use desired_state::{NodePlan, NodeView};
 use incomplete_report::IncompleteReport;
+pub(crate) use incomplete_report::{ConfiguredNics, ExpectedNic};
 use merge::MergedNic;
-pub use merge::PolicyProblem;
 pub(crate) use nic_reports::{NicReports, UnconfirmedReport};
-pub use plugin::Resource;
-pub(crate) use resource_names::FORMER_RESOURCES;
-pub use resource_names::ResourceNames;
-pub use waiting::{WaitingNic, waiting_nics};
+pub(crate) use plugin::Resource;
+pub(crate) use resource_names::ResourceNames;
+pub(crate) use waiting::waiting_nics;
 
 /// Computes the desired state of a node.
-pub fn plan(view: &NodeView<'_>) -> NodePlan {
+pub(crate) fn plan(view: &NodeView<'_>) -> NodePlan {
     let Some(report) = IncompleteReport::find(view) else {
         return plan_reported(view);
     };
@@ -123,7 +120,7 @@ fn plan_reported(view: &NodeView<'_>) -> NodePlan {
 }
 
 /// Returns the interfaces of a [`plan`], for callers that need nothing else.
-pub fn interfaces(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<Interface> {
+pub(crate) fn interfaces(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<Interface> {
     let policies = refusal::applied(policies);
     let merged = merge::merge(nics, &policies, &mut Vec::new());
     merged.iter().map(MergedNic::interface).collect()
@@ -148,7 +145,7 @@ pub(crate) fn nic_settings(
 }
 
 /// Returns the parts of a policy that have no effect on any node, with the reasons.
-pub fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<FieldError> {
+pub(crate) fn policy_problems(policy: &ParsedPolicy, bridges: bool) -> Vec<FieldError> {
     let spec = policy.spec();
     let mut problems = Vec::new();
     if policy.name() == DEFAULT_POLICY_NAME {

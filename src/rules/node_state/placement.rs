@@ -25,12 +25,9 @@ use crate::{
 
 /// Says if the config daemon runs on a node.
 #[derive(Debug)]
-pub enum DaemonPlacement {
+pub(crate) enum DaemonPlacement {
     /// There is no config, so that no node runs a config daemon or a device plugin.
-    NoConfig {
-        /// The node has the label of the device plugin.
-        has_label: bool,
-    },
+    NoConfig,
     /// The node selector of the config is invalid, so that nothing changes.
     InvalidSelector,
     /// The config daemon does not run on the node, or the node is deleted.
@@ -44,11 +41,11 @@ pub enum DaemonPlacement {
 
 /// A node that runs the config daemon, with a copy of everything that its desired state depends on.
 #[derive(Debug)]
-pub struct SelectedNode {
+pub(crate) struct SelectedNode {
     /// The current value of the label of the device plugin.
     pub label: Option<Box<str>>,
     /// The reason why the RDMA mode does not change.
-    pub rdma_note: Option<String>,
+    pub(crate) rdma_note: Option<String>,
     /// The uid of the config.
     pub owner: Box<str>,
     nics: Arc<[Nic]>,
@@ -66,7 +63,7 @@ pub struct SelectedNode {
 
 impl SelectedNode {
     /// Replaces the NICs that the node reports.
-    pub fn set_nics(&mut self, nics: &Arc<[Nic]>) {
+    pub(crate) fn set_nics(&mut self, nics: &Arc<[Nic]>) {
         self.nics = Arc::clone(nics);
     }
 
@@ -80,7 +77,7 @@ impl SelectedNode {
     ///
     /// This takes long if the node reports many NICs. It uses copies of the data, so that the
     /// cluster is not locked meanwhile.
-    pub fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
+    pub(crate) fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
         let mut policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
         let refused = remove_refused(&mut policies, &self.nics, self.settings);
         let mut plan = plan(&NodeView {
@@ -139,7 +136,7 @@ impl SelectedNode {
 
 /// Returns whether the config daemon runs on the node `name`. `rdma_mode` is the mode in its node
 /// state. `deployed` is the node selector of the DaemonSet of the config daemon.
-pub fn find_placement<'a>(
+pub(crate) fn find_placement<'a>(
     name: &str,
     cluster: &Cluster,
     config: Option<&SriovOperatorConfig>,
@@ -152,7 +149,7 @@ pub fn find_placement<'a>(
     let label = node.and_then(|node| node.label(DEVICE_PLUGIN_LABEL));
     let has_label = label.is_some();
     let Some((config, owner)) = config.and_then(|c| Some((c, c.metadata.uid.as_deref()?))) else {
-        return DaemonPlacement::NoConfig { has_label };
+        return DaemonPlacement::NoConfig;
     };
     let selector = match daemon_selector(config) {
         Ok(Some(selector)) => selector,
@@ -190,7 +187,7 @@ pub fn find_placement<'a>(
 /// # Errors
 /// The selector is invalid. It would select no node, and the operator would delete every node
 /// state.
-pub fn daemon_selector(
+pub(crate) fn daemon_selector(
     config: &SriovOperatorConfig,
 ) -> Result<Option<BTreeMap<String, String>>, FieldError> {
     let selector = config.spec.config_daemon_node_selector.as_ref();
@@ -204,7 +201,7 @@ pub fn daemon_selector(
 }
 
 /// Returns whether the config daemon manages software bridges.
-pub fn manages_bridges(config: &SriovOperatorConfig) -> bool {
+pub(crate) fn manages_bridges(config: &SriovOperatorConfig) -> bool {
     config
         .spec
         .features()
@@ -323,7 +320,7 @@ mod tests {
     fn without_a_config_only_the_label_matters() {
         assert!(matches!(
             placement("other", None),
-            DaemonPlacement::NoConfig { has_label: true }
+            DaemonPlacement::NoConfig
         ));
     }
 }

@@ -9,7 +9,6 @@
 use serde::Serialize;
 
 use super::merge::{MergedNic, MergedVfGroup};
-pub use crate::rules::node::device_plugin::selection::Selectors;
 use crate::{
     base::names::check_resource_name,
     rules::{
@@ -21,7 +20,7 @@ use crate::{
             vf_range::{VfRange, intersection, normalized, range_list},
         },
         node::device_plugin::{
-            selection::{self, ConfiguredNic, ParsedSelectors},
+            selection::{self, ConfiguredNic, ParsedSelectors, Selectors},
             selector_error,
         },
     },
@@ -30,20 +29,20 @@ use crate::{
 /// A resource in the format of the device plugin.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Resource {
+pub(crate) struct Resource {
     /// The name without the prefix.
-    pub resource_name: String,
+    pub(crate) resource_name: String,
     /// True if the device plugin does not report the NUMA nodes of the devices.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub exclude_topology: bool,
-    pub selectors: Selectors,
+    pub(crate) exclude_topology: bool,
+    pub(crate) selectors: Selectors,
     #[serde(rename = "SelectorObj", skip_serializing_if = "PluginFormat::is_terse")]
     format: PluginFormat,
 }
 
 /// The format of a configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum PluginFormat {
+pub(crate) enum PluginFormat {
     /// With fields that have no effect, as the upstream operator writes it.
     #[default]
     Full,
@@ -68,7 +67,7 @@ impl Serialize for PluginFormat {
 }
 
 /// Returns the configuration of a node, which is the value of its key in the `ConfigMap`.
-pub fn format_config(resources: &[Resource], format: PluginFormat) -> String {
+pub(crate) fn format_config(resources: &[Resource], format: PluginFormat) -> String {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct PluginResourceList<'a> {

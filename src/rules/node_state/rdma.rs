@@ -4,7 +4,7 @@ use crate::rules::model::{Cluster, Node, pool::Pool, virtual_nic::is_virtual_mac
 
 /// The desired RDMA mode of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RdmaMode<'a> {
+pub(crate) enum RdmaMode<'a> {
     /// The mode of the pool, or `None` if no pool sets one.
     Desired(Option<&'a str>),
     /// The node keeps its mode for this reason, because a change of the mode reboots the node.
@@ -14,7 +14,7 @@ pub enum RdmaMode<'a> {
 /// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another
 /// pool has an invalid selector, the node keeps its mode, because that pool may be meant for the
 /// node.
-pub fn find_mode<'a, 'l>(
+pub(crate) fn find_mode<'a, 'l>(
     pools: impl IntoIterator<Item = &'a Pool>,
     label: impl Fn(&str) -> Option<&'l str>,
 ) -> RdmaMode<'a> {

@@ -1,7 +1,6 @@
 //! The names of the resources that a node has or had. A pod keeps its VFs after its policy is
 //! renamed or deleted, and the next drain has to find this pod.
 
-pub(crate) use crate::api::annotations::FORMER_RESOURCES;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::{fingerprint::stable_hash_of, names::check_resource_name, text::non_empty},
@@ -13,7 +12,7 @@ const MAX_FORMER: usize = 64;
 
 /// The resources in the spec of a node state, without their prefix.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ResourceNames {
+pub(crate) struct ResourceNames {
     /// One text needs less memory than a list.
     names: Box<str>,
     /// In the order of the names.

@@ -11,7 +11,7 @@ use crate::rules::{
 /// A NIC with fewer virtual functions than a policy needs. Displays as
 /// `interface ens1f0 has 0 of 8 virtual functions`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WaitingNic {
+pub(crate) struct WaitingNic {
     /// The name of the policy.
     pub policy: Box<str>,
     /// The name of the NIC, or its PCI address if it has no name.
@@ -19,7 +19,7 @@ pub struct WaitingNic {
     /// The number of virtual functions that exist.
     pub existing: i64,
     /// The number of virtual functions that the policy needs.
-    pub needed: i64,
+    pub(crate) needed: i64,
 }
 
 impl WaitingNic {
@@ -45,7 +45,7 @@ impl fmt::Display for WaitingNic {
 }
 
 /// Returns the NICs of a node that lack virtual functions, for the policies that select the node.
-pub fn waiting_nics(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<WaitingNic> {
+pub(crate) fn waiting_nics(nics: &[Nic], policies: &[&ParsedPolicy]) -> Vec<WaitingNic> {
     let external = policies.iter().filter(|it| it.is_externally_managed());
     let waiting = external.flat_map(|policy| {
         let needed = policy.spec().num_vfs;

@@ -4,7 +4,7 @@
 //! The operator deletes and watches objects by these names, and its roles contain them. A test
 //! compares them with the templates.
 
-pub use crate::base::object::ObjectName;
+use crate::base::object::ObjectName;
 
 pub(super) const fn object(
     api_version: &'static str,
@@ -27,22 +27,22 @@ pub(super) const MONITORING: &str = "monitoring.coreos.com/v1";
 pub(super) const MACHINE_CONFIGURATION: &str = "machineconfiguration.openshift.io/v1";
 
 /// The DaemonSet of the config daemon, and the label `app` of its pods.
-pub const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
+pub(crate) const CONFIG_DAEMON: &str = "sriov-network-config-daemon";
 /// The DaemonSet of the device plugin, and the label `app` of its pods.
-pub const DEVICE_PLUGIN: &str = crate::api::DEVICE_PLUGIN_APP;
+pub(crate) const DEVICE_PLUGIN: &str = crate::api::DEVICE_PLUGIN_APP;
 /// The Service of the webhooks of the custom resources.
-pub const OPERATOR_SERVICE: &str = "operator-webhook-service";
-pub const INJECTOR_SERVICE: &str = "network-resources-injector-service";
+pub(crate) const OPERATOR_SERVICE: &str = "operator-webhook-service";
+pub(crate) const INJECTOR_SERVICE: &str = "network-resources-injector-service";
 /// The Service of the metrics exporter, which Prometheus calls.
-pub const EXPORTER_SERVICE: &str = "sriov-network-metrics-exporter-service";
+pub(crate) const EXPORTER_SERVICE: &str = "sriov-network-metrics-exporter-service";
 /// The mutating and the validating webhook configuration of the custom resources.
-pub const OPERATOR_WEBHOOK_CONFIG: &str = "sriov-operator-webhook-config";
-pub const INJECTOR_WEBHOOK_CONFIG: &str = "network-resources-injector-config";
+pub(crate) const OPERATOR_WEBHOOK_CONFIG: &str = "sriov-operator-webhook-config";
+pub(crate) const INJECTOR_WEBHOOK_CONFIG: &str = "network-resources-injector-config";
 
 /// The paths that the webhook configurations name.
-pub const INJECTOR_PATH: &str = "/mutate";
-pub const MUTATING_PATH: &str = "/mutating-custom-resource";
-pub const VALIDATING_PATH: &str = "/validating-custom-resource";
+pub(crate) const INJECTOR_PATH: &str = "/mutate";
+pub(crate) const MUTATING_PATH: &str = "/mutating-custom-resource";
+pub(crate) const VALIDATING_PATH: &str = "/validating-custom-resource";
 
 /// The `ConfigMap` that the operator creates with the injector. The operator keeps it if the
 /// injector is disabled, and deletes it with the config.
@@ -50,4 +50,5 @@ pub const CONTROL_SWITCHES: ObjectName = object(CORE, "ConfigMap", "nri-control-
 
 /// The `ConfigMap` of the device plugins. It has no template, because the controller of the node
 /// policies writes it.
-pub const DEVICE_PLUGIN_CONFIG: ObjectName = object(CORE, "ConfigMap", "device-plugin-config");
+pub(crate) const DEVICE_PLUGIN_CONFIG: ObjectName =
+    object(CORE, "ConfigMap", "device-plugin-config");

@@ -43,10 +43,10 @@ pub struct RenderInput<'a> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WebhookRegistration {
     /// PEM certificates for `caBundle`. If `None`, another component sets the field.
-    pub ca_bundle: Option<String>,
+    pub(crate) ca_bundle: Option<String>,
     /// The failure policy while no server can answer the webhook. If `None`, the usual policy of
     /// the webhook applies.
-    pub failure_policy: Option<FailurePolicy>,
+    pub(crate) failure_policy: Option<FailurePolicy>,
 }
 
 impl WebhookRegistration {
@@ -67,7 +67,7 @@ pub struct Owner {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Owners {
     /// The uid of the config, which owns the objects in its namespace.
-    pub config_uid: Option<String>,
+    pub(crate) config_uid: Option<String>,
     /// The namespace of the operator, which owns cluster-scoped objects.
     pub namespace: Option<Owner>,
 }

@@ -16,8 +16,8 @@ mod definition;
 mod error;
 mod images;
 pub(crate) mod inventory;
-pub mod machine_config;
-pub mod objects;
+pub(crate) mod machine_config;
+pub(crate) mod objects;
 pub(crate) mod plugin_volume;
 pub(crate) mod private_path;
 mod renderer;
@@ -27,17 +27,19 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::model::NamespaceSummary;
-use crate::api::{RESERVED_CPUS, dry_run::is_test_entry};
-pub use catalog::{
+use crate::{
+    api::{RESERVED_CPUS, dry_run::is_test_entry},
+    base::object::ObjectName,
+};
+pub(crate) use catalog::{
     CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
     INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
-    OPERATOR_WEBHOOK_CONFIG, ObjectName, VALIDATING_PATH,
+    OPERATOR_WEBHOOK_CONFIG, VALIDATING_PATH,
 };
 pub use components::Component;
 pub(crate) use components::{REQUIRED_ENTRY, skipped_namespaces};
-pub use context::{Owner, Owners, RenderInput, WebhookRegistration};
-pub use error::{ComponentError, RenderError, RenderWarning};
-pub use objects::{MANAGED_BY, MANAGED_BY_LABEL};
+pub(crate) use context::{Owner, Owners, RenderInput, WebhookRegistration};
+pub(crate) use error::{ComponentError, RenderError, RenderWarning};
 pub use renderer::Renderer;
 
 /// The desired state of a component.

@@ -9,8 +9,7 @@ use serde_json::{Map, Value, json};
 use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy};
 
 use super::{Owner, Owners, RenderError};
-use crate::api::operator_config::owner_reference;
-pub use crate::api::{MANAGED_BY, MANAGED_BY_LABEL};
+use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, operator_config::owner_reference};
 
 /// The lists that server-side apply merges by a key, with that key.
 const KEYED_LISTS: &[(&str, &[&str])] = &[

@@ -13,7 +13,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::catalog::{DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG};
-pub(crate) use crate::api::annotations::PLUGIN_CONFIG_EXTENDED as EXTENDED;
+use crate::api::annotations::PLUGIN_CONFIG_EXTENDED as EXTENDED;
 
 /// The names of all ConfigMaps. If several have the key of a node, the kubelet uses the last one.
 pub(crate) const PLUGIN_MAPS: [&str; 16] = [

@@ -46,7 +46,7 @@ impl Renderer {
     /// A missing directory or file falls back to the built-in one, so that a copy keeps working
     /// after a release adds a template. A directory without any name of a built-in file is no copy,
     /// and replaces the whole built-in directory.
-    pub fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
+    pub(crate) fn from_texts(templates: Vec<(String, String)>) -> Result<Self, RenderError> {
         let mut renderer = Self::embedded()?;
         for (name, text) in templates {
             renderer

@@ -13,17 +13,17 @@ pub(crate) mod change;
 pub(crate) mod daemon_update;
 pub(crate) mod drain_request;
 pub(crate) mod firmware_risks;
-pub mod hold;
+pub(crate) mod hold;
 pub(crate) mod judge;
 pub(crate) mod moves;
-pub mod plan;
+pub(crate) mod plan;
 pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
 pub(crate) mod policy_hold;
 pub(crate) mod selection;
 pub(crate) mod state_object;
-pub mod status;
-pub mod stored;
+pub(crate) mod status;
+pub(crate) mod stored;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]

@@ -10,7 +10,7 @@ const MAX_REASON: usize = 90;
 
 /// The nodes that a change affects.
 #[derive(Clone, Debug, Default)]
-pub struct AffectedNodes {
+pub(crate) struct AffectedNodes {
     /// The nodes that drain, including those that restart.
     drained: usize,
     restarted: usize,
@@ -29,7 +29,7 @@ pub struct AffectedNodes {
 
 impl AffectedNodes {
     /// Adds `count` nodes with the same changes.
-    pub fn add(&mut self, count: usize, changes: &[NodeChange]) {
+    pub(crate) fn add(&mut self, count: usize, changes: &[NodeChange]) {
         let effect = certain_effect(changes);
         match effect {
             NodeEffect::Nothing | NodeEffect::Configure => {}
@@ -60,13 +60,13 @@ impl AffectedNodes {
     }
 
     /// Records that the other nodes are not compared, because that would take too long.
-    pub fn set_partial(&mut self) {
+    pub(crate) fn set_partial(&mut self) {
         self.is_partial = true;
     }
 
     /// Sets how many of the nodes drain at the same time. `None` if this is unknown, or not the
     /// same for all nodes.
-    pub fn set_limit(&mut self, limit: Option<usize>) {
+    pub(crate) fn set_limit(&mut self, limit: Option<usize>) {
         self.limit = limit;
     }
 
@@ -85,7 +85,7 @@ impl AffectedNodes {
 
     /// Returns the warning, such as
     /// `12 nodes will be drained one at a time, 3 of them will reboot (ConnectX firmware: 8 -> 16 VFs)`.
-    pub fn warning(&self) -> Option<String> {
+    pub(crate) fn warning(&self) -> Option<String> {
         let mut parts = Vec::new();
         let pace = self.pace();
         if self.drained > 0 && self.drained == self.restarted {

@@ -105,9 +105,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        rules::drain::{
-            CURRENT_STATE, DESIRED_STATE, DRAIN_REQUIRED, DRAIN_STARTED, DRAINING, STATE,
-        },
+        api::annotations::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, STATE},
+        rules::drain::{DRAIN_REQUIRED, DRAINING},
         testing::object,
     };
 

@@ -3,12 +3,16 @@
 use serde_json::{Value, json};
 
 use super::{
-    hold::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark},
+    hold::CanaryMark,
     stored::{AWAY_UNTIL, KEEP_UNTIL, WrittenState},
 };
 use crate::{
-    api::{API_VERSION, SriovNetworkNodeStateSpec, operator_config::owner_reference},
-    rules::drain::{CURRENT_STATE, DESIRED_STATE, IDLE},
+    api::{
+        API_VERSION, SriovNetworkNodeStateSpec,
+        annotations::{CANARY_READY_SINCE, CANARY_SINCE, CURRENT_STATE, DESIRED_STATE},
+        operator_config::owner_reference,
+    },
+    rules::drain::IDLE,
 };
 
 /// Returns the node state to create. The config owns it only while it has no settings.

@@ -8,17 +8,13 @@ use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::{
-    change::{
-        next::ComparedNode,
-        origin::{SPEC_ORIGIN, SpecOrigin},
-        versions::Versions,
-    },
+    change::{next::ComparedNode, origin::SpecOrigin, versions::Versions},
     hold::Trials,
     judge::{JudgeSettings, NodeHistory},
     stored::{NodeStateSummary, StoredPolicy},
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
+    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, annotations::SPEC_ORIGIN},
     rules::{
         model::{Cluster, NodeSummary},
         node_state::{

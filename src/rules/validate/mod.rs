@@ -16,7 +16,7 @@ mod mtu;
 mod network;
 pub(crate) mod network_devices;
 mod node_groups;
-pub mod node_policy;
+pub(crate) mod node_policy;
 mod operating_systems;
 mod operator_config;
 mod pool_config;
@@ -28,19 +28,16 @@ mod rollout_annotations;
 mod size;
 mod subject;
 mod undrained;
-pub mod validation;
+pub(crate) mod validation;
 
 pub(crate) use self::{
     annotation_keys::{ineffective_annotations, ineffective_labels, stored_annotation_gaps},
-    preview_facts::PreviewFacts,
-    rollout_annotations::invalid_holds,
-    validation::WarningKind,
-};
-pub use self::{
     defaults::default_node_policy,
     node_policy::{NicClaim, claims},
+    preview_facts::PreviewFacts,
+    rollout_annotations::invalid_holds,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
-    validation::{StatusCause, Validation},
+    validation::{StatusCause, Validation, WarningKind},
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},

@@ -12,15 +12,14 @@ use super::{
     subject::{ResourceKind, ValidationSubject, describe_other_namespace},
 };
 use crate::{
-    api::DEFAULT_CONFIG_NAME,
+    api::{
+        DEFAULT_CONFIG_NAME,
+        annotations::{CANARY_NODES, DRAIN_TIMEOUT},
+    },
     base::{field_error::annotation_path, text::ShortList},
     rules::model::{
-        ClusterView,
-        drain_timeout::DRAIN_TIMEOUT,
-        drainer::Drainer,
-        max_unavailable::FIELD as MAX_UNAVAILABLE,
-        pool::Pool,
-        rollout_settings::{CANARY_NODES, RolloutSettings},
+        ClusterView, drainer::Drainer, max_unavailable::FIELD as MAX_UNAVAILABLE, pool::Pool,
+        rollout_settings::RolloutSettings,
     },
 };
 

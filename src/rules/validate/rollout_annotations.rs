@@ -8,10 +8,9 @@ use super::{
     validation::Validation,
 };
 use crate::{
+    api::annotations::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
     base::field_error::FieldError,
-    rules::model::rollout_settings::{
-        CANARY_NODES, CANARY_READY_FOR, PAUSED, RolloutSettings, WINDOW, WINDOW_APPLIES_TO,
-    },
+    rules::model::rollout_settings::RolloutSettings,
 };
 
 /// Returns the annotations of an object whose invalid values pause the rollout. The API server does

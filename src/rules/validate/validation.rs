@@ -168,7 +168,7 @@ impl Validation {
 
     /// Returns true if an error is temporary, so that the response uses 403 `Forbidden` instead of
     /// 422 `Invalid`.
-    pub fn is_temporary(&self) -> bool {
+    pub(crate) fn is_temporary(&self) -> bool {
         self.temporary
     }
 

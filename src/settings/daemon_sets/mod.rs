@@ -27,9 +27,9 @@ const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct DaemonSetSettings {
     pub config_daemon: PodSettings,
-    pub device_plugin: PodSettings,
-    pub metrics_exporter: PodSettings,
-    pub operator_webhook: PodSettings,
+    pub(crate) device_plugin: PodSettings,
+    pub(crate) metrics_exporter: PodSettings,
+    pub(crate) operator_webhook: PodSettings,
     pub injector: PodSettings,
 }
 
@@ -39,11 +39,11 @@ pub struct DaemonSetSettings {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct PodSettings {
     pub tolerations: Option<Vec<Toleration>>,
-    pub priority_class_name: Option<String>,
+    pub(crate) priority_class_name: Option<String>,
     /// The resources of the main container.
     pub resources: Option<ResourceSettings>,
     /// The resources of each other container, such as the init containers that install CNI plugins.
-    pub other_resources: Option<ResourceSettings>,
+    pub(crate) other_resources: Option<ResourceSettings>,
 }
 
 /// A toleration, with the fields of Kubernetes.

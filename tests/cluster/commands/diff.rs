@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
-use sriov_operator::k8s::apply::{AdoptedFields, Preview};
+use sriov_operator::{internals::AdoptedFields, internals::Preview};
 
 use super::reader::reader;
 use crate::cluster::install::adoption::create_upstream_objects;

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{CommandFactory as _, Parser as _};
-use sriov_operator::cli::{Cli, KubectlPlugin};
+use sriov_operator::{internals::Cli, internals::KubectlPlugin};
 
 use super::pages;
 use crate::support::assets;

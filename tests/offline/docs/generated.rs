@@ -9,11 +9,11 @@ use anyhow::{Context, Result, ensure};
 use clap::builder::PossibleValue;
 use clap::{Arg, CommandFactory as _};
 use sriov_operator::api::features::Feature;
-use sriov_operator::cli::KubectlPlugin;
-use sriov_operator::cli::images::DeployedImage;
-use sriov_operator::observe::metrics::Metrics;
-use sriov_operator::rules::node::config_daemon::known_errors::KNOWN_ERRORS;
-use sriov_operator::settings::{Settings, WebhookSettings};
+use sriov_operator::{internals::KubectlPlugin};
+use sriov_operator::{internals::DeployedImage};
+use sriov_operator::{internals::Metrics};
+use sriov_operator::{internals::KNOWN_ERRORS};
+use sriov_operator::{internals::Settings, internals::WebhookSettings};
 
 use super::pages::Page;
 use crate::support::manifests::root;

@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::{node_states::NodeStatePreview, report::CheckReport};
 use crate::{
-    api::node_state::Interface,
+    api::{annotations::RESOURCE_ANNOTATION, node_state::Interface},
     base::text::non_empty,
     cli::{
         output::{ColoredText, Report, Shortened},
         snapshot::{api_server::checked_object::CheckedObject, files::directory::IgnoredFile},
     },
-    rules::{network::RESOURCE_ANNOTATION, validate::NicClaim},
+    rules::validate::NicClaim,
 };
 
 /// The most NICs of a policy that the default output shows.

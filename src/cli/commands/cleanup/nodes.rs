@@ -19,20 +19,19 @@ use tokio::time::{Instant, sleep};
 
 use super::{AT_ONCE, CHECK_EVERY, Cleaner, problem::CleanupProblem};
 use crate::{
-    api::{MACHINE_CONFIG_GROUP, SriovNetworkNodeState},
+    api::{
+        MACHINE_CONFIG_GROUP, SriovNetworkNodeState,
+        annotations::{
+            ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES, FORMER_RESOURCES,
+            STATE,
+        },
+    },
     installation::{NodeRelease, ReleaseOutcome, list_states},
     k8s::{
         apply::Kind,
         call::{CallError, call},
     },
-    rules::{
-        drain::{
-            STATE,
-            pause::{PAUSED, fields_to_write},
-        },
-        model::allocation::{ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION, DRA_DEVICES},
-        node_state::FORMER_RESOURCES,
-    },
+    rules::drain::pause::{PAUSED, fields_to_write},
 };
 
 /// A change that removes what the operator wrote on one node.

@@ -13,13 +13,13 @@ use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
-    api::NETWORK_FINALIZER,
-    caches::Cached,
+    api::{NETWORK_FINALIZER, annotations::LAST_NAMESPACE_ANNOTATION},
+    base::object::Cached,
     k8s::apply::{AdoptedFields, Preview},
     rules::{
         model::NamespaceSummary,
         network::{
-            LAST_NAMESPACE_ANNOTATION, NetworkKind, NetworkRef, NetworkSettings, StoredNad,
+            NetworkKind, NetworkRef, NetworkSettings, StoredNad,
             plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
             stored_network::StoredNetwork,
         },

@@ -6,7 +6,7 @@ use kube::ResourceExt;
 
 use super::explanation::{Evidence, Explanation};
 use crate::{
-    api::SriovNetworkNodeState,
+    api::{SriovNetworkNodeState, annotations::NETWORK_STATUS},
     base::field_error::annotation_path,
     cli::snapshot::cluster::{
         judged_node::{NodeContext, NodeWithVerdict},
@@ -15,7 +15,7 @@ use crate::{
     k8s::{collection::Collection, object::RawObject, pod::sandbox_ready_at},
     rules::{
         model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
-        node::multus::{Attachment, NETWORK_STATUS, VfFault, find_vf_fault, is_report_newer},
+        node::multus::{Attachment, VfFault, find_vf_fault, is_report_newer},
         rollout::status::DaemonReport,
     },
 };

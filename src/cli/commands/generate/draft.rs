@@ -12,7 +12,7 @@ use super::{
     vfs::{VfSettings, warn_about_other_uses},
 };
 use crate::{
-    api::annotations::OWNER_ANNOTATION,
+    api::annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
     cli::snapshot::{
         api_server::{
             checker::Checker, cluster_state::ClusterState, resource_check::with_defaults,
@@ -21,7 +21,7 @@ use crate::{
         cluster::readable::Readable,
         files::input::{self, Document},
     },
-    rules::{network::RESOURCE_ANNOTATION, validate::network_devices::REPEATS_ADDRESSES},
+    rules::validate::network_devices::REPEATS_ADDRESSES,
 };
 
 /// The flag that sets each field.

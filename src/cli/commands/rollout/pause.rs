@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::coverage::PauseCoverage;
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig},
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig, annotations::PAUSED},
     base::text::{escape_control, node_count, quote},
     cli::{
         output::{self, ReportFormat, print_warning},
@@ -26,7 +26,7 @@ use crate::{
         },
     },
     k8s::call::{CallError, call},
-    rules::model::{pool::Pool, rollout_settings::PAUSED},
+    rules::model::pool::Pool,
     settings::dns_subdomain,
 };
 

@@ -10,8 +10,9 @@ use serde_json::{Map, Value};
 
 use super::secret_text::{self, REDACTED, is_secret_name};
 use crate::{
-    api::{API_VERSION, GROUP, MACHINE_CONFIG_GROUP, RESERVED_VARIABLES},
-    rules::network::OWNER_ANNOTATION,
+    api::{
+        API_VERSION, GROUP, MACHINE_CONFIG_GROUP, RESERVED_VARIABLES, annotations::OWNER_ANNOTATION,
+    },
     settings::Settings,
 };
 

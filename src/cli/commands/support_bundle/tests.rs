@@ -84,7 +84,7 @@ fn planted_cluster() -> FakeApi {
         ("vpn", json!({}), "planted-key"),
         (
             "own",
-            json!({crate::rules::network::OWNER_ANNOTATION: "SriovNetwork/sriov/own"}),
+            json!({crate::api::annotations::OWNER_ANNOTATION: "SriovNetwork/sriov/own"}),
             "kept-config",
         ),
     ] {

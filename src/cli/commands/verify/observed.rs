@@ -11,7 +11,7 @@ use super::{
     network::TestedNetwork,
 };
 use crate::{
-    api::{SriovNetworkNodeState, node_state::InterfaceStatus},
+    api::{SriovNetworkNodeState, annotations::NETWORK_STATUS, node_state::InterfaceStatus},
     cli::reports::{
         pod_nics::{has_vf, nic_name, resources_of},
         probe::{ProbeReport, ProbedInterface},
@@ -19,10 +19,7 @@ use crate::{
     k8s::pod::node_of,
     rules::{
         model::NodeSummary,
-        node::{
-            config_daemon::link::nics_without_link,
-            multus::{Attachment, NETWORK_STATUS},
-        },
+        node::{config_daemon::link::nics_without_link, multus::Attachment},
     },
 };
 

@@ -11,8 +11,8 @@ use super::{
     verdict::judge,
 };
 use crate::{
+    api::annotations::NETWORK_STATUS,
     cli::output::Report,
-    rules::node::multus::NETWORK_STATUS,
     testing::{merged, object},
 };
 

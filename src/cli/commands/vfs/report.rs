@@ -6,13 +6,15 @@ use anyhow::{Result, bail};
 use serde::Serialize;
 
 use crate::{
-    api::SriovNetworkNodeStateSpec,
+    api::{SriovNetworkNodeStateSpec, annotations::NETWORK_STATUS},
     base::text::{ShortList, non_empty, quote},
-    rules::model::{
-        NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
-        vf_use::DeviceCounts,
+    rules::{
+        model::{
+            NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
+            vf_use::DeviceCounts,
+        },
+        node::multus::Attachment,
     },
-    rules::node::multus::{Attachment, NETWORK_STATUS},
 };
 
 /// The parts of a cluster that the list needs.

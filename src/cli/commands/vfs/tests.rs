@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::*;
 use crate::{
-    cli::output::Report, k8s::fake_api::FakeApi, rules::node::multus::NETWORK_STATUS,
+    api::annotations::NETWORK_STATUS, cli::output::Report, k8s::fake_api::FakeApi,
     testing::read_recording,
 };
 

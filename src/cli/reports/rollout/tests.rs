@@ -3,11 +3,13 @@
 use serde_json::json;
 
 use super::{RolloutPhase::*, *};
-use crate::rules::rollout::testing::verdict;
 use crate::{
     api::condition_message::Pause,
     cli::{output::Report, snapshot::cluster::node::NodesByName},
-    rules::rollout::status::{DrainPhase, NodeHold, NodeReadiness, SelectedNodes},
+    rules::rollout::{
+        status::{DrainPhase, NodeHold, NodeReadiness, SelectedNodes},
+        testing::verdict,
+    },
     testing::object,
 };
 

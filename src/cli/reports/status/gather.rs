@@ -336,8 +336,8 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::{OWNER_ANNOTATION, PAUSED},
         k8s::fake_api::FakeApi,
-        rules::{model::rollout_settings::PAUSED, network::OWNER_ANNOTATION},
     };
 
     async fn read(api: &FakeApi) -> StatusObjects {

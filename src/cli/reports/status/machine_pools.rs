@@ -6,11 +6,9 @@ use serde_json::Value;
 
 use super::gather::StatusObjects;
 use crate::{
+    api::annotations::STATE,
     cli::snapshot::cluster::readable::Readable,
-    rules::{
-        drain::{STATE, pause::PAUSED},
-        render::machine_config::machine_config_name,
-    },
+    rules::{drain::pause::PAUSED, render::machine_config::machine_config_name},
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

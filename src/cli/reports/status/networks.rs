@@ -10,10 +10,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::{
+    api::annotations::OWNER_ANNOTATION,
     base::text::shorten,
     cli::snapshot::cluster::readable::Readable,
     rules::{
-        network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
+        network::{NetworkKind, NetworkRef},
         validate::{ResourceKind, protection_gap::ProtectionGap, stored_annotation_gaps},
     },
 };
@@ -104,9 +105,9 @@ pub(crate) struct NetworkStatus {
     pub kind: &'static str,
     pub namespace: String,
     pub name: String,
-    pub resource_name: String,
+    pub(crate) resource_name: String,
     /// The namespace of its `NetworkAttachmentDefinition`.
-    pub network_namespace: String,
+    pub(crate) network_namespace: String,
     /// Its `NetworkAttachmentDefinition`s, as `namespace/name`.
     #[serde(rename = "definitions")]
     pub nads: Readable<Vec<String>>,

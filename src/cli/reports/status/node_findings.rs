@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::condition_message::has_entry,
+    api::{
+        annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
+        condition_message::has_entry,
+    },
     base::text::{ShortList, node_count, one_line},
     cli::snapshot::cluster::{
         daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable,
     },
     rules::{
-        model::allocation::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
         node::config_daemon::known_errors,
         rollout::{
             drain_request::{HIGHER_LIMIT, UNREACHABLE},

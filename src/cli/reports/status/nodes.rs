@@ -34,37 +34,37 @@ const MAX_STATE: usize = 64;
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NodesStatus {
-    pub total: usize,
+    pub(crate) total: usize,
     /// The number of nodes by `status.syncStatus`.
-    pub by_sync_status: BTreeMap<String, usize>,
+    pub(crate) by_sync_status: BTreeMap<String, usize>,
     /// `status.lastSyncError` by node.
     pub errors: BTreeMap<String, String>,
     pub states: Vec<NodeStatus>,
     /// The output shows them as problems.
     #[serde(skip)]
-    pub findings: NodeFindings,
+    pub(crate) findings: NodeFindings,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NodeStatus {
     pub name: String,
-    pub sync_status: String,
+    pub(crate) sync_status: String,
     /// `None` if the node state is malformed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub phase: Option<PhaseStatus>,
+    pub(crate) phase: Option<PhaseStatus>,
     /// The NICs that the node state configures.
     pub interfaces: Vec<NicStatus>,
     /// The number of devices that the node offers of each resource in its spec. `None` if this is
     /// unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub offered: Option<BTreeMap<String, u32>>,
+    pub(crate) offered: Option<BTreeMap<String, u32>>,
     /// `None` if the config daemon requests no drain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<DrainStatus>,
     /// `None` if the node uses the device plugin and does not move.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub allocation: Option<AllocationStatus>,
+    pub(crate) allocation: Option<AllocationStatus>,
 }
 
 /// The phase of a node.
@@ -96,20 +96,20 @@ pub(crate) struct AllocationStatus {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NicStatus {
     pub name: String,
-    pub pci_address: String,
-    pub num_vfs: i64,
+    pub(crate) pci_address: String,
+    pub(crate) num_vfs: i64,
     /// `None` if the config daemon does not report the NIC.
-    pub reported_vfs: Option<i64>,
-    pub vf_groups: Vec<GroupStatus>,
+    pub(crate) reported_vfs: Option<i64>,
+    pub(crate) vf_groups: Vec<GroupStatus>,
 }
 
 /// The virtual functions of a NIC that belong to one resource.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct GroupStatus {
-    pub resource_name: String,
-    pub vf_range: String,
-    pub policy_name: String,
+    pub(crate) resource_name: String,
+    pub(crate) vf_range: String,
+    pub(crate) policy_name: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -123,7 +123,7 @@ pub(crate) struct DrainStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
     /// Another controller drains the node.
-    pub external: bool,
+    pub(crate) external: bool,
 }
 
 impl NodesStatus {

@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::rules::{
-    network::{NetworkKind, NetworkRef, OWNER_ANNOTATION},
-    validate::ResourceKind,
+use crate::{
+    api::annotations::OWNER_ANNOTATION,
+    rules::{
+        network::{NetworkKind, NetworkRef},
+        validate::ResourceKind,
+    },
 };
 
 pub(crate) const NETWORK_KINDS: [ResourceKind; 3] = [

@@ -8,11 +8,11 @@ use super::{
     pod_check::check_pod,
 };
 use crate::{
+    api::annotations::{DEFAULT_NETWORK, NETWORKS},
     cli::snapshot::files::{
         input::Document,
         workload::{PodTemplate, namespace_of},
     },
-    rules::inject::{DEFAULT_NETWORK, NETWORKS},
 };
 
 /// Returns `None` for a document that is no workload, or that has nothing to do with networks.

@@ -64,10 +64,7 @@ impl FoundSettings {
             Ok(settings) => (settings, None),
             Err(error) => {
                 let defaults = defaults(platform(cluster).await?);
-                (
-                    complete(defaults, given, &cluster.namespace)?,
-                    Some(error),
-                )
+                (complete(defaults, given, &cluster.namespace)?, Some(error))
             }
         };
         Ok(Self {

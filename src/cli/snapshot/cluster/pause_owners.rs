@@ -5,7 +5,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 
-use crate::rules::model::rollout_settings::PAUSED;
+use crate::api::annotations::PAUSED;
 
 /// The field manager of `rollout pause`. With a name that begins with `kubectl`, Flux would remove
 /// the pause.

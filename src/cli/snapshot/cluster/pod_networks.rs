@@ -7,8 +7,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
+    api::annotations::{DEFAULT_NETWORK, NETWORKS},
     base::{field_error::join_errors, names::check_dns_label},
-    rules::inject::{DEFAULT_NETWORK, NETWORKS, selection},
+    rules::inject::selection,
 };
 
 /// Returns the namespace and the name of each network that a pod selects, or the errors in its

@@ -139,7 +139,7 @@ impl ClusterPreview {
                     edits.push(PluginEdit::remove(name));
                     NodeOutcome::Unselected { has_label }
                 }
-                DaemonPlacement::InvalidSelector | DaemonPlacement::NoConfig { .. } => {
+                DaemonPlacement::InvalidSelector | DaemonPlacement::NoConfig => {
                     NodeOutcome::Ignored
                 }
             };

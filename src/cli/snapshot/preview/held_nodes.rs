@@ -121,13 +121,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        rules::{
-            model::rollout_settings::CANARY_NODES,
-            rollout::{
-                hold::CANARY_SINCE,
-                stored::{AWAY_UNTIL, KEEP_UNTIL},
-            },
-        },
+        api::annotations::{CANARY_NODES, CANARY_SINCE},
+        rules::rollout::stored::{AWAY_UNTIL, KEEP_UNTIL},
         testing::{custom_resource_in, node, policy_spec},
     };
 

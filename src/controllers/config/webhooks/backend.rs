@@ -14,9 +14,12 @@ use k8s_openapi::{
 use super::super::ConfigKey;
 use crate::{
     api::OPERATOR_LABEL,
-    caches::{Cache, has_no_node},
+    caches::has_no_node,
     controllers::{ControllerContext, ControllerInputs},
-    k8s::apply::{LiveObject, is_managed},
+    k8s::{
+        apply::{LiveObject, is_managed},
+        cache::Cache,
+    },
     observe::health::HealthChecks,
     rules::render::Component,
     settings::AdmissionServing,

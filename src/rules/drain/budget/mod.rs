@@ -29,7 +29,7 @@ type SharedName = Arc<str>;
 
 /// The reason why a node may not drain now.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DrainDenial {
+pub(crate) enum DrainDenial {
     /// The maximum number of nodes is draining. The budget reports when the node may drain.
     Full {
         /// `None` for nodes without a pool.
@@ -50,7 +50,7 @@ pub enum DrainDenial {
 
 impl DrainDenial {
     /// Returns whether the node waits until a user changes a pool.
-    pub fn is_lasting(&self) -> bool {
+    pub(crate) fn is_lasting(&self) -> bool {
         !matches!(self, Self::Full { .. } | Self::NoNode)
     }
 }
@@ -92,7 +92,7 @@ impl fmt::Display for DrainDenial {
 
 /// The known pools and nodes, and their drains.
 #[derive(Clone, Debug, Default)]
-pub struct DrainBudget {
+pub(crate) struct DrainBudget {
     /// Sorted by name.
     pools: Vec<Pool>,
     nodes: BTreeMap<SharedName, DrainNode>,
@@ -164,7 +164,7 @@ pub(crate) enum NodeResult {
 
 impl DrainBudget {
     /// Replaces all pools. Returns the nodes to reconcile.
-    pub fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<SharedName> {
+    pub(crate) fn set_pools(&mut self, mut pools: Vec<Pool>) -> Vec<SharedName> {
         pools.sort_by(|a, b| a.name().cmp(b.name()));
         for node in self.nodes.values_mut() {
             node.groups = groups_of(&pools, node.labels.as_ref());
@@ -208,7 +208,7 @@ impl DrainBudget {
     }
 
     /// Adds or changes a node with its labels, or removes it. Returns the nodes to reconcile.
-    pub fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
+    pub(crate) fn set_node(&mut self, name: &str, labels: Option<&LabelList>) -> Vec<SharedName> {
         let groups = groups_of(&self.pools, labels);
         if let Some(&[before]) = self.nodes.get(name).map(|node| &*node.groups)
             && labels.is_some()
@@ -239,7 +239,7 @@ impl DrainBudget {
 
     /// Records whether the node state says that the node is draining or drained. Returns the nodes
     /// to reconcile.
-    pub fn set_draining(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
+    pub(crate) fn set_draining(&mut self, name: &str, is_draining: bool) -> Vec<SharedName> {
         if is_draining {
             self.waiting.remove(name);
         }
@@ -266,7 +266,11 @@ impl DrainBudget {
     ///
     /// A node whose drain was `given_up` waits behind the nodes that have not had an attempt since
     /// then. Otherwise, two blocked nodes could take turns forever.
-    pub fn claim(&mut self, name: &str, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+    pub(crate) fn claim(
+        &mut self,
+        name: &str,
+        given_up: Option<Timestamp>,
+    ) -> Result<(), DrainDenial> {
         let known = self.nodes.get_key_value(name);
         let Some((name, node)) = known.filter(|(_, node)| node.labels.is_some()) else {
             return Err(DrainDenial::NoNode);
@@ -293,7 +297,7 @@ impl DrainBudget {
     }
 
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
-    pub fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
+    pub(crate) fn release_slot(&mut self, name: &str) -> Vec<SharedName> {
         let is_granted = self.nodes.get(name).is_some_and(|node| node.is_granted);
         let was_waiting = self.waiting.remove(name).is_some();
         if !was_waiting && !is_granted {
@@ -304,7 +308,7 @@ impl DrainBudget {
     }
 
     /// Returns the pool of a node. `None` if no pool selects the node, or more than one.
-    pub fn pool_of(&self, name: &str) -> Option<SharedName> {
+    pub(crate) fn pool_of(&self, name: &str) -> Option<SharedName> {
         let [index] = self.nodes.get(name)?.groups[..] else {
             return None;
         };
@@ -312,7 +316,7 @@ impl DrainBudget {
     }
 
     /// Returns the nodes that cannot drain before one of these nodes has ended its drain.
-    pub fn find_waiting_for(&self, names: &[&str]) -> Vec<SharedName> {
+    pub(crate) fn find_waiting_for(&self, names: &[&str]) -> Vec<SharedName> {
         let nodes = names.iter().filter_map(|name| self.nodes.get(*name));
         let groups: BTreeSet<&[usize]> = nodes
             .filter(|node| node.is_draining || self.lacks_success(node))

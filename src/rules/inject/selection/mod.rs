@@ -6,7 +6,6 @@
 use std::{borrow::Cow, net::IpAddr};
 
 use super::json_object::JsonObject;
-pub use crate::api::annotations::{DEFAULT_NETWORK, NETWORKS};
 use crate::base::{
     field_error::{FieldError, annotation_path},
     json_scan::{self, Scanner},
@@ -32,7 +31,7 @@ pub struct Selections {
     /// The networks in their order. A pod can attach to the same network several times.
     pub networks: Vec<SelectedNetwork>,
     /// The number of empty elements between commas. The injector ignores them, but Multus does not.
-    pub blanks: usize,
+    pub(crate) blanks: usize,
 }
 
 /// Parses the text of one of the two annotations.

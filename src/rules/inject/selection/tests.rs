@@ -1,5 +1,6 @@
 //! Valid and invalid network selections.
 
+use crate::api::annotations::NETWORKS;
 use proptest::prelude::*;
 
 use super::*;

@@ -10,6 +10,7 @@ mod properties;
 mod resources;
 mod volume;
 
+use crate::api::annotations::{DEFAULT_NETWORK, NETWORKS, NODE_SELECTOR};
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};

@@ -15,13 +15,13 @@ use crate::{
 };
 
 /// The PCI vendor id of Mellanox.
-pub const MELLANOX: &str = "15b3";
+pub(crate) const MELLANOX: &str = "15b3";
 /// The most entries of `pfNames` and of `rootDevices`. The time to compare policies grows faster
 /// than this number.
-pub const MAX_ENTRIES: usize = 256;
+pub(crate) const MAX_ENTRIES: usize = 256;
 /// The number to which a policy can raise `totalvfs` in the firmware of a Mellanox NIC. A NIC can
 /// already have more.
-pub const MELLANOX_MAX_VFS: i64 = 128;
+pub(crate) const MELLANOX_MAX_VFS: i64 = 128;
 
 /// A physical function of a node: the parts of an item of `status.interfaces` that admission and
 /// the controllers need.
@@ -30,25 +30,25 @@ pub const MELLANOX_MAX_VFS: i64 = 128;
 pub struct Nic {
     /// The name of the network device. It can be empty.
     pub name: Box<str>,
-    pub alt_names: Box<[Box<str>]>,
+    pub(crate) alt_names: Box<[Box<str>]>,
     /// The PCI address, which is unique on a node.
-    pub pci_address: Box<str>,
+    pub(crate) pci_address: Box<str>,
     pub vendor: Box<str>,
     #[serde(rename = "deviceID")]
-    pub device_id: Box<str>,
+    pub(crate) device_id: Box<str>,
     /// The number of virtual functions that the NIC supports.
     #[serde(rename = "totalvfs")]
-    pub total_vfs: i64,
+    pub(crate) total_vfs: i64,
     /// The number of virtual functions that exist.
-    pub num_vfs: i64,
+    pub(crate) num_vfs: i64,
     pub mtu: i64,
     /// `ETH` or `IB`, in any letter case.
-    pub link_type: Box<str>,
+    pub(crate) link_type: Box<str>,
     /// `legacy` or `switchdev`. Empty if the NIC does not report a mode.
-    pub e_switch_mode: Box<str>,
+    pub(crate) e_switch_mode: Box<str>,
     /// The network of a NIC of a virtual machine. `None` if it is missing or invalid.
     #[serde(deserialize_with = "net_filter")]
-    pub net_filter: Option<Box<NetFilter>>,
+    pub(crate) net_filter: Option<Box<NetFilter>>,
 }
 
 fn net_filter<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<NetFilter>>, D::Error> {
@@ -96,7 +96,7 @@ impl Nic {
     }
 
     /// Returns the highest `numVfs` that a policy may request.
-    pub fn max_vfs(&self) -> i64 {
+    pub(crate) fn max_vfs(&self) -> i64 {
         if &*self.vendor == MELLANOX {
             MELLANOX_MAX_VFS.max(self.total_vfs)
         } else {
@@ -205,17 +205,17 @@ impl NicQuery {
 
     /// Returns false if the selector matches no NIC at all, because it is empty or a field has no
     /// valid part.
-    pub fn can_match(&self) -> bool {
+    pub(crate) fn can_match(&self) -> bool {
         self.can_match
     }
 
     /// Returns true if the selector matches the NIC. The NIC may still be unsupported.
-    pub fn is_match(&self, nic: &Nic) -> bool {
+    pub(crate) fn is_match(&self, nic: &Nic) -> bool {
         self.can_match && self.mismatch(nic).is_none()
     }
 
     /// Returns the first field of the selector that does not match the NIC.
-    pub fn mismatch(&self, nic: &Nic) -> Option<NicMismatch> {
+    pub(crate) fn mismatch(&self, nic: &Nic) -> Option<NicMismatch> {
         let differs =
             |wanted: &Option<Box<str>>, is: &str| wanted.as_deref().is_some_and(|w| w != is);
         if differs(&self.vendor, &nic.vendor) {
@@ -240,7 +240,7 @@ impl NicQuery {
     /// NIC as a physical function. On a virtual machine, the NIC can also be a virtual function in
     /// the list, if the `netFilter` selects the NIC and `provider_id` of the node names the
     /// platform.
-    pub fn is_nic_supported(&self, nic: &Nic, provider_id: &str, ids: &NicIds) -> bool {
+    pub(crate) fn is_nic_supported(&self, nic: &Nic, provider_id: &str, ids: &NicIds) -> bool {
         ids.has_pf(&nic.vendor, &nic.device_id)
             || self.net_filter.as_ref().is_some_and(|filter| {
                 Some(filter) == nic.net_filter.as_deref()
@@ -251,7 +251,7 @@ impl NicQuery {
 
     /// Returns the virtual functions that the selector claims on a selected NIC. Returns `None` if
     /// no entry names the NIC, because the selector matches it only by vendor, device or network.
-    pub fn claimed_vfs(&self, nic: &Nic) -> Option<Cow<'_, VfClaims>> {
+    pub(crate) fn claimed_vfs(&self, nic: &Nic) -> Option<Cow<'_, VfClaims>> {
         if self.pf_names.is_empty() {
             return find(&self.root_devices, &nic.pci_address).map(|n| Cow::Borrowed(&n.claims));
         }
@@ -282,7 +282,7 @@ impl NicQuery {
     }
 
     /// Returns true if a name from [`Self::names`] is a name or the address of the NIC.
-    pub fn is_name_of(name: &str, entry: NicEntry, nic: &Nic) -> bool {
+    pub(crate) fn is_name_of(name: &str, entry: NicEntry, nic: &Nic) -> bool {
         match entry {
             NicEntry::PfName(_) => nic.names().any(|n| n == name),
             NicEntry::RootDevice(_) => &*nic.pci_address == name,
@@ -290,7 +290,7 @@ impl NicQuery {
     }
 
     /// Returns true if two entries name a NIC by the same text.
-    pub fn has_same_name(&self, one: NicEntry, other: NicEntry) -> bool {
+    pub(crate) fn has_same_name(&self, one: NicEntry, other: NicEntry) -> bool {
         self.claims().any(|claims| {
             let has = |entry| claims.iter().any(|claim| claim.entry == entry);
             has(one) && has(other)
@@ -308,7 +308,7 @@ impl NicQuery {
     /// Returns the overlaps with another selector if both use the same names: the own claim and the
     /// range of the other one. Use this for a node whose NICs are unknown. There, selectors with
     /// different vendors, devices or addresses do not overlap.
-    pub fn common_claims<'a>(
+    pub(crate) fn common_claims<'a>(
         &'a self,
         other: &'a Self,
     ) -> impl Iterator<Item = (VfClaim, VfRange)> {
@@ -345,7 +345,7 @@ impl NicQuery {
                 .any(|own| find(&other.root_devices, &own.name).is_some())
     }
 
-    pub fn net_filter(&self) -> Option<&NetFilter> {
+    pub(crate) fn net_filter(&self) -> Option<&NetFilter> {
         self.net_filter.as_ref()
     }
 
@@ -357,7 +357,7 @@ impl NicQuery {
 
 /// A field of a NIC selector that does not match a NIC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NicMismatch {
+pub(crate) enum NicMismatch {
     Vendor,
     Device,
     RootDevices,

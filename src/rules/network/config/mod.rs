@@ -18,7 +18,7 @@ use crate::{
 const CNI_VERSION: &str = "1.0.0";
 
 /// The spec of any kind of network.
-pub trait NetworkSpec {
+pub(crate) trait NetworkSpec {
     /// Returns the fields that all kinds have.
     fn common(&self) -> CommonFields<'_>;
 
@@ -36,11 +36,11 @@ pub trait NetworkSpec {
 
 /// The fields that all kinds of networks have. An empty text counts as absent.
 #[derive(Clone, Copy, Debug)]
-pub struct CommonFields<'a> {
+pub(crate) struct CommonFields<'a> {
     /// The name of the resource, without its prefix. It can be empty.
-    pub resource_name: &'a str,
+    pub(crate) resource_name: &'a str,
     /// The namespace that the network is for, if the user set one.
-    pub network_namespace: Option<&'a str>,
+    pub(crate) network_namespace: Option<&'a str>,
     ipam: Option<&'a str>,
     capabilities: Option<&'a str>,
     meta_plugins: Option<&'a str>,

@@ -15,13 +15,13 @@ use crate::{
 
 /// The time limit for a config daemon to read a new spec. Until then, it reports the success of the
 /// older one.
-pub const READ_WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const READ_WITHIN: Duration = Duration::from_secs(10);
 
 /// Returns the first setting of a node that differs from its spec, such as `ens1f0 numVfs: 0 -> 8`.
 ///
 /// Some changes show no difference, such as the removal of a NIC from the spec. So callers also
 /// wait for [`READ_WITHIN`].
-pub fn first_difference(
+pub(crate) fn first_difference(
     reported: &ReportedNode,
     spec: &SriovNetworkNodeStateSpec,
 ) -> Option<String> {

@@ -8,7 +8,7 @@ use crate::rules::model::daemon_settings::DaemonSettings;
 /// The effect of a change on a node. The most disruptive effect is the greatest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum NodeEffect {
+pub(crate) enum NodeEffect {
     #[default]
     Nothing,
     /// The config daemon configures the node without a drain.
@@ -25,20 +25,20 @@ pub enum NodeEffect {
 /// One change of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct NodeChange {
+pub(crate) struct NodeChange {
     /// The name of the NIC. `None` if the change affects the whole node.
     pub nic: Option<Box<str>>,
     pub effect: NodeEffect,
     /// False if the effect depends on something that the API does not show. Then the text names it.
     #[serde(rename = "certain")]
-    pub is_certain: bool,
+    pub(crate) is_certain: bool,
     /// The change, such as `numVfs: 4 -> 8`.
     pub text: String,
 }
 
 impl NodeChange {
     /// Creates a change of the whole node.
-    pub fn of_node(effect: NodeEffect, text: impl Into<String>) -> Self {
+    pub(crate) fn of_node(effect: NodeEffect, text: impl Into<String>) -> Self {
         Self {
             nic: None,
             effect,
@@ -55,7 +55,7 @@ impl NodeChange {
     }
 
     /// Returns the change of a node whose config daemon has not reported the NICs yet.
-    pub fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         Self::of_node(NodeEffect::Restart, "the NICs are not reported yet").uncertain()
     }
 
@@ -101,7 +101,7 @@ impl NodeChange {
 }
 
 /// Returns the most disruptive effect that is certain.
-pub fn certain_effect(changes: &[NodeChange]) -> NodeEffect {
+pub(crate) fn certain_effect(changes: &[NodeChange]) -> NodeEffect {
     let certain = changes.iter().filter(|change| change.is_certain);
     certain
         .map(|change| change.effect)
@@ -111,7 +111,7 @@ pub fn certain_effect(changes: &[NodeChange]) -> NodeEffect {
 
 /// Returns the most disruptive effect that is possible but not certain, if it is worse than the
 /// certain one.
-pub fn possible_effect(changes: &[NodeChange]) -> Option<NodeEffect> {
+pub(crate) fn possible_effect(changes: &[NodeChange]) -> Option<NodeEffect> {
     let worst = changes.iter().map(|change| change.effect).max();
     worst.filter(|worst| *worst > certain_effect(changes))
 }

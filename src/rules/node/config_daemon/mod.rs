@@ -39,7 +39,7 @@ pub(crate) mod failures;
 mod firmware;
 pub(crate) mod guid;
 pub(crate) mod host;
-pub mod known_errors;
+pub(crate) mod known_errors;
 pub(crate) mod limits;
 pub(crate) mod link;
 pub(crate) mod log;
@@ -51,17 +51,15 @@ mod timing;
 mod unlisted;
 mod view;
 
-pub use applied::{READ_WITHIN, first_difference};
-pub(crate) use applied::{all_differences, has_difference};
-pub use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
+pub(crate) use applied::{READ_WITHIN, all_differences, first_difference, has_difference};
+pub(crate) use change::{NodeChange, NodeEffect, certain_effect, possible_effect};
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::{firmware_writes, writes_card_with_vfio};
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
-pub(crate) use reported::VFIO;
-pub use reported::{ReportedNode, ReportedPf, ReportedVfs};
+pub(crate) use reported::{ReportedNode, ReportedPf, VFIO};
 pub(crate) use timing::settle_time;
 pub(crate) use unlisted::unlisted_models;
-pub use view::RolloutView;
+pub(crate) use view::RolloutView;
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
@@ -69,7 +67,7 @@ use crate::{
 };
 
 /// Returns the changes of a node. The list is empty if the config daemon does nothing.
-pub fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
+pub(crate) fn predict_changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
     predict_changes_on(OperatingSystem::Other, view)
 }
 

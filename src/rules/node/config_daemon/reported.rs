@@ -24,42 +24,42 @@ pub(crate) const VFIO: &str = "vfio-pci";
 
 /// The reported state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReportedNode {
+pub(crate) struct ReportedNode {
     /// The physical functions. The list is empty before the first report.
-    pub pfs: Vec<ReportedPf>,
-    pub rdma_mode: Option<Box<str>>,
+    pub(crate) pfs: Vec<ReportedPf>,
+    pub(crate) rdma_mode: Option<Box<str>>,
     /// True if the config daemon has applied the stored spec.
-    pub is_synced: bool,
+    pub(crate) is_synced: bool,
 }
 
 /// The reported state of a physical function.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub struct ReportedPf {
+pub(crate) struct ReportedPf {
     /// The name, or the PCI address if there is none.
     pub name: Box<str>,
-    pub pci_address: Box<str>,
-    pub is_mellanox: bool,
+    pub(crate) pci_address: Box<str>,
+    pub(crate) is_mellanox: bool,
     /// True if the node is a virtual machine. There, the config daemon changes no number of virtual
     /// functions.
-    pub is_virtual: bool,
-    pub is_down: bool,
-    pub total_vfs: i64,
-    pub num_vfs: i64,
+    pub(crate) is_virtual: bool,
+    pub(crate) is_down: bool,
+    pub(crate) total_vfs: i64,
+    pub(crate) num_vfs: i64,
     pub mtu: i64,
-    pub link_type: Box<str>,
-    pub e_switch_mode: Box<str>,
+    pub(crate) link_type: Box<str>,
+    pub(crate) e_switch_mode: Box<str>,
     pub vfs: Vec<ReportedVfs>,
 }
 
 /// Neighboring virtual functions with the same settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReportedVfs {
+pub(crate) struct ReportedVfs {
     pub range: VfRange,
     /// Empty if there is no driver.
     pub driver: Box<str>,
     pub mtu: i64,
-    pub vdpa_type: Box<str>,
+    pub(crate) vdpa_type: Box<str>,
 }
 
 impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
@@ -79,7 +79,7 @@ impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
 impl ReportedNode {
     /// Returns the probable state of a node with these NICs that the config daemon has configured
     /// with these interfaces.
-    pub fn assumed(nics: &[Nic], interfaces: &[Interface]) -> Self {
+    pub(crate) fn assumed(nics: &[Nic], interfaces: &[Interface]) -> Self {
         let pfs = nics.iter().map(|nic| {
             let settings = interfaces
                 .iter()

@@ -8,16 +8,16 @@ use crate::{
 
 /// The input of [`predict_changes`](super::predict_changes) for one node.
 #[derive(Clone, Copy, Debug)]
-pub struct RolloutView<'a> {
+pub(crate) struct RolloutView<'a> {
     pub reported: &'a ReportedNode,
     /// The stored spec of the node state.
     pub before: &'a SriovNetworkNodeStateSpec,
     /// The new spec.
     pub after: &'a SriovNetworkNodeStateSpec,
     /// True if a setting in the spec changes, so that the config daemon compares the node with it.
-    pub is_spec_changed: bool,
+    pub(crate) is_spec_changed: bool,
     /// The settings before the change of the config.
-    pub settings_before: DaemonSettings,
+    pub(crate) settings_before: DaemonSettings,
     pub settings: DaemonSettings,
 }
 

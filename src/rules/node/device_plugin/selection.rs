@@ -16,34 +16,34 @@ use crate::rules::model::{
 /// each list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Selectors {
+pub(crate) struct Selectors {
     /// PCI vendor ids.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub vendors: Vec<String>,
+    pub(crate) vendors: Vec<String>,
     /// PCI device ids of virtual functions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub devices: Vec<String>,
     /// PCI addresses of devices.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pci_addresses: Vec<String>,
+    pub(crate) pci_addresses: Vec<String>,
     /// Names of physical functions, with ranges: `ens1f0#0-1,4-5`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub pf_names: Vec<String>,
+    pub(crate) pf_names: Vec<String>,
     /// PCI addresses of physical functions, with ranges.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub root_devices: Vec<String>,
+    pub(crate) root_devices: Vec<String>,
     /// `ether` or `infiniband`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub link_types: Vec<String>,
+    pub(crate) link_types: Vec<String>,
     /// Selects only RDMA devices. `None` means false.
     #[serde(rename = "IsRdma", skip_serializing_if = "Option::is_none")]
-    pub is_rdma: Option<bool>,
+    pub(crate) is_rdma: Option<bool>,
     /// True if pods get `/dev/vhost-net`. `None` means false.
     #[serde(rename = "NeedVhostNet", skip_serializing_if = "Option::is_none")]
-    pub need_vhost_net: Option<bool>,
+    pub(crate) need_vhost_net: Option<bool>,
     /// The kind of vDPA device.
     #[serde(skip_serializing_if = "String::is_empty")]
-    pub vdpa_type: String,
+    pub(crate) vdpa_type: String,
 }
 
 impl Selectors {

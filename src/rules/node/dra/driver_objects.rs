@@ -11,8 +11,10 @@ use super::{
     limits::ClassSettings,
     selector::{DRIVER, RESOURCE_ATTRIBUTE},
 };
-pub(crate) use crate::api::labels::HOSTNAME_LABEL;
-use crate::{api::labels::DRA_RESOURCE_LABEL, base::fingerprint::stable_hash};
+use crate::{
+    api::labels::{DRA_RESOURCE_LABEL, HOSTNAME_LABEL},
+    base::fingerprint::stable_hash,
+};
 
 /// The beginning of the name of each class of the operator. An admission policy of the chart allows
 /// no other names.

@@ -7,15 +7,17 @@ use serde_json::{Value, json};
 use super::webhook::Webhook;
 use crate::{
     api::features::Feature,
-    rules::inject::match_condition,
-    rules::render::{
-        ComponentError, RenderInput,
-        catalog::{
-            ADMISSION, APPS, CORE, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, NETWORKING, RBAC,
-            object,
+    rules::{
+        inject::match_condition,
+        render::{
+            ComponentError, RenderInput,
+            catalog::{
+                ADMISSION, APPS, CORE, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, NETWORKING, RBAC,
+                object,
+            },
+            conditions::MatchCondition,
+            definition::{ComponentDefinition, ComponentValues},
         },
-        conditions::MatchCondition,
-        definition::{ComponentDefinition, ComponentValues},
     },
     settings::{FailurePolicy, InjectorSettings, Settings},
 };

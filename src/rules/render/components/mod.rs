@@ -66,7 +66,7 @@ impl Component {
 
     /// Returns the name of the DaemonSet, if the component has one. Its pods have the label `app`
     /// with this value.
-    pub fn daemon_set(self) -> Option<&'static str> {
+    pub(crate) fn daemon_set(self) -> Option<&'static str> {
         let daemon_set = self
             .objects()
             .iter()

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-pub use crate::api::MACHINE_CONFIG_GROUP;
-pub use crate::api::labels::MACHINE_CONFIG_ROLE_LABEL as ROLE;
-use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, pool_config::CONTROL_PLANE_POOL};
+use crate::api::{
+    MANAGED_BY, MANAGED_BY_LABEL, labels::MACHINE_CONFIG_ROLE_LABEL as ROLE,
+    pool_config::CONTROL_PLANE_POOL,
+};
 
 /// The drop-in of the systemd unit. The directive is the same as that of the upstream operator,
 /// because a change reboots the nodes.
@@ -19,48 +20,48 @@ const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open
 
 /// The parts of a `SriovNetworkPoolConfig` that matter for hardware offload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OffloadPool<'a> {
+pub(crate) struct OffloadPool<'a> {
     pub name: &'a str,
     /// The MachineConfigPool that the pool names.
-    pub offload: Option<&'a str>,
+    pub(crate) offload: Option<&'a str>,
     /// The pool is being deleted.
-    pub is_terminating: bool,
+    pub(crate) is_terminating: bool,
     /// The pool has the finalizer of the operator.
-    pub has_finalizer: bool,
+    pub(crate) has_finalizer: bool,
 }
 
 /// The existing objects.
 #[derive(Clone, Debug, Default)]
-pub struct ExistingObjects<'a> {
+pub(crate) struct ExistingObjects<'a> {
     /// The config exists and is not being deleted.
-    pub is_installed: bool,
+    pub(crate) is_installed: bool,
     /// The pools in the namespace of the operator.
     pub pools: Vec<OffloadPool<'a>>,
     /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the
     /// operator creates no MachineConfigs.
-    pub machine_pools: Option<BTreeSet<&'a str>>,
+    pub(crate) machine_pools: Option<BTreeSet<&'a str>>,
     /// The MachineConfigs that the operator manages, by name, and whether each of them
     /// [`is_current`].
-    pub machine_configs: BTreeMap<&'a str, bool>,
+    pub(crate) machine_configs: BTreeMap<&'a str, bool>,
 }
 
 /// The changes, in this order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MachineConfigPlan {
+pub(crate) struct MachineConfigPlan {
     /// Pools to which the operator adds the finalizer.
-    pub add_finalizer: Vec<String>,
+    pub(crate) add_finalizer: Vec<String>,
     /// MachineConfigPools whose MachineConfig the operator applies.
     pub apply: Vec<String>,
     /// Names of the MachineConfigs that the operator deletes.
     pub delete: Vec<String>,
     /// Pools from which the operator removes the finalizer after all other changes.
-    pub remove_finalizer: Vec<String>,
+    pub(crate) remove_finalizer: Vec<String>,
     /// Pools whose MachineConfigPool does not exist, with the name of the MachineConfigPool.
     pub missing: Vec<(String, String)>,
 }
 
 /// Computes the changes.
-pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
+pub(crate) fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
     let mut plan = MachineConfigPlan::default();
     let mut wanted = BTreeSet::new();
     for pool in &view.pools {
@@ -111,13 +112,13 @@ pub fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
 }
 
 /// Returns the name of the MachineConfig for a MachineConfigPool.
-pub fn machine_config_name(machine_pool: &str) -> String {
+pub(crate) fn machine_config_name(machine_pool: &str) -> String {
     format!("00-{machine_pool}-ovs-hw-offload")
 }
 
 /// Returns the MachineConfigPool of a MachineConfig, or `None` if the operator does not use this
 /// name.
-pub fn machine_pool_of(machine_config: &str) -> Option<&str> {
+pub(crate) fn machine_pool_of(machine_config: &str) -> Option<&str> {
     machine_config
         .strip_prefix("00-")?
         .strip_suffix("-ovs-hw-offload")
@@ -125,7 +126,7 @@ pub fn machine_pool_of(machine_config: &str) -> Option<&str> {
 }
 
 /// Returns the MachineConfig that enables hardware offload for a MachineConfigPool.
-pub fn machine_config(machine_pool: &str) -> Value {
+pub(crate) fn machine_config(machine_pool: &str) -> Value {
     json!({
         "apiVersion": "machineconfiguration.openshift.io/v1",
         "kind": "MachineConfig",
@@ -140,7 +141,7 @@ pub fn machine_config(machine_pool: &str) -> Value {
 /// Returns whether a live MachineConfig has the effect of [`machine_config`]. Other labels and
 /// fields may differ, so that the operator does not change a MachineConfig of the upstream
 /// operator.
-pub fn is_current(live: &Value, machine_pool: &str) -> bool {
+pub(crate) fn is_current(live: &Value, machine_pool: &str) -> bool {
     let role = live.pointer("/metadata/labels").map(|labels| &labels[ROLE]);
     role == Some(&json!(machine_pool)) && live.pointer("/spec/config") == Some(&config())
 }

@@ -91,16 +91,16 @@ fn injector_entries(world: &World, renderer: &Renderer) -> Vec<Value> {
 
 #[test]
 fn a_required_injector_has_one_more_entry_with_all_templates() {
-    let required = |value| World::new().with("REQUIRE_INJECTOR", value);
+    let requiring = |value| World::new().with("REQUIRE_INJECTOR", value);
     for renderer in [Renderer::embedded().unwrap(), full_copy()] {
         let default = injector_entries(&World::new(), &renderer);
-        let usual = injector_entries(&required("false"), &renderer);
+        let usual = injector_entries(&requiring("false"), &renderer);
         assert_eq!(default[usual.len()]["failurePolicy"], "Fail");
         let ignoring = World::new().with("INJECTOR_FAILURE_POLICY", "Ignore");
         assert_eq!(injector_entries(&ignoring, &renderer), usual);
         let ignoring = ignoring.with("REQUIRE_INJECTOR", "true");
         assert_eq!(injector_entries(&ignoring, &renderer).len(), default.len());
-        let mut world = required("true");
+        let mut world = requiring("true");
         let mut entries = injector_entries(&world, &renderer);
         let required = entries.pop().unwrap();
         assert_eq!(entries, usual);
@@ -116,7 +116,7 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
         assert_eq!(waiting[usual.len()]["failurePolicy"], "Ignore");
 
         // The first entry denies the pods already.
-        let failing = required("true").with("INJECTOR_FAILURE_POLICY", "Fail");
+        let failing = requiring("true").with("INJECTOR_FAILURE_POLICY", "Fail");
         assert_eq!(injector_entries(&failing, &renderer).len(), usual.len());
     }
 }
@@ -124,7 +124,8 @@ fn a_required_injector_has_one_more_entry_with_all_templates() {
 #[test]
 fn another_service_port_replaces_each_default_port_with_all_templates() {
     for renderer in [Renderer::embedded().unwrap(), full_copy()] {
-        let text = |world: World| serde_json::to_string(&objects(world.all_with(&renderer))).unwrap();
+        let text =
+            |world: World| serde_json::to_string(&objects(world.all_with(&renderer))).unwrap();
         let usual = text(World::new());
         assert!(usual.contains(r#""port":443"#));
         assert_eq!(

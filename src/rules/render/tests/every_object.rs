@@ -1,13 +1,14 @@
 //! Tests names, labels, owners, images and templates of every object of every component.
 
+use crate::api::{MANAGED_BY, MANAGED_BY_LABEL};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::{
     super::{
-        CONTROL_SWITCHES, Component, ComponentError, DesiredComponent, MANAGED_BY,
-        MANAGED_BY_LABEL, ObjectName, Owners, RenderError, Renderer,
+        CONTROL_SWITCHES, Component, ComponentError, DesiredComponent, ObjectName, Owners,
+        RenderError, Renderer,
     },
     World, variants,
 };

@@ -9,10 +9,10 @@ use super::{
     super::{Component, Owners, Renderer},
     World,
 };
-use crate::rules::inject::{ControlSwitches, VfNetworks};
 use crate::{
     api::SriovOperatorConfigSpec,
     rules::{
+        inject::{ControlSwitches, VfNetworks},
         model::daemon_nodes::linux_workers,
         render::{RenderInput, WebhookRegistration},
     },

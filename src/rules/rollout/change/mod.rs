@@ -8,6 +8,8 @@
 //! stored spec, wanted spec, wanted mode, room -------+--> next_change --> hold::decide
 //! ```
 
+#[cfg(test)]
+mod field_tests;
 pub(crate) mod next;
 pub(crate) mod origin;
 pub(crate) mod shrunk;

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{shrunk::ShrunkResources, versions::Versions};
-pub(crate) use crate::api::annotations::SPEC_ORIGIN;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::fingerprint::stable_hash_of,

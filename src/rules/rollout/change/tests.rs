@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use super::{
     next::{ComparedNode, NextChange},
-    origin::{SPEC_ORIGIN, SpecOrigin},
+    origin::SpecOrigin,
     versions::ChangeContent,
     waits::{Absence, AbsenceTimers, CurrentObjects, edits_end_at},
 };
 use crate::{
-    api::SriovOperatorConfig,
+    api::{SriovOperatorConfig, annotations::SPEC_ORIGIN},
     rules::{
         model::{
             Cluster, NodeSummary, allocation::AllocationMode, installation::Installation,

@@ -5,13 +5,14 @@ use super::{
     *,
 };
 use crate::{
-    api::SriovNetworkNodeStateStatus,
-    rules::{
-        drain::{
-            DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_REQUIRED, EXTERNAL_DRAINER, IDLE,
-            STATE,
+    api::{
+        SriovNetworkNodeStateStatus,
+        annotations::{
+            ALLOCATION_MOVE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, EXTERNAL_DRAINER, STATE,
         },
-        model::allocation::ALLOCATION_MOVE,
+    },
+    rules::{
+        drain::{DRAIN_REQUIRED, IDLE},
         rollout::stored::KEEP_UNTIL,
     },
     testing::merged,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    canary_mark::{CANARY_SINCE, MarkChange},
+    canary_mark::MarkChange,
     decision::{CanaryProgress, HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
@@ -11,8 +11,9 @@ use super::{
     trials::{CanaryRecord, PoolTrials, TRIALS, key_of},
 };
 use crate::{
+    api::annotations::{CANARY_NODES, CANARY_SINCE},
     base::text::ShortList,
-    rules::{model::rollout_settings::CANARY_NODES, rollout::change::versions::Change},
+    rules::rollout::change::versions::Change,
     settings::format_duration,
 };
 

@@ -2,20 +2,20 @@
 
 use jiff::{Timestamp, Unit};
 
-pub use crate::api::annotations::{CANARY_READY_SINCE, CANARY_SINCE};
+use crate::api::annotations::{CANARY_READY_SINCE, CANARY_SINCE};
 
 /// The marks of a node that changed as a canary of its pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct CanaryMark {
+pub(crate) struct CanaryMark {
     /// The time when the node changed.
     pub since: Timestamp,
     /// The time since which the node is ready.
-    pub ready_since: Option<Timestamp>,
+    pub(crate) ready_since: Option<Timestamp>,
 }
 
 impl CanaryMark {
     /// Returns the mark of a node that changes now.
-    pub fn new(now: Timestamp) -> Self {
+    pub(crate) fn new(now: Timestamp) -> Self {
         Self {
             since: now.round(Unit::Second).unwrap_or_default(),
             ready_since: None,
@@ -23,7 +23,7 @@ impl CanaryMark {
     }
 
     /// Reads the mark from the annotations of a node state.
-    pub fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+    pub(crate) fn read<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
         let since = annotation(CANARY_SINCE)?;
         let ready_since = annotation(CANARY_READY_SINCE);
         Some(Self {
@@ -35,7 +35,7 @@ impl CanaryMark {
 
 /// A change of the mark of a canary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MarkChange {
+pub(crate) enum MarkChange {
     /// The node is ready from now on.
     Ready,
     /// The node is not ready any more.

@@ -17,7 +17,7 @@ use crate::{
 
 /// The current holds of the pools and the config.
 #[derive(Debug)]
-pub struct CurrentHolds<'a> {
+pub(crate) struct CurrentHolds<'a> {
     pools: &'a [Pool],
     /// The holds of the pools in the order of `pools`, followed by the hold of the config.
     holds: Vec<CurrentHold>,
@@ -37,7 +37,7 @@ struct CurrentHold {
 }
 
 impl<'a> CurrentHolds<'a> {
-    pub fn new(pools: &'a [Pool], config: &RolloutSettings, now: Timestamp) -> Self {
+    pub(crate) fn new(pools: &'a [Pool], config: &RolloutSettings, now: Timestamp) -> Self {
         let holds = pools
             .iter()
             .map(|pool| CurrentHold::of_pool(pool, now))
@@ -55,13 +55,13 @@ impl<'a> CurrentHolds<'a> {
 
     /// Returns the pools that select a node, as indexes. `label` returns the value of a label of
     /// the node.
-    pub fn pools_of<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
+    pub(crate) fn pools_of<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> Vec<usize> {
         selecting_pools(self.pools, label)
     }
 
     /// Returns why the change of a node in these pools waits, and the pool whose annotations hold
     /// it. The config comes first, because it holds all nodes.
-    pub fn hold(
+    pub(crate) fn hold(
         &self,
         pools: &[usize],
         needs_drain: bool,
@@ -85,7 +85,7 @@ impl<'a> CurrentHolds<'a> {
     }
 
     /// Returns when the next window opens or closes.
-    pub fn changes_at(&self) -> Option<Timestamp> {
+    pub(crate) fn changes_at(&self) -> Option<Timestamp> {
         self.holds.iter().filter_map(|hold| hold.changes_at).min()
     }
 }

@@ -8,12 +8,12 @@ use super::{canary_mark::MarkChange, reason::NodeWait};
 
 /// A change that is not in the node state yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PendingChange {
+pub(crate) struct PendingChange {
     /// False if only the configuration of the device plugin changes.
-    pub has_new_spec: bool,
+    pub(crate) has_new_spec: bool,
     /// True if the node drains or restarts. `None` if nobody has compared the node with the new
     /// spec yet.
-    pub needs_drain: Option<bool>,
+    pub(crate) needs_drain: Option<bool>,
 }
 
 impl PendingChange {
@@ -26,7 +26,7 @@ impl PendingChange {
 
 /// The progress of the config daemon of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum CanaryProgress {
+pub(crate) enum CanaryProgress {
     /// The node is configured, and does not drain.
     #[default]
     Ready,
@@ -38,7 +38,7 @@ pub enum CanaryProgress {
 
 /// The decision about a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HoldDecision {
+pub(crate) enum HoldDecision {
     /// The change applies now. The node state of a canary gets the mark.
     Release { is_canary: bool },
     /// The node keeps its settings, or does not drain.
@@ -51,12 +51,12 @@ pub enum HoldDecision {
 
 /// The result of [`decide`](super::decide).
 #[derive(Debug, Default)]
-pub struct RolloutDecisions<'a> {
+pub(crate) struct RolloutDecisions<'a> {
     /// The nodes with a pending change, and the held ones.
     pub nodes: BTreeMap<&'a str, HoldDecision>,
-    pub marks: Vec<(&'a str, MarkChange)>,
+    pub(crate) marks: Vec<(&'a str, MarkChange)>,
     /// The nodes that are held only because it is not known yet if they need a drain.
-    pub unclear: Vec<&'a str>,
+    pub(crate) unclear: Vec<&'a str>,
     /// The next time at which the decision can change without a change in the cluster.
     pub next: Option<Timestamp>,
 }

@@ -10,7 +10,7 @@ use crate::{
 
 /// Returns whether a new spec drains or restarts a node, or may do so. `disableDrain` does not
 /// matter, because then the change disturbs the pods without a drain.
-pub fn is_drain_needed(
+pub(crate) fn is_drain_needed(
     reported: &ReportedNode,
     stored: &SriovNetworkNodeStateSpec,
     new: &SriovNetworkNodeStateSpec,

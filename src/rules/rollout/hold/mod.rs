@@ -39,20 +39,20 @@ mod rollout;
 mod trials;
 mod used_policies;
 
-pub use canary_mark::{CANARY_READY_SINCE, CANARY_SINCE, CanaryMark, MarkChange};
-pub use current::CurrentHolds;
-pub use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions};
-pub use effect::is_drain_needed;
+pub(crate) use canary_mark::{CanaryMark, MarkChange};
+pub(crate) use current::CurrentHolds;
+pub(crate) use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions};
+pub(crate) use effect::is_drain_needed;
 pub(crate) use member::RolloutMember;
 pub(crate) use reason::{NodeWait, WaitReason};
 pub(crate) use rollout::{RolloutInput, decide, hold_new_canaries};
 pub(crate) use trials::{TRIALS, Trials};
-pub use used_policies::UsedPolicies;
+pub(crate) use used_policies::UsedPolicies;
 
 use crate::{api::SriovOperatorConfig, rules::model::rollout_settings::RolloutSettings};
 
 /// Returns the annotations of the config that hold all nodes.
-pub fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings {
+pub(crate) fn rollout_settings(config: Option<&SriovOperatorConfig>) -> RolloutSettings {
     let annotations = config.and_then(|config| config.metadata.annotations.as_ref());
     RolloutSettings::of_config(|key| annotations?.get(key).map(String::as_str))
 }

@@ -65,7 +65,7 @@ impl WaitReason {
 
 /// The wait of one node, for a hold or for something that is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeWait {
+pub(crate) struct NodeWait {
     pub reason: WaitReason,
     /// The reason for users, with the object and the annotation.
     pub text: Arc<str>,

@@ -8,7 +8,7 @@ use crate::{
 
 /// The policies that have virtual functions in the spec of a node state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct UsedPolicies {
+pub(crate) struct UsedPolicies {
     vfs: Box<[StoredVfs]>,
     is_unknown: bool,
 }
@@ -48,7 +48,7 @@ impl StoredVfs {
 }
 
 impl UsedPolicies {
-    pub fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
+    pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
         let mut vfs = Vec::new();
         for (position, nic) in (0..=u16::MAX).zip(spec.interfaces.iter().flatten()) {
             vfs.extend(nic.groups().filter_map(|it| StoredVfs::new(position, it)));
@@ -70,7 +70,7 @@ impl UsedPolicies {
 
     /// The policies of a node state that was deleted before this leader saw it. It may have used
     /// each policy.
-    pub fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         Self {
             is_unknown: true,
             ..Self::default()

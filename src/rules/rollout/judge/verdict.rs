@@ -6,11 +6,11 @@ use jiff::Timestamp;
 
 use super::loss::Loss;
 use crate::{
+    api::annotations::CANARY_SINCE,
     base::{text::ShortList, time::span},
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
         rollout::{
-            hold::CANARY_SINCE,
             status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness, OfferRecord},
             stored::NodeStateSummary,
         },

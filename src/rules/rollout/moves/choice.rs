@@ -1,7 +1,10 @@
 //! Chooses the mode of a node.
 
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
+    api::{
+        DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature,
+        labels::HOSTNAME_LABEL,
+    },
     base::text::{ShortList, one_line, shorten},
     rules::{
         model::{
@@ -9,7 +12,7 @@ use crate::{
             allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation},
             pool::Pool,
         },
-        node::dra::{CLASS_IGNORED_FROM, ClassSettings, HOSTNAME_LABEL, find_unserved},
+        node::dra::{CLASS_IGNORED_FROM, ClassSettings, find_unserved},
         rollout::{
             status::{DaemonReport, DrainPhase},
             stored::NodeStateSummary,

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::{
-    api::PLUGIN_DISABLED,
-    rules::model::allocation::{
-        ALLOCATION_MOVE, AllocationMode, DEVICE_ALLOCATION, DRA_DEVICES, MoveStep, NodeAllocation,
+    api::{
+        PLUGIN_DISABLED,
+        annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION, DRA_DEVICES},
     },
+    rules::model::allocation::{AllocationMode, MoveStep, NodeAllocation},
 };
 
 /// The facts about a drained node. Those about pods must come from one list that is newer than the

@@ -7,13 +7,13 @@ use super::{
     next_step,
 };
 use crate::{
+    api::annotations::{ALLOCATION_PROBLEM, DEVICE_ALLOCATION},
     rules::{
         model::{
             Cluster, NodeSummary,
             allocation::{
-                ALLOCATION_PROBLEM,
                 AllocationMode::{self, DevicePlugin, Dra},
-                DEVICE_ALLOCATION, MoveStep, NodeAllocation,
+                MoveStep, NodeAllocation,
             },
             installation::Installation,
             pool::Pool,

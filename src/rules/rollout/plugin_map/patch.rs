@@ -7,8 +7,11 @@ use serde_json::{Value, json};
 
 use super::maps::{PluginMap, PluginMaps, RESTARTS};
 use crate::{
-    api::{MANAGED_BY, MANAGED_BY_LABEL, operator_config::owner_reference},
-    rules::render::plugin_volume::{EXTENDED, PLUGIN_MAPS},
+    api::{
+        MANAGED_BY, MANAGED_BY_LABEL, annotations::PLUGIN_CONFIG_EXTENDED as EXTENDED,
+        operator_config::owner_reference,
+    },
+    rules::render::plugin_volume::PLUGIN_MAPS,
 };
 
 /// The changes of one ConfigMap.

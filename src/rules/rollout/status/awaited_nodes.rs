@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        rules::{model::node_policy::WAIT_FOR_NODES, rollout::status::SelectedNodes},
+        api::annotations::WAIT_FOR_NODES, rules::rollout::status::SelectedNodes,
         testing::policy_spec,
     };
 

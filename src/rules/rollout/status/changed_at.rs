@@ -7,7 +7,7 @@ use super::STATUS_MANAGER;
 
 /// Returns when a node state was changed last. `changes` has the last change of each field manager.
 /// The conditions of the operator do not count, because they only describe the state.
-pub fn last_change<'a>(
+pub(crate) fn last_change<'a>(
     created: Option<Timestamp>,
     changes: impl Iterator<Item = (&'a str, Option<Timestamp>)>,
 ) -> Option<Timestamp> {

@@ -4,7 +4,7 @@ use crate::api::condition::READY;
 
 /// A type of condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ConditionKind {
+pub(crate) enum ConditionKind {
     Ready,
     Progressing,
     Degraded,
@@ -14,7 +14,7 @@ pub enum ConditionKind {
 }
 
 impl ConditionKind {
-    pub const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Ready,
         Self::Progressing,
         Self::Degraded,
@@ -24,7 +24,7 @@ impl ConditionKind {
     ];
 
     /// Returns the value of the field `type`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Ready => READY,
             Self::Progressing => "Progressing",
@@ -48,7 +48,7 @@ impl ConditionKind {
 
 /// A condition that an object should have, without its times.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WantedCondition {
+pub(crate) struct WantedCondition {
     pub kind: ConditionKind,
     pub status: bool,
     pub reason: &'static str,

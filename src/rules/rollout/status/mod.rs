@@ -33,17 +33,15 @@ mod stored;
 mod tests;
 
 pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
-pub(crate) use changed_at::changed_at;
-pub use changed_at::last_change;
-pub use condition::{ConditionKind, WantedCondition};
+pub(crate) use changed_at::{changed_at, last_change};
+pub(crate) use condition::{ConditionKind, WantedCondition};
 pub(crate) use health::{ObjectHealth, ObjectProblem};
-pub(crate) use node::NodeMotion;
-pub use node::{DaemonReport, DrainPhase, NodeHold, NodeReadiness};
+pub(crate) use node::{DaemonReport, DrainPhase, NodeHold, NodeMotion, NodeReadiness};
 pub(crate) use offer_record::{OFFERED, Offer, OfferRecord};
 pub(crate) use phase::{NodePhase, PHASE};
-pub use selected_nodes::SelectedNodes;
-pub use stored::{OwnedFields, StoredConditions};
+pub(crate) use selected_nodes::SelectedNodes;
+pub(crate) use stored::{OwnedFields, StoredConditions};
 
 /// The field manager of the conditions and counts. It is not the field manager of the specs,
 /// because an apply removes the fields that it leaves out.
-pub const STATUS_MANAGER: &str = "sriov-operator-status";
+pub(crate) const STATUS_MANAGER: &str = "sriov-operator-status";

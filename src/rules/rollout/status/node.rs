@@ -6,7 +6,7 @@ use crate::rules::drain::{DRAIN_COMPLETE, protocol};
 
 /// The report of the config daemon about the spec of its node state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum DaemonReport {
+pub(crate) enum DaemonReport {
     /// The config daemon has not reported yet.
     #[default]
     Missing,
@@ -34,7 +34,7 @@ impl DaemonReport {
 
     /// Describes a config daemon that has to do the next step, but has not changed the node state
     /// since this time.
-    pub fn stalled_text(&self, since: Timestamp) -> String {
+    pub(crate) fn stalled_text(&self, since: Timestamp) -> String {
         match self {
             Self::Differing(difference) => format!(
                 "the config daemon has reported success since {since}, but the NICs have other settings: {difference}"
@@ -46,7 +46,7 @@ impl DaemonReport {
 
 /// The phase of a drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DrainPhase {
+pub(crate) enum DrainPhase {
     /// There is no drain.
     Idle,
     /// The config daemon waits for the drain.
@@ -64,7 +64,7 @@ impl DrainPhase {
 
     /// Returns the phase by the request of the config daemon and the progress of the operator,
     /// which are annotations.
-    pub fn new(wanted: Option<&str>, current: Option<&str>) -> Self {
+    pub(crate) fn new(wanted: Option<&str>, current: Option<&str>) -> Self {
         if current == Some(DRAIN_COMPLETE) {
             Self::Drained
         } else if protocol::is_draining_or_drained(current) {
@@ -79,7 +79,7 @@ impl DrainPhase {
 
 /// The reason why the change of a node waits for an administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NodeHold<'a> {
+pub(crate) struct NodeHold<'a> {
     /// The reason of the conditions, such as `Paused`.
     pub reason: &'static str,
     /// The reason for users.
@@ -88,7 +88,7 @@ pub struct NodeHold<'a> {
 
 /// The part of the progress that policies and pools need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NodeReadiness {
+pub(crate) struct NodeReadiness {
     pub(crate) motion: NodeMotion,
     pub(crate) is_degraded: bool,
     /// A change has begun. An administrator can no longer hold it.
@@ -107,7 +107,7 @@ pub(crate) enum NodeMotion {
 impl NodeReadiness {
     /// The readiness of a node whose node state the operator has not compared with the policies
     /// yet.
-    pub const UNCHECKED: Self = Self {
+    pub(crate) const UNCHECKED: Self = Self {
         motion: NodeMotion::Progressing,
         is_degraded: false,
         is_begun: false,
@@ -118,7 +118,7 @@ impl NodeReadiness {
         ..Self::UNCHECKED
     };
 
-    pub fn is_ready(self) -> bool {
+    pub(crate) fn is_ready(self) -> bool {
         self.motion == NodeMotion::Ready
     }
 

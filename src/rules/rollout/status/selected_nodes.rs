@@ -13,7 +13,7 @@ use crate::{
 
 /// The progress of the selected nodes.
 #[derive(Clone, Debug, Default)]
-pub struct SelectedNodes {
+pub(crate) struct SelectedNodes {
     matched: usize,
     ready: usize,
     progressing: usize,
@@ -40,7 +40,7 @@ struct HeldCount {
 impl SelectedNodes {
     /// Adds a node. Add the nodes in the order of their names, so that the messages do not change
     /// without a reason.
-    pub fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
+    pub(crate) fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
         let hold = readiness.shown_hold(hold);
         self.matched += 1;
         self.ready += usize::from(readiness.is_ready() && hold.is_none());
@@ -83,17 +83,17 @@ impl SelectedNodes {
     }
 
     /// Returns the number of selected nodes.
-    pub fn matched(&self) -> usize {
+    pub(crate) fn matched(&self) -> usize {
         self.matched
     }
 
     /// Returns the number of ready nodes.
-    pub fn ready(&self) -> usize {
+    pub(crate) fn ready(&self) -> usize {
         self.ready
     }
 
     /// Returns the conditions of the policy or the pool. `invalid` says why it has no effect.
-    pub fn conditions(&self, invalid: Option<&str>) -> Vec<WantedCondition> {
+    pub(crate) fn conditions(&self, invalid: Option<&str>) -> Vec<WantedCondition> {
         let is_ready = invalid.is_none() && self.matched > 0 && self.ready == self.matched;
         let ready = if is_ready {
             reason::POLICY_READY
@@ -186,8 +186,10 @@ impl SelectedNodes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::rollout::status::{DaemonReport, DrainPhase};
-    use crate::rules::rollout::testing::verdict;
+    use crate::rules::rollout::{
+        status::{DaemonReport, DrainPhase},
+        testing::verdict,
+    };
 
     const PAUSED: NodeHold<'_> = NodeHold {
         reason: "Paused",

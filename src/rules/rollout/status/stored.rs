@@ -22,7 +22,7 @@ use crate::{
 
 /// The conditions of an object in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StoredConditions {
+pub(crate) struct StoredConditions {
     /// A hash of the conditions without their times.
     content: u64,
     /// The status and the time of the last transition of each condition.
@@ -84,7 +84,7 @@ impl StoredVerdict {
 /// The conditions that a field manager owns, from an entry of `managedFields`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct OwnedFields {
+pub(crate) struct OwnedFields {
     #[serde(rename = "f:status")]
     status: OwnedStatus,
 }
@@ -105,7 +105,7 @@ struct OwnedCondition {
 
 impl OwnedFields {
     /// Returns true if the field manager has written the status of this condition.
-    pub fn has_condition(&self, kind: ConditionKind) -> bool {
+    pub(crate) fn has_condition(&self, kind: ConditionKind) -> bool {
         let owned = self.status.conditions.get(&field_of(kind));
         owned.is_some_and(|owned| owned.status.is_some())
     }
@@ -127,7 +127,7 @@ fn field_of(kind: ConditionKind) -> String {
 impl StoredConditions {
     /// Remembers the conditions of an object. `applied` contains the fields of each field manager
     /// that uses server-side apply.
-    pub fn new<'a>(
+    pub(crate) fn new<'a>(
         conditions: &[Condition],
         applied: impl IntoIterator<Item = (&'a str, &'a OwnedFields)>,
     ) -> Self {
@@ -183,7 +183,7 @@ impl StoredConditions {
     }
 
     /// Returns true if the object has no conditions of the operator.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.transitions.is_empty()
     }
 
@@ -207,7 +207,7 @@ impl StoredConditions {
 
     /// Returns the conditions to apply. They keep the time of the last transition, and do not
     /// contain the types that belong to other field managers.
-    pub fn next(
+    pub(crate) fn next(
         &self,
         wanted: &[WantedCondition],
         generation: Option<i64>,
@@ -222,13 +222,13 @@ impl StoredConditions {
     }
 
     /// Returns true if the object has exactly these conditions of the operator.
-    pub fn is_equal_to(&self, conditions: &[Condition]) -> bool {
+    pub(crate) fn is_equal_to(&self, conditions: &[Condition]) -> bool {
         self.written(conditions).content == self.content
     }
 
     /// Returns the stored conditions after the operator has applied these.
     #[must_use]
-    pub fn written(&self, conditions: &[Condition]) -> Self {
+    pub(crate) fn written(&self, conditions: &[Condition]) -> Self {
         Self::with_others(conditions, self.others.clone())
     }
 

@@ -5,8 +5,7 @@ use mlua::{Lua, LuaSerdeExt as _, Table};
 use serde_json::{Value, json};
 
 use super::{DaemonReport, DrainPhase, NodeHold, SelectedNodes, StoredConditions};
-use crate::rules::rollout::hold::WaitReason;
-use crate::rules::rollout::testing::verdict;
+use crate::rules::rollout::{hold::WaitReason, testing::verdict};
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(format!("{}/deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()

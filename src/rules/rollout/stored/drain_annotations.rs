@@ -3,11 +3,12 @@
 use jiff::Timestamp;
 
 use crate::{
-    base::{names::MAX_SUBDOMAIN, text::shorten},
-    rules::drain::{
+    api::annotations::{
         CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL,
-        DRAIN_STARTED, EXTERNAL_DRAINER, IDLE,
+        DRAIN_STARTED, EXTERNAL_DRAINER,
     },
+    base::{names::MAX_SUBDOMAIN, text::shorten},
+    rules::drain::IDLE,
 };
 
 /// The longest request that is kept. A compromised node can write a megabyte.

@@ -10,10 +10,8 @@ mod reported_status;
 mod status;
 mod write_times;
 
-pub(crate) use node_state::AWAY_UNTIL;
-pub use node_state::{KEEP_UNTIL, NodeStateSummary, WrittenState};
-pub use policy::StoredPolicy;
-pub use pool::StoredPool;
-pub(crate) use pool::to_offload_pool;
+pub(crate) use node_state::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState};
+pub(crate) use policy::StoredPolicy;
+pub(crate) use pool::{StoredPool, to_offload_pool};
 pub(crate) use reported_status::MAX_ERROR_BYTES;
-pub use status::StoredStatus;
+pub(crate) use status::StoredStatus;

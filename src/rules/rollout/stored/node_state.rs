@@ -10,7 +10,7 @@ use super::{
     drain_annotations::DrainAnnotations, reported_status::NodeDetails, write_times::WriteTimes,
 };
 use crate::{
-    api::SriovNetworkNodeStateSpec,
+    api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
     rules::{
         drain::{
             DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, IDLE, NodeResult, REBOOT_REQUIRED, StateView,
@@ -20,7 +20,7 @@ use crate::{
         model::{NodeSummary, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
         rollout::{
-            change::origin::{SPEC_ORIGIN, SpecOrigin},
+            change::origin::SpecOrigin,
             hold::{CanaryMark, UsedPolicies},
             status::{DaemonReport, NodePhase, StoredConditions, changed_at},
         },
@@ -28,21 +28,21 @@ use crate::{
 };
 
 /// The annotation with the time until which the state of a deleted node is kept, in RFC 3339.
-pub const KEEP_UNTIL: &str = crate::api::KEEP_STATE_UNTIL;
+pub(crate) const KEEP_UNTIL: &str = crate::api::KEEP_STATE_UNTIL;
 /// The annotation with the time until which the operator waits for a config daemon that has left
 /// its node, in RFC 3339. The operator removes it at this time, so that its readers need no clock.
 pub(crate) const AWAY_UNTIL: &str = crate::api::DAEMON_AWAY_UNTIL;
 
 /// A `SriovNetworkNodeState`, cut down to what is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeStateSummary {
+pub(crate) struct NodeStateSummary {
     /// The NICs that the node reports, by PCI address.
     pub nics: Arc<[Nic]>,
     /// The config daemon is configuring the node. Unlike `report`, this does not change when the
     /// operator writes a new spec.
-    pub is_in_progress: bool,
+    pub(crate) is_in_progress: bool,
     /// The number of NICs that are ignored, see `retain_usable`.
-    pub ignored_nics: usize,
+    pub(crate) ignored_nics: usize,
     /// The parts that the operator writes.
     pub written: WrittenState,
     /// `metadata.generation`, which counts the changes of the spec.
@@ -67,11 +67,11 @@ pub struct NodeStateSummary {
 
 /// The parts of a node state that the operator writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct WrittenState {
+pub(crate) struct WrittenState {
     /// The hash of its spec, see [`hash_spec`](crate::rules::node_state::hash_spec).
-    pub spec_hash: u64,
+    pub(crate) spec_hash: u64,
     /// Its spec lists an interface.
-    pub configures: bool,
+    pub(crate) configures: bool,
     /// The policies in its spec.
     pub policies: UsedPolicies,
     /// The NICs in its spec.
@@ -79,15 +79,15 @@ pub struct WrittenState {
     /// The resources in its spec.
     pub resources: ResourceNames,
     /// The RDMA mode of its spec.
-    pub rdma_mode: Option<Box<str>>,
+    pub(crate) rdma_mode: Option<Box<str>>,
     /// The uid of the owner. Without settings in the spec, it is set only if the config is the only
     /// owner, with `controller` and `blockOwnerDeletion`. With settings, it is the first owner of
     /// any kind, so that the operator notices and removes that owner.
     pub owner: Option<Box<str>>,
     /// The annotation [`KEEP_UNTIL`].
-    pub keep_until: Option<Box<str>>,
+    pub(crate) keep_until: Option<Box<str>>,
     /// The annotation `config-daemon-away-until`.
-    pub away_until: Option<Box<str>>,
+    pub(crate) away_until: Option<Box<str>>,
     /// The marks of a node that changed as a canary of its pool.
     pub canary: Option<CanaryMark>,
 }
@@ -95,7 +95,11 @@ pub struct WrittenState {
 impl WrittenState {
     /// Returns the content of a node state that the operator writes with this spec. `owner` is the
     /// uid of the config.
-    pub fn new(spec: &SriovNetworkNodeStateSpec, spec_hash: u64, owner: Option<Box<str>>) -> Self {
+    pub(crate) fn new(
+        spec: &SriovNetworkNodeStateSpec,
+        spec_hash: u64,
+        owner: Option<Box<str>>,
+    ) -> Self {
         Self {
             spec_hash,
             configures: spec.interfaces.as_ref().is_some_and(|i| !i.is_empty()),
@@ -136,7 +140,7 @@ impl NodeStateSummary {
     }
 
     /// A state that the operator has just created.
-    pub fn created(written: WrittenState) -> Self {
+    pub(crate) fn created(written: WrittenState) -> Self {
         Self {
             nics: Arc::default(),
             origin: Arc::default(),
@@ -163,7 +167,7 @@ impl NodeStateSummary {
     /// `answer`, the response of the API server, because a drain may have begun since `self` was
     /// cached.
     #[must_use]
-    pub fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
+    pub(crate) fn with_spec(&self, written: WrittenState, answer: &ObjectMeta) -> Self {
         let annotations = answer.annotations.as_ref();
         let is_new = written.spec_hash != self.written.spec_hash;
         let origin = annotations.and_then(|all| SpecOrigin::parse(all.get(SPEC_ORIGIN)?));
@@ -193,7 +197,7 @@ impl NodeStateSummary {
 
     /// The same state after the operator wrote these conditions.
     #[must_use]
-    pub fn with_conditions(&self, conditions: StoredConditions) -> Self {
+    pub(crate) fn with_conditions(&self, conditions: StoredConditions) -> Self {
         Self {
             conditions,
             ..self.clone()
@@ -201,7 +205,7 @@ impl NodeStateSummary {
     }
 
     /// Returns the annotation in which the operator records the progress of the drain.
-    pub fn drain_progress(&self) -> Option<&str> {
+    pub(crate) fn drain_progress(&self) -> Option<&str> {
         self.drain.current.as_deref()
     }
 
@@ -262,12 +266,12 @@ impl NodeStateSummary {
     }
 
     /// Returns the time when the operator began to drain the node.
-    pub fn drain_started(&self) -> Option<Timestamp> {
+    pub(crate) fn drain_started(&self) -> Option<Timestamp> {
         self.drain.started_at
     }
 
     /// Returns the time when the operator gave up the last drain of the node.
-    pub fn drain_given_up(&self) -> Option<Timestamp> {
+    pub(crate) fn drain_given_up(&self) -> Option<Timestamp> {
         self.drain.given_up_at
     }
 
@@ -357,7 +361,7 @@ impl NodeStateSummary {
     }
 
     /// The state as the rules for drains see it.
-    pub fn view(&self) -> StateView<'_> {
+    pub(crate) fn view(&self) -> StateView<'_> {
         StateView {
             current: self.drain_progress(),
             has_desired: self.drain.has_desired,
@@ -374,7 +378,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::rules::drain::CURRENT_STATE;
+    use crate::api::annotations::CURRENT_STATE;
 
     fn state(metadata: &Value) -> NodeStateSummary {
         NodeStateSummary::of(&json!({ "metadata": metadata })).unwrap()

@@ -12,7 +12,7 @@ use super::{
     write_times::WriteTimes,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec},
+    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
     base::json_scan::named_members,
     rules::{
         model::{
@@ -22,7 +22,7 @@ use crate::{
         node::resources::existing_vfs,
         node_state::hash_spec,
         rollout::{
-            change::origin::{SPEC_ORIGIN, SpecOrigin},
+            change::origin::SpecOrigin,
             hold::CanaryMark,
             status::{
                 ConditionKind, DaemonReport, OwnedFields, STATUS_MANAGER, StoredConditions,

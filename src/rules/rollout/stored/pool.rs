@@ -14,17 +14,17 @@ use crate::{
 /// A parsed pool, with the metadata that its finalizer needs.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "SriovNetworkPoolConfig")]
-pub struct StoredPool {
+pub(crate) struct StoredPool {
     /// The pool, if it selects nodes. A pool with OVS hardware offload selects none.
     pub nodes: Option<Pool>,
     /// The MachineConfigPool whose nodes get OVS hardware offload.
-    pub offload: Option<Box<str>>,
+    pub(crate) offload: Option<Box<str>>,
     /// `metadata.finalizers`.
     pub finalizers: Vec<String>,
     /// True if the pool is being deleted.
-    pub is_terminating: bool,
+    pub(crate) is_terminating: bool,
     /// The annotations that limit the time of its drains.
-    pub drain_timeout: DrainTimeoutSettings,
+    pub(crate) drain_timeout: DrainTimeoutSettings,
     pub status: StoredStatus,
     /// The warnings about annotations that are invalid or have no effect. Only a cache sets them.
     pub warnings: Vec<String>,

@@ -10,11 +10,11 @@ use crate::{
 
 /// The stored status of a policy or a pool.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StoredStatus {
+pub(crate) struct StoredStatus {
     /// `metadata.generation`, which counts the changes of the spec.
     pub generation: Option<i64>,
-    pub matched_nodes: Option<i64>,
-    pub ready_nodes: Option<i64>,
+    pub(crate) matched_nodes: Option<i64>,
+    pub(crate) ready_nodes: Option<i64>,
     pub conditions: StoredConditions,
 }
 
@@ -46,7 +46,7 @@ impl StoredStatus {
 
     /// Returns the status with these counts and conditions.
     #[must_use]
-    pub fn with(&self, nodes: &SelectedNodes, conditions: &[Condition]) -> Self {
+    pub(crate) fn with(&self, nodes: &SelectedNodes, conditions: &[Condition]) -> Self {
         let count = |nodes: usize| i64::try_from(nodes).ok();
         Self {
             generation: self.generation,

@@ -8,10 +8,12 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, FIELD_MANAGER},
+    api::{
+        DEVICE_PLUGIN_LABEL, FIELD_MANAGER,
+        annotations::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, STATE},
+    },
     base::time::{after, annotation_text},
     rules::{
-        drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, STATE},
         model::{NodeSummary, ParsedPolicy},
         node_state::{hash_spec, interfaces},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},

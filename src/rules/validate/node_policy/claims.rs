@@ -12,12 +12,12 @@ use crate::rules::{
 pub struct NicClaim {
     pub node: String,
     pub interface: String,
-    pub pci_address: String,
+    pub(crate) pci_address: String,
     #[serde(serialize_with = "as_texts")]
     pub vfs: Vec<VfRange>,
     /// True if a PF name or a PCI address names the NIC. Otherwise a policy with a higher priority
     /// can claim the same virtual functions.
-    pub named: bool,
+    pub(crate) named: bool,
 }
 
 fn as_texts<S: serde::Serializer>(ranges: &[VfRange], to: S) -> Result<S::Ok, S::Error> {

@@ -18,8 +18,11 @@ mod pci_addresses;
 mod shared_resource;
 mod without_nodes;
 
-pub use self::claims::{NicClaim, claims};
-pub(crate) use self::{no_match::describe_no_node, without_nodes::find_wait};
+pub(crate) use self::{
+    claims::{NicClaim, claims},
+    no_match::describe_no_node,
+    without_nodes::find_wait,
+};
 use super::{
     preview_facts::PreviewFacts,
     rollout::Rollout,
@@ -27,9 +30,9 @@ use super::{
     validation::Validation,
 };
 use crate::{
-    api::node_policy::DEFAULT_POLICY_NAME,
+    api::{annotations::WAIT_FOR_NODES, node_policy::DEFAULT_POLICY_NAME},
     base::field_error::decode_spec,
-    rules::model::{ClusterView, ParsedPolicy, node_policy::WAIT_FOR_NODES},
+    rules::model::{ClusterView, ParsedPolicy},
 };
 
 /// The required fields with their descriptions.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::nic_place::NicPlace;
 use crate::{
-    api::SriovNetworkNodePolicySpec,
+    api::{SriovNetworkNodePolicySpec, annotations::WAIT_FOR_NODES},
     base::{
         field_error::FieldError,
         text::{ShortList, quote},
@@ -14,7 +14,6 @@ use crate::{
         model::{
             Node, Nodes, ParsedPolicy,
             nic_selector::{Nic, NicMismatch, NicQuery},
-            node_policy::WAIT_FOR_NODES,
             supported_nics::{CONFIG_MAP, NicIds},
             vf_range::NicEntry,
         },

@@ -2,15 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::support::{
-    NAMESPACE, TestObject, assert_allowed, assert_no_warnings, cluster_of, rules, world,
-};
+use super::support::{TestObject, assert_allowed, assert_no_warnings, cluster_of, rules, world};
 use crate::{
     rules::{
         model::{Cluster, installation::Installation},
         validate::ResourceKind::{self, IbNetwork, Network, NodePolicy, OvsNetwork, PoolConfig},
     },
-    testing::{merged, node, node_state, policy_spec, reported_nic},
+    testing::{NAMESPACE, merged, node, node_state, policy_spec, reported_nic},
 };
 
 const UBUNTU: &str = "Ubuntu 24.04.2 LTS";

@@ -2,9 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::support::{
-    NAMESPACE, TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
-};
+use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
 use crate::{
     rules::{
         model::{Cluster, installation::Installation},
@@ -14,7 +12,7 @@ use crate::{
         },
     },
     settings::ClusterType,
-    testing::policy_spec,
+    testing::{NAMESPACE, policy_spec},
 };
 
 /// Validates a network whose resource has the devices that its kind needs.

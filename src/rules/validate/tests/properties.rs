@@ -3,13 +3,13 @@
 use proptest::{prelude::*, sample::Index};
 use serde_json::{Value, json};
 
-use super::support::{NAMESPACE, TestObject, cluster_of, rules, world};
+use super::support::{TestObject, cluster_of, rules, world};
 use crate::{
     rules::{
         model::Cluster,
         validate::{ResourceKind, Validation, ValidationSubject, validate},
     },
-    testing::world_objects,
+    testing::{NAMESPACE, world_objects},
 };
 
 fn output(validation: &Validation) -> (String, Vec<String>) {

@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::support::{NAMESPACE, TestObject, cluster_of, rules};
+use super::support::{TestObject, cluster_of, rules};
 use crate::{
-    api::annotations::{CANARY_NODES, DRAIN_TIMEOUT, EXTERNAL_DRAINER, PAUSED},
+    api::annotations::{CANARY_NODES, DRAIN_TIMEOUT, EXTERNAL_DRAINER, PAUSED, WAIT_FOR_NODES},
     rules::{
-        model::{Cluster, installation::Installation, node_policy::WAIT_FOR_NODES},
+        model::{Cluster, installation::Installation},
         validate::{ResourceKind, ineffective_labels},
     },
-    testing::{node, node_state, policy_spec},
+    testing::{NAMESPACE, node, node_state, policy_spec},
 };
 
 fn annotated(mut object: TestObject, key: &str, value: &str) -> TestObject {

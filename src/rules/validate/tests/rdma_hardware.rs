@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::support::{NAMESPACE, TestObject, cluster_of, rules};
+use super::support::{TestObject, cluster_of, rules};
 use crate::{
     rules::{
         model::{Cluster, daemon_settings::DaemonSettings, supported_nics::NicIds},
         rollout::stored::NodeStateSummary,
         validate::ResourceKind::{IbNetwork, Network, NodePolicy, PoolConfig},
     },
-    testing::{merged, node, node_state},
+    testing::{NAMESPACE, merged, node, node_state},
 };
 
 /// Returns a ConnectX-6 port with its own card.

@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::support::{NAMESPACE, TestObject, rules, world};
+use super::support::{TestObject, rules, world};
 use crate::{
     rules::{
         model::{Cluster, daemon_settings::DaemonSettings},
         validate::{ResourceKind, WarningKind, deletion_warnings},
     },
-    testing::{merged, reported_nic},
+    testing::{NAMESPACE, merged, reported_nic},
 };
 
 /// Returns a cluster whose nodes have one NIC with eight virtual functions each. The fields of

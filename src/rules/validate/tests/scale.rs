@@ -48,7 +48,7 @@ fn cluster(size: usize) -> Cluster {
         let spec = json!({"resourceName": format!("r{i}"), "nodeSelector": {"pool": "a"}, "numVfs": 40, "nicSelector": {"pfNames": [pf]}});
         let policy = TestObject::create(ResourceKind::NodePolicy, &format!("p{i}"), spec).object;
         assert_eq!(
-            cluster.insert_object(&policy, super::support::NAMESPACE),
+            cluster.insert_object(&policy, crate::testing::NAMESPACE),
             []
         );
     }
@@ -89,7 +89,7 @@ fn the_policies_of_other_hosts_cost_nothing() {
         let mut policy = object(host(number), "ens1f1#30-39").object;
         policy["metadata"]["name"] = format!("host-{number}").into();
         assert_eq!(
-            cluster.insert_object(&policy, super::support::NAMESPACE),
+            cluster.insert_object(&policy, crate::testing::NAMESPACE),
             []
         );
     }
@@ -158,7 +158,7 @@ fn the_cost_of_overlaps_is_limited() {
     let single: Vec<String> = (0..64).map(|vf| format!("ens1f0#{vf}-{vf}")).collect();
     for number in 0..16 {
         let other = policy(&format!("other-{number}"), single.clone()).object;
-        assert_eq!(cluster.insert_object(&other, super::support::NAMESPACE), []);
+        assert_eq!(cluster.insert_object(&other, crate::testing::NAMESPACE), []);
     }
     let hostile = policy("new", vec!["ens1f0#0-63".to_owned(); 256]);
     let comparisons = work::comparisons(|| {

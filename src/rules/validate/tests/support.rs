@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-pub(crate) use crate::testing::NAMESPACE;
 use crate::{
     rules::{
         model::{Cluster, ClusterView},
@@ -10,7 +9,7 @@ use crate::{
             ResourceKind, Validation, ValidationSettings, ValidationSubject, WarningKind, validate,
         },
     },
-    testing::{custom_resource_in, world_objects},
+    testing::{NAMESPACE, custom_resource_in, world_objects},
 };
 
 /// Creates a cluster from valid objects.

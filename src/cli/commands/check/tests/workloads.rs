@@ -2,8 +2,7 @@
 
 use super::{limits::check_offline, *};
 use crate::{
-    api::annotations::RESTART_AFTER_DRAIN,
-    rules::inject::{DEFAULT_NETWORK, NETWORKS},
+    api::annotations::{DEFAULT_NETWORK, NETWORKS, RESTART_AFTER_DRAIN},
     testing::{merged, pod_with_networks},
 };
 

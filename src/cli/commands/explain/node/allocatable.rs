@@ -9,7 +9,7 @@ use super::{
     plugin,
 };
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, WAIT_FOR_CONFIG},
+    api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, WAIT_FOR_CONFIG, annotations::DRA_DEVICES},
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
@@ -17,7 +17,7 @@ use crate::{
     },
     k8s::pod::why_not_running,
     rules::{
-        model::allocation::{AllocationMode, DRA_DEVICES},
+        model::allocation::AllocationMode,
         node::{
             dra::DRIVER_DAEMON_SET,
             kubelet::{K0S_DIRECTORY, is_k0s},

@@ -2,6 +2,7 @@
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
+    api::annotations::{ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION},
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
@@ -9,9 +10,7 @@ use crate::{
     },
     k8s::pod::why_not_running,
     rules::{
-        model::allocation::{
-            ALLOCATION_MOVE, ALLOCATION_PROBLEM, AllocationMode, DEVICE_ALLOCATION, MoveStep,
-        },
+        model::allocation::{AllocationMode, MoveStep},
         render::DEVICE_PLUGIN,
     },
 };

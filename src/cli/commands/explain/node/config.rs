@@ -99,12 +99,11 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::condition_message::blocked_duties,
+        api::{annotations::DESIRED_STATE, condition_message::blocked_duties},
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
             snapshot::cluster::readable::Readable,
         },
-        rules::drain::DESIRED_STATE,
         testing::object,
     };
 

@@ -4,16 +4,14 @@ use kube::ResourceExt;
 
 use super::facts::NodeFacts;
 use crate::{
+    api::annotations::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER},
     base::field_error::annotation_path,
     cli::commands::explain::{
         events::last_event,
         explanation::{Evidence, Explanation},
     },
     rules::{
-        drain::{
-            CORDONED_BY, CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER,
-            protocol::has_drain_request,
-        },
+        drain::protocol::has_drain_request,
         rollout::{
             drain_request::{HIGHER_LIMIT, UNREACHABLE},
             status::DrainPhase,
@@ -119,11 +117,12 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::DRAIN_STARTED,
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
             snapshot::cluster::readable::Readable,
         },
-        rules::drain::{DRAIN_COMPLETE, DRAIN_STARTED},
+        rules::drain::DRAIN_COMPLETE,
         testing::object,
     };
 

@@ -109,6 +109,7 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::{CURRENT_STATE, DESIRED_STATE},
         cli::{
             commands::explain::node::tests::{change_state, facts, problem},
             snapshot::cluster::{
@@ -116,7 +117,7 @@ mod tests {
                 readable::Readable,
             },
         },
-        rules::drain::{CURRENT_STATE, DESIRED_STATE, REBOOT_REQUIRED},
+        rules::drain::REBOOT_REQUIRED,
         testing::object,
     };
 

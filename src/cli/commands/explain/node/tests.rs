@@ -5,14 +5,16 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    api::DEVICE_PLUGIN_LABEL,
+    api::{
+        DEVICE_PLUGIN_LABEL,
+        annotations::{CURRENT_STATE, DESIRED_STATE},
+    },
     cli::{
         commands::explain::report::{ExplainReport, ExplainVerdict},
         output::Report,
         snapshot::cluster::readable::Readable,
     },
     rules::{
-        drain::{CURRENT_STATE, DESIRED_STATE},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{
             status::NodePhase,

@@ -127,14 +127,13 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::{CURRENT_STATE, DESIRED_STATE, STATE},
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
             snapshot::cluster::{readable::Readable, reader::ConnectedCluster},
         },
         k8s::fake_api::FakeApi,
-        rules::drain::{
-            CURRENT_STATE, DESIRED_STATE, DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED, STATE,
-        },
+        rules::drain::{DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED},
         testing::object,
     };
 

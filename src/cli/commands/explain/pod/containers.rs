@@ -9,6 +9,7 @@ use super::{
     requests::{count, devices_of, needed_by, running_containers, running_devices},
 };
 use crate::{
+    api::annotations::{NETWORKS, RESOURCES_CONTAINER},
     base::{field_error::annotation_path, text::ShortList},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
@@ -16,7 +17,7 @@ use crate::{
     },
     rules::{
         inject::{
-            NETWORKS, Nad, RESOURCES_CONTAINER,
+            Nad,
             container_choice::{RunningContainer, suggested_container},
         },
         node::multus::Attachment,

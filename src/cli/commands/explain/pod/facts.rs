@@ -8,7 +8,10 @@ use k8s_openapi::api::{
 use kube::ResourceExt;
 
 use crate::{
-    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig},
+    api::{
+        SriovNetworkNodePolicy, SriovNetworkNodeState, SriovOperatorConfig,
+        annotations::NETWORK_STATUS,
+    },
     cli::{
         commands::explain::explanation::Explanation,
         snapshot::cluster::{
@@ -20,7 +23,7 @@ use crate::{
         model::{NodeSummary, pod_claims::PodClaims, vf_use::DeviceCounts},
         node::{
             dra::{ClaimObjects, ClaimedVf, DeviceClass, ResourceClaim},
-            multus::{Attachment, NETWORK_STATUS},
+            multus::Attachment,
         },
     },
 };

@@ -3,13 +3,13 @@
 
 use super::facts::{PodFacts, annotation};
 use crate::{
+    api::annotations::NETWORK_STATUS,
     base::{field_error::annotation_path, text::ShortList},
     cli::commands::explain::{
         explanation::{Evidence, Explanation},
         pod_vfs,
     },
     k8s::pod::node_of,
-    rules::node::multus::NETWORK_STATUS,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -95,8 +95,8 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::NETWORKS,
         cli::commands::explain::pod::tests::{change_pod, facts, problem},
-        rules::inject::NETWORKS,
     };
 
     #[test]

@@ -73,8 +73,8 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::NETWORK_STATUS,
         cli::commands::explain::pod::tests::{change_pod, facts, problem},
-        rules::node::multus::NETWORK_STATUS,
         testing::object,
     };
 

@@ -2,12 +2,13 @@
 
 use super::facts::{PodFacts, annotation};
 use crate::{
+    api::annotations::NETWORKS,
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::{pod_networks::selected_networks, readable::Readable},
     },
-    rules::{inject::NETWORKS, model::vf_use::requested_devices},
+    rules::model::vf_use::requested_devices,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

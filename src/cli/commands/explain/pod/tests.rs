@@ -4,16 +4,14 @@ use serde_json::{Value, json};
 
 use super::{facts::PodNetwork, *};
 use crate::{
+    api::annotations::{NETWORK_STATUS, NETWORKS},
     cli::snapshot::cluster::readable::Readable,
     rules::{
-        inject::{NETWORKS, Nad},
+        inject::Nad,
         model::pod_claims::{ClaimSource, PodClaims},
-        node::{
-            dra::{
-                ClaimObjects,
-                testing::{claim, objects, request},
-            },
-            multus::NETWORK_STATUS,
+        node::dra::{
+            ClaimObjects,
+            testing::{claim, objects, request},
         },
         rollout::testing::Recording,
     },

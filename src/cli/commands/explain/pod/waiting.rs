@@ -6,8 +6,7 @@ use super::facts::{OfferingNode, PodFacts, without_prefix};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::pod::node_of,
-    rules::model::vf_use::requested_devices,
-    rules::node::dra::CLASS_PREFIX,
+    rules::{model::vf_use::requested_devices, node::dra::CLASS_PREFIX},
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
@@ -234,14 +233,12 @@ mod tests {
 
     use super::*;
     use crate::{
+        api::annotations::{DEVICE_ALLOCATION, DRA_DEVICES},
         cli::{
             commands::explain::pod::tests::{change_pod, facts, problem},
             snapshot::cluster::readable::Readable,
         },
-        rules::model::{
-            allocation::{AllocationMode, DEVICE_ALLOCATION, DRA_DEVICES},
-            vf_use::DeviceCounts,
-        },
+        rules::model::{allocation::AllocationMode, vf_use::DeviceCounts},
         testing::object,
     };
 

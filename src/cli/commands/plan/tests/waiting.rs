@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::{
-    api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
+    api::{
+        SriovNetworkNodeStateSpec,
+        annotations::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, SPEC_ORIGIN, STATE},
+    },
     base::time,
     cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
-    rules::{
-        drain::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE},
-        rollout::change::origin::SpecOrigin,
-    },
+    rules::rollout::change::origin::SpecOrigin,
     testing::object,
 };
 

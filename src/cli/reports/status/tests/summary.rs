@@ -1,7 +1,7 @@
 //! Tests the default screen.
 
 use super::*;
-use crate::rules::drain::{CURRENT_STATE, DESIRED_STATE};
+use crate::api::annotations::{CURRENT_STATE, DESIRED_STATE};
 
 /// Returns a healthy installation with nodes of three kinds: Intel, Mellanox, and without a NIC.
 fn fleet(count: usize) -> StatusObjects {

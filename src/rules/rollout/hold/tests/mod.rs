@@ -7,13 +7,12 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    api::SriovNetworkNodeStateSpec,
+    api::{
+        SriovNetworkNodeStateSpec,
+        annotations::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
+    },
     rules::{
-        model::{
-            daemon_settings::DaemonSettings,
-            pool::Pool,
-            rollout_settings::{CANARY_NODES, CANARY_READY_FOR, PAUSED, WINDOW, WINDOW_APPLIES_TO},
-        },
+        model::{daemon_settings::DaemonSettings, pool::Pool},
         node::config_daemon::{ReportedNode, ReportedPf},
         rollout::change::versions::Change,
     },

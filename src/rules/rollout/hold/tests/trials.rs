@@ -7,13 +7,10 @@ use serde_json::json;
 
 use super::super::*;
 use crate::{
+    api::annotations::{CANARY_NODES, PAUSED, WINDOW},
     base::time::after,
     rules::{
-        model::{
-            Cluster,
-            pool::Pool,
-            rollout_settings::{CANARY_NODES, PAUSED, WINDOW},
-        },
+        model::{Cluster, pool::Pool},
         rollout::change::{origin::SpecOrigin, versions::Versions},
     },
     testing::object,

@@ -8,14 +8,19 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::rules::{
-    drain::{CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, REBOOT_REQUIRED, STATE},
-    model::{NodeSummary, allocation::ALLOCATION_MOVE, daemon_settings::DaemonSettings},
-    node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
-    rollout::{
-        hold::{CANARY_SINCE, CanaryProgress},
-        status::{DaemonReport, NodeHold, NodePhase},
-        stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
+use crate::{
+    api::annotations::{
+        ALLOCATION_MOVE, CANARY_SINCE, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, STATE,
+    },
+    rules::{
+        drain::REBOOT_REQUIRED,
+        model::{NodeSummary, daemon_settings::DaemonSettings},
+        node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
+        rollout::{
+            hold::CanaryProgress,
+            status::{DaemonReport, NodeHold, NodePhase},
+            stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
+        },
     },
 };
 

@@ -7,14 +7,17 @@ use serde_json::{Value, json};
 use super::{
     add_node, new_policy, replace_fields, spec, store, validated, validated_in, world_with,
 };
-use crate::rules::{
-    model::{Cluster, ClusterView, ParsedPolicy},
-    validate::{
-        ResourceKind,
-        tests::support::{
-            NAMESPACE, TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+use crate::{
+    rules::{
+        model::{Cluster, ClusterView, ParsedPolicy},
+        validate::{
+            ResourceKind,
+            tests::support::{
+                TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+            },
         },
     },
+    testing::NAMESPACE,
 };
 
 /// Pairs of a stored and a new selector on `bm-0`, with true if they do not overlap.

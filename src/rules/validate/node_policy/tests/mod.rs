@@ -20,12 +20,15 @@ mod without_nodes;
 
 use serde_json::{Value, json};
 
-use crate::rules::{
-    model::{Cluster, ReportedState},
-    validate::{
-        ResourceKind, Validation, ValidationSettings,
-        tests::support::{NAMESPACE, TestObject, rules, world},
+use crate::{
+    rules::{
+        model::{Cluster, ReportedState},
+        validate::{
+            ResourceKind, Validation, ValidationSettings,
+            tests::support::{TestObject, rules, world},
+        },
     },
+    testing::NAMESPACE,
 };
 
 /// Returns a valid spec for one PF of `bm-0` after the fields in `change` are replaced. Null

@@ -3,15 +3,19 @@
 use serde_json::{Value, json};
 
 use super::{add_node, new_policy, replace_fields, spec, store, validated_in};
-use crate::rules::{
-    model::{Cluster, node_policy::WAIT_FOR_NODES},
-    node_state::refusal::{find_fault, refused_policies},
-    validate::{
-        ResourceKind, Validation,
-        tests::support::{
-            NAMESPACE, TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+use crate::{
+    api::annotations::WAIT_FOR_NODES,
+    rules::{
+        model::Cluster,
+        node_state::refusal::{find_fault, refused_policies},
+        validate::{
+            ResourceKind, Validation,
+            tests::support::{
+                TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world,
+            },
         },
     },
+    testing::NAMESPACE,
 };
 
 const WAITS: &str = "the policy waits for nodes";
