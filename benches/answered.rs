@@ -7,7 +7,13 @@ use anyhow::Result;
 use axum::{Router, body::Body};
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
-use sriov_operator::{internals::admission::self, internals::admission::AdmissionRequest, internals::admission::AdmissionWebhook, internals::admission::Decision, internals::admission::DecisionError, internals::admission::DecisionResult, internals::admission::ReviewLimits, internals::Metrics, internals::inject::self, internals::inject::ControlSwitches, internals::inject::KnownNads, internals::inject::Nads};
+use sriov_operator::{
+    internals::Metrics, internals::admission, internals::admission::AdmissionRequest,
+    internals::admission::AdmissionWebhook, internals::admission::Decision,
+    internals::admission::DecisionError, internals::admission::DecisionResult,
+    internals::admission::ReviewLimits, internals::inject, internals::inject::ControlSwitches,
+    internals::inject::KnownNads, internals::inject::Nads,
+};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 

@@ -14,7 +14,11 @@ use rustls::{
     pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer},
     sign::{CertifiedKey, SingleCertAndKey},
 };
-use sriov_operator::{internals::Metrics, internals::server::self, internals::server::ListenerMetrics, internals::server::ServerOptions, internals::server::ServerShutdown, internals::server::configure_tls, internals::TlsSettings};
+use sriov_operator::{
+    internals::Metrics, internals::TlsSettings, internals::server,
+    internals::server::ListenerMetrics, internals::server::ServerOptions,
+    internals::server::ServerShutdown, internals::server::configure_tls,
+};
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 

@@ -8,7 +8,15 @@ use std::{
 
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
-use sriov_operator::{api::SriovOperatorConfigSpec, internals::inject::self, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview, internals::inject::VfNetworks, internals::Cluster, internals::render::self, internals::render::Owners, internals::render::RenderInput, internals::render::Renderer, internals::render::WebhookRegistration, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSettings, internals::validate::ValidationSubject, internals::Settings};
+use sriov_operator::{
+    api::SriovOperatorConfigSpec, internals::Cluster, internals::Settings, internals::inject,
+    internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads,
+    internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview,
+    internals::inject::VfNetworks, internals::render, internals::render::Owners,
+    internals::render::RenderInput, internals::render::Renderer,
+    internals::render::WebhookRegistration, internals::validate, internals::validate::ResourceKind,
+    internals::validate::ValidationSettings, internals::validate::ValidationSubject,
+};
 
 use crate::{
     answered::{self, Injector},

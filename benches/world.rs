@@ -2,7 +2,7 @@
 //! with 4 PFs of 8 VFs each, 20 policies, networks, and pods of 6 KB.
 
 use serde_json::{Value, json};
-use sriov_operator::{internals::Cluster};
+use sriov_operator::internals::Cluster;
 
 use crate::support::NAMESPACE;
 

@@ -9,7 +9,18 @@ use axum::{Router, body::Body};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
-use sriov_operator::{internals::admission::self, internals::admission::AdmissionWebhook, internals::admission::DefaultingWebhook, internals::admission::ReviewLimits, api::SriovOperatorConfigSpec, internals::join_errors, internals::Schema, internals::Metrics, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::PodReview, internals::inject::VfNetworks, internals::inject::match_condition, internals::inject::parse_selection, api::annotations::NETWORKS, internals::render::self, internals::render::DesiredComponent, internals::render::Owners, internals::render::RenderInput, internals::render::Renderer, internals::render::WebhookRegistration, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSubject, internals::Settings};
+use sriov_operator::{
+    api::SriovOperatorConfigSpec, api::annotations::NETWORKS, internals::Metrics,
+    internals::Schema, internals::Settings, internals::admission,
+    internals::admission::AdmissionWebhook, internals::admission::DefaultingWebhook,
+    internals::admission::ReviewLimits, internals::inject::ControlSwitches,
+    internals::inject::Injection, internals::inject::PodReview, internals::inject::VfNetworks,
+    internals::inject::match_condition, internals::inject::parse_selection, internals::join_errors,
+    internals::render, internals::render::DesiredComponent, internals::render::Owners,
+    internals::render::RenderInput, internals::render::Renderer,
+    internals::render::WebhookRegistration, internals::validate, internals::validate::ResourceKind,
+    internals::validate::ValidationSubject,
+};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 

@@ -3,7 +3,15 @@
 use std::sync::Arc;
 
 use futures::{FutureExt, future::BoxFuture};
-use sriov_operator::{internals::admission::self, internals::admission::AdmissionRequest, internals::admission::AdmissionWebhook, internals::admission::CustomResource, internals::admission::Decision, internals::admission::DecisionResult, internals::admission::Denial, internals::inject::self, internals::inject::CONFIG_KEY, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview, internals::Cluster, internals::validate::self, internals::validate::ValidationSettings};
+use sriov_operator::{
+    internals::Cluster, internals::admission, internals::admission::AdmissionRequest,
+    internals::admission::AdmissionWebhook, internals::admission::CustomResource,
+    internals::admission::Decision, internals::admission::DecisionResult,
+    internals::admission::Denial, internals::inject, internals::inject::CONFIG_KEY,
+    internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads,
+    internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads,
+    internals::inject::PodReview, internals::validate, internals::validate::ValidationSettings,
+};
 
 use crate::corpus;
 

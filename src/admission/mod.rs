@@ -25,10 +25,12 @@ mod router;
 mod turns;
 mod webhook;
 
-pub(crate) use custom_resources::{CustomResource, DefaultingWebhook, ValidatingWebhook};
+pub(crate) use custom_resources::ValidatingWebhook;
+pub use custom_resources::{CustomResource, DefaultingWebhook};
 pub use decision::{Decision, DecisionError, Denial};
 pub(crate) use line_limit::LineLimit;
-pub(crate) use pods::{PodWebhook, new_pod};
+pub(crate) use pods::PodWebhook;
+pub use pods::new_pod;
 pub(crate) use private_path::PrivatePath;
 pub use review::AdmissionRequest;
 pub use router::{ReviewLimits, router};

@@ -8,7 +8,7 @@ use serde_with::skip_serializing_none;
 
 use super::{condition::MatchedNodesStatus, resource::custom_resource};
 
-/// Name of the policy that older versions created. It has no effect.
+/// Name of the policy that the upstream operator used to create. It has no effect.
 pub const DEFAULT_POLICY_NAME: &str = "default";
 /// Default mode of the embedded switch of a NIC.
 pub const E_SWITCH_LEGACY: &str = "legacy";

@@ -200,7 +200,7 @@ fn annotation_keys(text: &str) -> Result<Vec<String>, String> {
 /// The failure policy of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
 #[value(rename_all = "PascalCase")]
-pub enum FailurePolicy {
+pub(crate) enum FailurePolicy {
     /// The API server accepts the request if the webhook does not answer.
     Ignore,
     /// The API server denies the request if the webhook does not answer.

@@ -8,8 +8,8 @@ use super::{
     values::{boolean, dns_subdomain},
 };
 
-/// Each setting is optional, because a copy of older templates does not pass it. The server then
-/// skips the rules that need it.
+/// Each setting is optional, because a user's templates may not pass it. The server then skips the
+/// rules that need it.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct InstallationSettings {
     /// Platform of the cluster.

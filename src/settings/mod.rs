@@ -27,9 +27,9 @@ use std::{
 
 use clap::{Arg, ArgAction, CommandFactory, builder::Resettable};
 
+pub use admission::MULTUS_NAMESPACE;
 pub(crate) use admission::{
-    AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, MULTUS_NAMESPACE,
-    SecretNames,
+    AdmissionSettings, ClientCa, DevMode, FailurePolicy, InjectorSettings, SecretNames,
 };
 pub(crate) use certificates::{
     CertificateMode, CertificateSettings, INJECTOR_CA_CRT, Lifetimes, OPERATOR_CA_CRT,

@@ -10,8 +10,8 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
 use serde_json::{Value, json};
+use sriov_operator::internals::Metrics;
 use sriov_operator::{internals::Cli, internals::KubectlPlugin};
-use sriov_operator::{internals::Metrics};
 
 use crate::support::helm;
 use crate::support::manifests::{read_yaml, root};

@@ -5,10 +5,18 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
-use sriov_operator::{internals::join_errors};
-use sriov_operator::{internals::Schema};
-use sriov_operator::{internals::inject::self, internals::inject::CONFIG_KEY, internals::inject::ControlSwitches, internals::inject::Injection, internals::inject::KnownNads, internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads, internals::inject::PodReview};
-use sriov_operator::{internals::Cluster, internals::validate::self, internals::validate::ResourceKind, internals::validate::ValidationSettings, internals::validate::ValidationSubject};
+use sriov_operator::internals::Schema;
+use sriov_operator::internals::join_errors;
+use sriov_operator::{
+    internals::Cluster, internals::validate, internals::validate::ResourceKind,
+    internals::validate::ValidationSettings, internals::validate::ValidationSubject,
+};
+use sriov_operator::{
+    internals::inject, internals::inject::CONFIG_KEY, internals::inject::ControlSwitches,
+    internals::inject::Injection, internals::inject::KnownNads,
+    internals::inject::LoadedControlSwitches, internals::inject::Nad, internals::inject::Nads,
+    internals::inject::PodReview,
+};
 
 use crate::history::{Fact, State};
 use crate::support::NAMESPACE;

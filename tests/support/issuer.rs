@@ -15,7 +15,7 @@ use rcgen::{
     KeyPair, KeyUsagePurpose,
 };
 use serde_json::{Value, json};
-use sriov_operator::{internals::Bundle};
+use sriov_operator::internals::Bundle;
 use time::OffsetDateTime;
 use tokio::task::JoinSet;
 

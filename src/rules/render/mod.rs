@@ -31,14 +31,16 @@ use crate::{
     api::{RESERVED_CPUS, dry_run::is_test_entry},
     base::object::ObjectName,
 };
+pub use catalog::CONTROL_SWITCHES;
 pub(crate) use catalog::{
-    CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE,
-    INJECTOR_PATH, INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
+    CONFIG_DAEMON, DEVICE_PLUGIN, DEVICE_PLUGIN_CONFIG, EXPORTER_SERVICE, INJECTOR_PATH,
+    INJECTOR_SERVICE, INJECTOR_WEBHOOK_CONFIG, MUTATING_PATH, OPERATOR_SERVICE,
     OPERATOR_WEBHOOK_CONFIG, VALIDATING_PATH,
 };
 pub use components::Component;
 pub(crate) use components::{REQUIRED_ENTRY, skipped_namespaces};
-pub(crate) use context::{Owner, Owners, RenderInput, WebhookRegistration};
+pub(crate) use context::Owner;
+pub use context::{Owners, RenderInput, WebhookRegistration};
 pub(crate) use error::{ComponentError, RenderError, RenderWarning};
 pub use renderer::Renderer;
 

@@ -32,12 +32,16 @@ pub(crate) mod validation;
 
 pub(crate) use self::{
     annotation_keys::{ineffective_annotations, ineffective_labels, stored_annotation_gaps},
-    defaults::default_node_policy,
-    node_policy::{NicClaim, claims},
+    node_policy::NicClaim,
     preview_facts::PreviewFacts,
     rollout_annotations::invalid_holds,
+    validation::{StatusCause, WarningKind},
+};
+pub use self::{
+    defaults::default_node_policy,
+    node_policy::claims,
     subject::{ResourceKind, ValidationSettings, ValidationSubject},
-    validation::{StatusCause, Validation, WarningKind},
+    validation::Validation,
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OVSNetworkSpec, SriovIBNetworkSpec, SriovNetworkSpec},

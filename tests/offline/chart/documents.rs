@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use sriov_operator::{internals::DeployedImage};
-use sriov_operator::{internals::Metrics};
+use sriov_operator::internals::DeployedImage;
+use sriov_operator::internals::Metrics;
 
 use crate::support::NAMESPACE;
 use crate::support::generated;

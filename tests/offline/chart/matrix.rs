@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, ensure};
 use clap::CommandFactory as _;
 use serde_json::{Value, json};
-use sriov_operator::{internals::Settings};
+use sriov_operator::internals::Settings;
 
 use crate::support::helm::{Helm, Objects, chart, everything, path, values_file};
 

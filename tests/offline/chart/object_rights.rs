@@ -6,8 +6,8 @@ use std::fmt::Write as _;
 use std::fs;
 
 use anyhow::{Context, Result};
+use sriov_operator::internals::render::Component;
 use sriov_operator::{internals::Kind, internals::KindWatch};
-use sriov_operator::{internals::render::Component};
 
 use crate::support::generated;
 use crate::support::kinds::text;

@@ -5,8 +5,10 @@ use crate::support::kinds::text;
 use crate::support::manifests::{read_yaml, root};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use sriov_operator::{internals::Kind};
-use sriov_operator::{internals::render::CONTROL_SWITCHES, internals::render::Component, internals::ObjectName};
+use sriov_operator::internals::Kind;
+use sriov_operator::{
+    internals::ObjectName, internals::render::CONTROL_SWITCHES, internals::render::Component,
+};
 use std::collections::BTreeSet;
 
 /// API group, resource and name.

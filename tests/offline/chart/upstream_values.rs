@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use sriov_operator::{internals::Settings};
+use sriov_operator::internals::Settings;
 
 use crate::support::NAMESPACE;
 use crate::support::helm::{Helm, Objects, RELEASE, chart, path, render, values_file};

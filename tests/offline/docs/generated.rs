@@ -9,10 +9,10 @@ use anyhow::{Context, Result, ensure};
 use clap::builder::PossibleValue;
 use clap::{Arg, CommandFactory as _};
 use sriov_operator::api::features::Feature;
-use sriov_operator::{internals::KubectlPlugin};
-use sriov_operator::{internals::DeployedImage};
-use sriov_operator::{internals::Metrics};
-use sriov_operator::{internals::KNOWN_ERRORS};
+use sriov_operator::internals::DeployedImage;
+use sriov_operator::internals::KNOWN_ERRORS;
+use sriov_operator::internals::KubectlPlugin;
+use sriov_operator::internals::Metrics;
 use sriov_operator::{internals::Settings, internals::WebhookSettings};
 
 use super::pages::Page;

@@ -202,7 +202,7 @@ impl Cleaner {
             return;
         }
         self.delete_config().await;
-        // A running operator of an earlier version restores the owner until its config is deleted.
+        // A running upstream operator restores the owner until its config is deleted.
         self.keep_node_states().await;
         let (remaining, mut problems) = self.remaining_objects().await;
         if self.dry_run {

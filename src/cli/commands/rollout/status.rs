@@ -207,7 +207,7 @@ impl RolloutStatusCommand {
         report.wait_for_held_daemons();
         if report.state != RolloutPhase::Waiting {
             match add_updates(&mut report, &reader).await {
-                // A role that was written for an earlier release lacks these permissions.
+                // The permissions for the DaemonSets and the pods are optional.
                 Err(error) if !is_temporary(&error) => {
                     report.add_unchecked_daemons(&error.to_string());
                 }

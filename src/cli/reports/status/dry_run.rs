@@ -48,7 +48,7 @@ pub(super) async fn run(
             Readable::Unreadable { .. } => return stored,
         }
     }
-    // An earlier version removes the test entries, but can leave the stored result.
+    // A user's templates can lack the test entries, while the config has a stored result.
     let has_all_entries = tests.is_empty();
     tests.extend(futures::future::join_all(dry_runs).await);
     let test = WebhookTest::worst(&tests)?;

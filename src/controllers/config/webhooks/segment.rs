@@ -98,8 +98,8 @@ impl WebhookPlanner {
         answers.iter().any(is_old)
     }
 
-    /// Returns false during a rolling update of the servers. The calls alone can miss an old server,
-    /// because it may be unready, or because this pod may not reach the Service.
+    /// Returns false during a rolling update of the servers. The calls alone can miss an old
+    /// server, because it may be unready, or because this pod may not reach the Service.
     async fn has_one_revision(&self, service: &LiveService) -> bool {
         let pods = Collection::of::<Pod>(Some(self.context.caches.namespace()))
             .selected_by(service.selector.clone())

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::versions::Versions;
 use crate::{
-    api::{Feature, SriovNetworkNodeStateSpec, crd},
+    api::{SriovNetworkNodeStateSpec, crd, features::Feature},
     rules::{
         model::{Cluster, pool::Pool},
         node_state::{
@@ -13,8 +13,8 @@ use crate::{
             placement::{DaemonPlacement, find_placement},
         },
         rollout::{
-            state_object::{WrittenState, state_patch},
-            stored::StoredPolicy,
+            state_object::state_patch,
+            stored::{StoredPolicy, WrittenState},
         },
     },
     testing::{merged, object, policy_spec, reported_nic},
@@ -136,7 +136,10 @@ fn unnoticed<V: PartialEq>(edits: &[Edit], version: impl Fn(&Value) -> V) -> Vec
 fn node_with(pool: &Value, config: &Value) -> Option<(SriovNetworkNodeStateSpec, Versions)> {
     let mut cluster = Cluster::default();
     cluster.insert_node("a", [("kubernetes.io/os", "linux")], "");
-    cluster.insert_state("a", object(json!({"interfaces": [reported_nic(&json!({}))]})));
+    cluster.insert_state(
+        "a",
+        object(json!({"interfaces": [reported_nic(&json!({}))]})),
+    );
     let bridge = json!({"eSwitchMode": "switchdev", "bridge": {"ovs": {}}});
     let policy = stored_policy(&policy_spec("ens1f0", &bridge));
     cluster.set_policy("p", policy.parsed);
@@ -163,7 +166,11 @@ fn without_version(
     node: impl Fn(&Value) -> Option<(SriovNetworkNodeStateSpec, Versions)>,
 ) -> Vec<&str> {
     let paths = unnoticed(edits, |it| node(it).map(|(_, versions)| versions));
-    assert_eq!(paths, unnoticed(edits, node), "a spec changes without a version");
+    assert_eq!(
+        paths,
+        unnoticed(edits, node),
+        "a spec changes without a version"
+    );
     paths
 }
 

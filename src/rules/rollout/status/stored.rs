@@ -43,7 +43,7 @@ pub(crate) struct StoredVerdict {
     /// The generation that the conditions describe.
     pub(crate) generation: Option<i64>,
     pub(crate) phase: Option<NodePhase>,
-    /// The beginning of the phase. Release 0.1.0 stores none.
+    /// The beginning of the phase. The conditions of release 0.1.0 have none.
     pub(crate) since: Option<Timestamp>,
     pub(crate) is_spec_unread: bool,
     /// The operator has seen a request for a drain, and that drain has not ended.
@@ -68,8 +68,7 @@ impl StoredVerdict {
         match &*condition.reason {
             SPEC_NOT_READ => self.is_spec_unread = true,
             DRAIN_PENDING => self.has_pending_drain = true,
-            // Release 0.1.0 has no condition `Phase`, but these reasons show the phases that must
-            // last.
+            // A stored status can lack `Phase`, but these reasons show the phases that must last.
             NODE_READY => self.phase = Some(NodePhase::Ready),
             CONFIGURATION_FAILED => self.phase = Some(NodePhase::Failing),
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),

@@ -216,7 +216,7 @@ impl NodeStateSummary {
             return None;
         }
         let phase = match (stored.phase?, stored.since, &self.report) {
-            // Release 0.1.0 gives a stall the same reason as a failed attempt.
+            // In a status that release 0.1.0 has stored, a stall has the reason of a failure.
             (NodePhase::Failing, None, DaemonReport::Missing | DaemonReport::Differing(_)) => {
                 NodePhase::Stalled
             }

@@ -18,11 +18,8 @@ mod pci_addresses;
 mod shared_resource;
 mod without_nodes;
 
-pub(crate) use self::{
-    claims::{NicClaim, claims},
-    no_match::describe_no_node,
-    without_nodes::find_wait,
-};
+pub use self::claims::claims;
+pub(crate) use self::{claims::NicClaim, no_match::describe_no_node, without_nodes::find_wait};
 use super::{
     preview_facts::PreviewFacts,
     rollout::Rollout,

@@ -14,7 +14,7 @@ use crate::{
     rules::{
         model::{daemon_settings::DaemonSettings, pool::Pool},
         node::config_daemon::{ReportedNode, ReportedPf},
-        rollout::change::versions::Change,
+        rollout::change::{origin::SpecOrigin, versions::Change},
     },
 };
 
@@ -457,7 +457,10 @@ fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
         decide_at(&pool, &nodes, NOW),
         json!(["a Paused", "b Remove", null])
     );
-    let nodes = [held(ready("a")), changed("b"), changed("c")];
+    let mut without_change = held(ready("a"));
+    let origin = SpecOrigin::parse(r#"{"versions": {"policy/old": "1"}}"#);
+    without_change.origin = origin.unwrap().into();
+    let nodes = [without_change, changed("b"), changed("c")];
     let expected = json!(["a Paused, b canary, c WaitingForCanary", "a Remove", null]);
     assert_eq!(decide_at(&pool, &nodes, NOW), expected);
 
