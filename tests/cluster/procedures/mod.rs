@@ -15,5 +15,6 @@ mod private_path;
 mod real_cert_manager;
 mod release;
 mod restore;
+mod servers;
 mod toggles;
 mod uninstallation;
