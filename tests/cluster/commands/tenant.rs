@@ -20,7 +20,7 @@ const RESOURCE: &str = "openshift.io/fast_nics";
 
 /// Returns the Role as the manual prints it.
 fn documented_role() -> Result<Value> {
-    let page = std::fs::read_to_string(manifests::root().join("docs/networks/pods.md"))?;
+    let page = std::fs::read_to_string(manifests::root().join("docs/networks/teams.md"))?;
     let block = page
         .split("```")
         .filter_map(|block| block.strip_prefix("yaml\n"))

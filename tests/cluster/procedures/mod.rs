@@ -16,5 +16,6 @@ mod real_cert_manager;
 mod release;
 mod restore;
 mod servers;
+mod teams;
 mod toggles;
 mod uninstallation;
