@@ -12,8 +12,8 @@ use super::catalog::VALIDATING_PATH;
 
 /// The number of hexadecimal digits of a segment.
 const DIGITS: usize = 32;
-/// The segment in the output of commands.
-pub(crate) const PLACEHOLDER: &str = "REDACTED";
+/// The segment in the output of commands. The API server accepts only lowercase in a path.
+pub(crate) const PLACEHOLDER: &str = "redacted";
 
 /// Returns the path of the main entry in the list `webhooks` of a configuration.
 pub(crate) fn main_path(entries: &Value) -> Option<&str> {
@@ -73,7 +73,7 @@ mod tests {
             "",
             "/",
             "/abc",
-            "/REDACTED",
+            "/redacted",
             &format!("/{random}/a"),
             &random,
         ] {
@@ -84,7 +84,7 @@ mod tests {
         hide_segments(&mut object);
         assert_eq!(
             object["webhooks"],
-            entries(format!("{VALIDATING_PATH}/REDACTED"))
+            entries(format!("{VALIDATING_PATH}/redacted"))
         );
     }
 }

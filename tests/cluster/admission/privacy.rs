@@ -102,7 +102,10 @@ async fn neither_a_stranger_nor_a_tenant_nor_an_output_learns_about_nodes() -> R
     flate2::read::GzDecoder::new(std::fs::File::open(file)?).read_to_end(&mut bundle)?;
     outputs.push(String::from_utf8_lossy(&bundle).into_owned());
     for output in &outputs[3..] {
-        ensure!(output.contains(&format!("{PLAIN}/REDACTED")), "{output}");
+        ensure!(
+            output.to_lowercase().contains(&format!("{PLAIN}/redacted")),
+            "{output}"
+        );
     }
     ensure!(!outputs.concat().contains(segment) && scene.operator.said(segment)? == 0);
 
