@@ -17,7 +17,7 @@ const CONFIGURATION: &str = "network-resources-injector-config";
 const DEFAULT_NETWORK: &str = "v1.multus-cni.io/default-network";
 const FAST: &str = "openshift.io/fast_nics";
 
-pub(crate) fn definition(name: &str, resource: &str) -> Value {
+fn definition(name: &str, resource: &str) -> Value {
     let Kind {
         api_version,
         name: kind,

@@ -4,9 +4,10 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use super::release::{RESTART, Release};
+use crate::cluster::admission::outage::has_conditions;
 use crate::offline::docs::pages::commands;
 use crate::support::helm::{Helm, RELEASE};
-use crate::support::kinds::{MUTATING, NAD, POLICY, VALIDATING};
+use crate::support::kinds::{MUTATING, POLICY, VALIDATING};
 use crate::support::load::is_answered;
 use crate::support::user::User;
 use crate::support::world;
@@ -45,6 +46,7 @@ async fn a_webhook_that_does_not_answer_is_turned_off_and_later_on() -> Result<(
     release.run(&turn_on).await?;
     is_answered(admin).await?;
 
+    has_conditions(admin, |conditions| conditions.contains("fast")).await?;
     // Without a replica, nobody deletes the webhook configurations.
     release.run(&scale(0)).await?;
     pods_are_freed(&mut release).await?;
@@ -60,29 +62,17 @@ async fn a_webhook_that_does_not_answer_is_turned_off_and_later_on() -> Result<(
     is_answered(admin).await
 }
 
-/// Follows the page in an outage that denies each pod with a network, as the recommended values do.
+/// Follows the page in an outage that denies the pods of the network `fast`.
 async fn pods_are_freed(release: &mut Release) -> Result<()> {
-    let mut macvlan = world::custom(
-        NAD,
-        "macvlan",
-        &json!({ "config": r#"{"type":"macvlan"}"# }),
+    let pod = world::pod("app", "fast");
+    let denied = release.admin().ask_create(&pod).await?;
+    ensure!(
+        denied.message().contains("failed calling webhook"),
+        "{denied:?}"
     );
-    macvlan["metadata"]["namespace"] = "default".into();
-    release.admin().create(&macvlan).await?;
-    let pods = ["macvlan", "fast"].map(|network| world::pod("app", network));
-    for pod in &pods {
-        let denied = release.admin().ask_create(pod).await?;
-        ensure!(
-            denied.message().contains("failed calling webhook"),
-            "{denied:?}"
-        );
-    }
     release.follow(&["e2e:remove-webhooks"]).await?;
-    for pod in &pods {
-        let is_allowed = async |admin: &User| admin.ask_create(pod).await?.object();
-        release.until("the pod to be allowed", is_allowed).await?;
-    }
-    Ok(())
+    let is_allowed = async |admin: &User| admin.ask_create(&pod).await?.object().map(drop);
+    release.until("the pod to be allowed", is_allowed).await
 }
 
 fn scale(replicas: u8) -> String {

@@ -10,7 +10,7 @@ use base64::Engine as _;
 use http::Method;
 use serde_json::{Value, json};
 
-use crate::cluster::admission::outage::{definition, has_conditions};
+use crate::cluster::admission::outage::has_conditions;
 use crate::support::caller::{Caller, creation};
 use crate::support::chart;
 use crate::support::kinds::{
@@ -264,12 +264,11 @@ async fn the_wait_for_the_ca_bundle_has_its_own_reason() -> Result<()> {
     let old = OldWebhook::start(scene.cluster.address(20), "operator-webhook", &service).await?;
     scene.add(old.pod());
     create_upstream_objects(scene.admin(), &config, &old.ca).await?;
-    let network = definition("fast", "openshift.io/fast");
-    scene.admin().create(&network).await?;
     scene.operator.start()?;
     let said = ["operator-webhook: waiting for every API server"];
     scene.is_not_ready("WaitingForCABundle", &said).await?;
-    // The upstream injector would patch a pod twice, so the required entry matches no pod yet.
+    // The upstream injector would patch a pod twice, so the required entry does not match the
+    // pods of the network `fast` yet.
     let matches_none = |conditions: &str| conditions.contains(r#""expression":"false""#);
     has_conditions(scene.admin(), matches_none).await.map(drop)
 }
