@@ -47,6 +47,12 @@ fn the_definition_is_consistent() {
 }
 
 #[test]
+fn the_rules_assume_the_default_delay_of_the_flag() {
+    let delay = read(&[]).unwrap().components.missing_label_delay;
+    assert_eq!(delay, MISSING_LABEL_DELAY);
+}
+
+#[test]
 fn defaults() {
     let settings = read(&[]).unwrap();
     assert_eq!(settings.admission.bind_address.to_string(), ":6443");

@@ -227,8 +227,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
-/// Returns the source of each module without comments, tests, and the hidden re-exports of earlier
-/// paths.
+/// Returns the source of each module without comments and tests.
 fn sources() -> Result<BTreeMap<ModulePath, String>> {
     let mut sources = BTreeMap::new();
     let mut folders = vec![(root(), ModulePath::new())];

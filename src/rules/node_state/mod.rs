@@ -35,7 +35,7 @@
 //!   minutes (`incomplete_report`).
 //! - A policy that may wait for nodes is not applied to a node on which admission would have denied
 //!   it (`misfit`).
-//! - An invalid policy is not applied. `rollout_hold` holds the nodes that would lose its virtual
+//! - An invalid policy is not applied. `policy_hold` holds the nodes that would lose its virtual
 //!   functions.
 
 mod bridges;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::versions::Versions;
 use crate::{
-    api::{SriovNetworkNodeStateSpec, crd, features::Feature},
+    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, crd, features::Feature},
     rules::{
         model::{Cluster, pool::Pool},
         node_state::{
@@ -33,7 +33,8 @@ const POOL_WITHOUT_VERSION: [&str; 6] = [
     "ovsHardwareOffloadConfig.name",
 ];
 
-/// The fields of the config that change only the components. Each feature gate is tested alone.
+/// The fields of the config that change no setting in the spec of a node state. `disablePlugins`
+/// can only refuse a whole policy. Each feature gate is tested alone.
 const CONFIG_WITHOUT_VERSION: [&str; 11] = [
     "configDaemonEnvVars",
     "configDaemonNodeSelector",
@@ -132,20 +133,34 @@ fn unnoticed<V: PartialEq>(edits: &[Edit], version: impl Fn(&Value) -> V) -> Vec
     edits.iter().filter(keeps).map(|it| &*it.0).collect()
 }
 
-/// Returns the spec and the versions of a node with a bridge, or `None` without a config daemon.
+/// Returns the spec and the versions of a node with NICs of two vendors and a bridge, or `None`
+/// without a config daemon.
 fn node_with(pool: &Value, config: &Value) -> Option<(SriovNetworkNodeStateSpec, Versions)> {
     let mut cluster = Cluster::default();
     cluster.insert_node("a", [("kubernetes.io/os", "linux")], "");
-    cluster.insert_state(
-        "a",
-        object(json!({"interfaces": [reported_nic(&json!({}))]})),
-    );
-    let bridge = json!({"eSwitchMode": "switchdev", "bridge": {"ovs": {}}});
-    let policy = stored_policy(&policy_spec("ens1f0", &bridge));
-    cluster.set_policy("p", policy.parsed);
+    let mellanox = json!({
+        "name": "ib0", "pciAddress": "0000:19:00.0", "vendor": "15b3", "deviceID": "101b", "linkType": "IB",
+    });
+    let nics = [json!({}), mellanox].map(|it| reported_nic(&it));
+    cluster.insert_state("a", object(json!({ "interfaces": nics })));
+    for (nic, fields) in [
+        (
+            "ens1f0",
+            json!({"eSwitchMode": "switchdev", "bridge": {"ovs": {}}}),
+        ),
+        (
+            "ib0",
+            json!({"resourceName": "ib", "linkType": "ib", "isRdma": true}),
+        ),
+    ] {
+        let policy = json!({"metadata": {"name": nic}, "spec": policy_spec(nic, &fields)});
+        cluster.set_policy(nic, object::<StoredPolicy>(policy).parsed);
+    }
     let pool = merged(json!({"nodeSelector": {}}), pool);
     let pool = Pool::new("pool", &object(pool));
-    let config = object(json!({"metadata": {"name": "default", "uid": "c"}, "spec": config}));
+    let config = json!({"metadata": {"name": "default", "uid": "c"}, "spec": config});
+    let config: SriovOperatorConfig = object(config);
+    cluster.set_daemon_settings((&config.spec).into());
     let DaemonPlacement::Selected(node) =
         find_placement("a", &cluster, Some(&config), &pool, None, None)
     else {
@@ -154,10 +169,6 @@ fn node_with(pool: &Value, config: &Value) -> Option<(SriovNetworkNodeStateSpec,
     let spec = node.plan(None).spec;
     let versions = Versions::new(&spec, &node.policies_in(&spec));
     Some((spec, versions))
-}
-
-fn stored_policy(spec: &Value) -> StoredPolicy {
-    object(json!({"metadata": {"name": "p"}, "spec": spec}))
 }
 
 /// Returns the paths of the edits that keep the versions of a node. None may change its spec.
@@ -182,8 +193,8 @@ fn an_edit_of_each_field_of_a_policy_changes_its_version() {
         ["a", "b"].map(|id| json!({"nicSelector": {"netFilter": format!("aws/NetworkID:{id}")}}));
     let spec = json!({"resourceName": "a", "numVfs": 4, "nodeSelector": {}, "nicSelector": {}});
     let version = |fields: &Value| {
-        let policy = stored_policy(&merged(spec.clone(), fields));
-        policy.parsed.unwrap().version()
+        let policy = json!({"metadata": {"name": "p"}, "spec": merged(spec.clone(), fields)});
+        object::<StoredPolicy>(policy).parsed.unwrap().version()
     };
     assert_eq!(unnoticed(&edits, version), [""; 0]);
 }
@@ -224,9 +235,13 @@ fn each_field_of_a_node_state_has_a_version_or_comes_from_a_policy() {
 fn an_edit_of_each_field_of_a_node_state_is_written() {
     let written = |spec: &SriovNetworkNodeStateSpec| WrittenState::new(spec, hash_spec(spec), None);
     for (path, specs) in edits_of("SriovNetworkNodeState") {
-        let [before, after] = specs.map(object::<SriovNetworkNodeStateSpec>);
-        let patch = state_patch("uid", &written(&before), Some(&after), &written(&after));
-        let stored = merged(json!(before), &patch.unwrap_or_default()["spec"]);
-        assert_eq!(hash_spec(&object(stored)), hash_spec(&after), "{path}");
+        let [first, second] = specs.map(object::<SriovNetworkNodeStateSpec>);
+        let empty = SriovNetworkNodeStateSpec::default();
+        let unset = object(json!({"system": {}, "bridges": {}}));
+        for (before, after) in [(&first, &second), (&second, &empty), (&second, &unset)] {
+            let patch = state_patch("uid", &written(before), Some(after), &written(after));
+            let stored = merged(json!(before), &patch.unwrap_or_default()["spec"]);
+            assert_eq!(hash_spec(&object(stored)), hash_spec(after), "{path}");
+        }
     }
 }
