@@ -274,7 +274,7 @@ fn the_notes_say_if_the_image_has_no_registry() -> Result<()> {
 fn the_notes_say_that_the_webhooks_are_off_unless_the_chart_creates_the_config() -> Result<()> {
     ensure!(notes(&json!({}))?.contains("webhooks are off"));
     let lenient = json!({ "operator": { "admissionControllers": { "requireInjector": false } } });
-    ensure!(notes(&lenient)?.contains("start without their virtual functions"));
+    ensure!(notes(&lenient)?.contains("requireInjector is false"));
     ensure!(!notes(&json!({}))?.contains("requireInjector"));
     let with_config = notes(&json!({ "sriovOperatorConfig": { "deploy": true } }))?;
     ensure!(!with_config.contains(" off, so "), "{with_config}");
