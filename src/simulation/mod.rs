@@ -71,6 +71,15 @@ fn a_new_pool_counts_a_drained_node_without_its_label() {
     Summary::of_seeds([27_010_454].into_iter(), Duration::MAX).assert_passed();
 }
 
+/// In these seeds, a canary fails after it has passed, NICs exchange their names and lose a
+/// resource, and VFs without a driver count as lost settings.
+#[test]
+#[ignore = "slow: make test-all"]
+fn the_checks_accept_true_failures() {
+    let seeds = [27_010_428, 27_010_599, 1_799_097_495_195, 910_084];
+    Summary::of_seeds(seeds.into_iter(), Duration::MAX).assert_passed();
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
@@ -84,18 +93,13 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_with_known_faults_fail_only_their_rules() {
-    let known: [(u64, &[(Check, &str)]); 3] = [
+    let known: [(u64, &[(Check, &str)]); 2] = [
         (
             820_013,
             &[(
                 Check::Holds,
                 "a hold keeps a node from the spec that it last applied",
             )],
-        ),
-        // Two unbound VFs count toward `DrainLoop`.
-        (
-            910_084,
-            &[(Check::Health, "status shows a failure of a healthy server")],
         ),
         // A new Node with exchanged NICs shows no loss.
         (

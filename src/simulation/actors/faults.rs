@@ -212,9 +212,14 @@ fn exchange_names(world: &Rc<World>, server: &Rc<Server>) -> bool {
     if server.truth().nics.len() < 2 || !reboot(world, server) {
         return false;
     }
+    let intent = world.intent();
     server.change(|truth| {
+        let mut lost = intent.resources(&server.name, &truth.nics);
         let [first, second] = truth.nics.get_disjoint_mut([0, 1]).unwrap();
         std::mem::swap(&mut first.name, &mut second.name);
+        let left = intent.resources(&server.name, &truth.nics);
+        lost.retain(|resource, count| left.get(resource) < Some(count));
+        truth.lost_by_rename.extend(lost);
         truth.rebuilt_at = Some(Instant::now());
     });
     true
@@ -239,6 +244,9 @@ pub(crate) fn glitch(
         truth.disturbances += 1;
         truth.record_trouble();
         truth.nics[0].glitch = Some(glitch);
+        if glitch == NicGlitch::VfWithoutDriver && truth.nics[0].num_vfs() > 0 {
+            truth.record_relapse();
+        }
     });
     let duration = world
         .random

@@ -339,10 +339,7 @@ impl Kubelet {
             server.change_host(|truth| {
                 truth.nics[index].lose_setting(entry);
                 truth.record_setback();
-                truth.work.relapses += 1;
-                if truth.is_repeating() || truth.work.relapses >= 3 {
-                    truth.work.looped_at = Some(Instant::now());
-                }
+                truth.record_relapse();
             });
         }
     }

@@ -6,7 +6,11 @@ use std::{rc::Rc, time::Duration};
 use serde_json::{Value, json};
 use tokio::{task::spawn_local, time::sleep};
 
-use super::{administrator, kubelet::key, server::Server};
+use super::{
+    administrator,
+    kubelet::key,
+    server::{Server, ServerTruth},
+};
 use crate::simulation::{
     checks::delays::GRACE,
     objects::{
@@ -26,6 +30,7 @@ pub(crate) fn begin(world: &Rc<World>) -> bool {
         spawn_local(restart_daemon(Rc::clone(world), Rc::clone(server)));
         spawn_local(give_up_canary(Rc::clone(world), Rc::clone(server)));
         spawn_local(start_again(Rc::clone(world), Rc::clone(server)));
+        spawn_local(accept_loss(Rc::clone(world), Rc::clone(server)));
         spawn_local(start_new_trial(Rc::clone(world), Rc::clone(server)));
     }
     administrator::act(
@@ -84,6 +89,21 @@ async fn start_again(world: Rc<World>, server: Rc<Server>) {
         .api
         .writer("kubectl")
         .delete(STATES, &server.name, None);
+}
+
+/// Deletes the node state of a server that has lost VFs by an exchange of names, if its condition
+/// offers that.
+async fn accept_loss(world: Rc<World>, server: Rc<Server>) {
+    let is_asked = || {
+        let state = world.state(&server);
+        let message = state.condition("Degraded")["message"].text();
+        !server.truth().lost_by_rename.is_empty() && message.contains("to accept fewer VFs")
+    };
+    server.wait_until(is_asked).await;
+    world.journal.step("administrator", "accepts a loss");
+    server.change(ServerTruth::accept_loss);
+    let kubectl = world.api.writer("kubectl");
+    kubectl.delete(STATES, &server.name, None);
 }
 
 /// Removes the trial of a pool whose canaries are gone, if the hold of this node asks for that.

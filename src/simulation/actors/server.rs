@@ -156,6 +156,9 @@ pub(crate) struct ServerTruth {
     pub(crate) has_daemon_since: Option<Instant>,
     /// The last time at which NICs have got other names or addresses for good.
     pub(crate) rebuilt_at: Option<Instant>,
+    /// The resources that have shrunk because NICs have exchanged their names, each with its former
+    /// number of VFs.
+    pub(crate) lost_by_rename: BTreeMap<String, u64>,
     pub(crate) boot_service: Option<BootService>,
     pub(crate) work: SpecWork,
     /// The config daemon has really failed or stalled, and has not succeeded since.
@@ -337,6 +340,20 @@ impl ServerTruth {
     pub(crate) fn record_setback(&mut self) {
         self.work.setbacks += 1;
         self.is_failing = true;
+    }
+
+    /// Records the loss of a setting, or of the driver of a VF.
+    pub(crate) fn record_relapse(&mut self) {
+        self.work.relapses += 1;
+        if self.is_repeating() || self.work.relapses >= 3 {
+            self.work.looped_at = Some(Instant::now());
+        }
+    }
+
+    /// Records that a person accepts the VFs that are left after an exchange of names.
+    pub(crate) fn accept_loss(&mut self) {
+        self.lost_by_rename.clear();
+        self.failed_at = Some(Instant::now());
     }
 
     /// Records that the config daemon has no work left.

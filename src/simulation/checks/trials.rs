@@ -200,10 +200,13 @@ impl TrialChecks {
                 .map(|it| it.canaries(*group).map_or(usize::MAX, |(count, _)| count));
             let limit = limits.max().unwrap();
             let unfinished = self.unfinished(world, activity, *group);
-            // A canary may always get a correction.
+            // A canary may always get a correction, also if it has passed and fails again.
+            let has_failed = !server.truth().is_healthy();
             let is_testing = self.0.iter().any(|it| {
                 let own = it.recipients.get(name);
-                it.group == *group && !it.is_proven && own.is_some_and(|own| !own.has_passed)
+                it.group == *group
+                    && !it.is_proven
+                    && own.is_some_and(|own| !own.has_passed || has_failed)
             });
             let trial = self.find_or_begin(*group, change, false);
             trial.is_proven |= limit == usize::MAX;

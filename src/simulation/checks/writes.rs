@@ -104,5 +104,15 @@ pub(super) fn is_healthy(world: &World, server: &Server) -> bool {
         .rebuilt_at
         .is_some_and(|at| at.elapsed() > HARMLESS_ABSENCE)
         && specs::is_for_other_hardware(server, &world.state(server)["spec"]);
-    truth.is_healthy() && !has_outdated_spec && !holds::is_held_in_outage(world, server)
+    let intent = world.intent();
+    let has_loss = truth.lost_by_rename.iter().any(|(resource, former)| {
+        let mut policies = intent.policies.values();
+        policies
+            .any(|it| it.settings.full_resource() == *resource && intent.selects(it, &server.name))
+            && truth.offered.get(resource) < Some(former)
+    });
+    truth.is_healthy()
+        && !has_loss
+        && !has_outdated_spec
+        && !holds::is_held_in_outage(world, server)
 }
