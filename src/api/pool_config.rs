@@ -25,8 +25,7 @@ custom_resource!(
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SriovNetworkPoolConfigSpec {
-    /// Number of nodes that can drain at the same time: a number from 0, or a percentage from `1%` to `100%`. The default is all
-    /// nodes.
+    /// Number of nodes that can drain at the same time: a number from 0, or a percentage from `1%` to `100%`. The default is 1.
     #[serde(default)]
     #[schemars(schema_with = "int_or_string")]
     pub max_unavailable: Option<IntOrString>,

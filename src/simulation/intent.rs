@@ -174,7 +174,7 @@ impl Intent {
     pub(super) fn max_unavailable(&self, node: &str) -> usize {
         match self.group_of(node) {
             NodeGroup::WithoutPool => 1,
-            NodeGroup::Pool(name) => self.pools[name].max_unavailable.unwrap_or(usize::MAX),
+            NodeGroup::Pool(name) => self.pools[name].max_unavailable.unwrap_or(1),
             NodeGroup::SeveralPools => 0,
         }
     }

@@ -18,7 +18,6 @@ pub(crate) struct DrainQueue<'a> {
     /// `None` for the nodes without a pool, and for nodes in several pools.
     pub pool: Option<Arc<str>>,
     /// The number of these nodes that drain at the same time, or why none of them drains.
-    /// `usize::MAX` means all nodes.
     pub limit: Result<usize, DrainDenial>,
     /// The nodes in their order.
     pub nodes: Vec<&'a str>,
@@ -108,7 +107,7 @@ mod tests {
             queues(&[pool("a", "a", &half), pool("b", "b", &Value::Null)]),
             [
                 (some("a"), Ok(2), "n2 n4".to_owned()),
-                (some("b"), Ok(usize::MAX), "n1".to_owned()),
+                (some("b"), Ok(1), "n1".to_owned()),
                 (None, Ok(1), "free".to_owned()),
             ]
         );

@@ -12,8 +12,8 @@ use crate::{
     base::field_error::FieldError,
 };
 
-/// The number of nodes without a pool that may drain at the same time.
-pub(crate) const WITHOUT_POOL: usize = 1;
+/// The number of nodes that may drain at the same time, without a pool or without `maxUnavailable`.
+pub(crate) const DEFAULT_LIMIT: usize = 1;
 /// The most comparisons of nodes with pools in [`common_drain_limit`].
 const MAX_COMPARISONS: usize = 20_000;
 
@@ -102,11 +102,10 @@ impl Pool {
     }
 
     /// Returns how many nodes may drain at the same time, or the error of an invalid value.
-    /// `usize::MAX` means all nodes. `size` counts the nodes of the pool, which only a percentage
-    /// needs.
+    /// `size` counts the nodes of the pool, which only a percentage needs.
     pub(crate) fn drain_limit(&self, size: impl FnOnce() -> usize) -> Result<usize, &FieldError> {
         match &self.max_unavailable {
-            Ok(None) => Ok(usize::MAX),
+            Ok(None) => Ok(DEFAULT_LIMIT),
             Ok(Some(MaxUnavailable::Nodes(count))) => Ok(*count),
             Ok(Some(percentage)) => Ok(percentage.node_count(size())),
             Err(error) => Err(error),
@@ -153,9 +152,9 @@ pub(crate) fn selecting_pools<'l>(
     selecting.map(|(index, _)| index).collect()
 }
 
-/// Returns how many of the `drained` nodes drain at the same time, or `usize::MAX` for all of them.
-/// Returns `None` if the nodes have different limits, if they may not drain, or if the answer takes
-/// too long. `nodes` contains all nodes of the cluster.
+/// Returns how many of the `drained` nodes drain at the same time. Returns `None` if the nodes have
+/// different limits, if they may not drain, or if the answer takes too long. `nodes` contains all
+/// nodes of the cluster.
 pub(crate) fn common_drain_limit(
     pools: &[&Pool],
     nodes: &Nodes,
@@ -171,7 +170,7 @@ pub(crate) fn common_drain_limit(
         return None;
     }
     let pool = match group[..] {
-        [] => return Some(WITHOUT_POOL),
+        [] => return Some(DEFAULT_LIMIT),
         [index] => pools.get(index)?,
         _ => return None,
     };
@@ -214,7 +213,8 @@ mod tests {
         for (max_unavailable, expected) in [
             (json!(2), Some(2)),
             (json!("60%"), Some(3)),
-            (Value::Null, Some(usize::MAX)),
+            (Value::Null, Some(1)),
+            (json!("100%"), Some(5)),
             (json!(0), None),
             (json!("x"), None),
         ] {

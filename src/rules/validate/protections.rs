@@ -245,16 +245,6 @@ fn only_canaries(canaries: usize, size: usize) -> Option<ProtectionGap> {
 fn limit_gaps(pool: &Pool, annotations: &Value, drainer: Drainer) -> Vec<ProtectionGap> {
     let mut gaps = Vec::new();
     let Some(cause) = drainer.cause_without_limits() else {
-        if !pool.has_limit() {
-            gaps.push(ProtectionGap::new(
-                GapKind::Limit,
-                format!(
-                    "{MAX_UNAVAILABLE}: is not set, so all nodes of the pool can drain at the \
-                     same time"
-                ),
-                "set 1 to drain one node at a time, or \"100%\" to keep this",
-            ));
-        }
         return gaps;
     };
     if pool.has_limit() {

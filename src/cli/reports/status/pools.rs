@@ -11,7 +11,7 @@ use crate::{
             Cluster,
             drainer::Drainer,
             maintenance_window::WindowState,
-            pool::{Pool, WITHOUT_POOL},
+            pool::{DEFAULT_LIMIT, Pool},
             rollout_settings::RolloutSettings,
         },
         rollout::hold::rollout_settings,
@@ -76,7 +76,7 @@ impl PoolStatus {
             holds.extend(cluster.pools().find_map(PoolHold::of_invalid_selector));
             pools.push(Self {
                 holds,
-                ..Self::new(cluster, nodes, Some(WITHOUT_POOL))
+                ..Self::new(cluster, nodes, Some(DEFAULT_LIMIT))
             });
         }
         pools
@@ -113,7 +113,7 @@ impl PoolStatus {
             name: Some(pool.name().to_string()),
             shared_nodes: shared.count(),
             holds,
-            ..Self::new(cluster, members.len(), pool.has_limit().then_some(limit))
+            ..Self::new(cluster, members.len(), Some(limit))
         }
     }
 
@@ -150,13 +150,12 @@ impl PoolStatus {
             0 => nodes,
             shared => format!("{nodes} ({shared} also in another pool)"),
         };
-        let limit = match (self.drainer, self.drain_limit) {
-            (Drainer::Disabled, _) => "no limit because of disableDrain".to_owned(),
-            (Drainer::External, _) => "the external drainer sets the limit".to_owned(),
-            (Drainer::Operator, None) => "all drain at once (no maxUnavailable)".to_owned(),
-            (Drainer::Operator, Some(0)) => "no drain allowed".to_owned(),
-            (Drainer::Operator, Some(1)) => "1 drain at a time".to_owned(),
-            (Drainer::Operator, Some(limit)) => format!("{limit} drains at a time"),
+        let limit = match (self.drain_limit, self.drainer) {
+            (Some(0), _) => "no drain allowed".to_owned(),
+            (Some(1), _) => "1 drain at a time".to_owned(),
+            (Some(limit), _) => format!("{limit} drains at a time"),
+            (None, Drainer::External) => "the external drainer sets the limit".to_owned(),
+            (None, _) => "no limit because of disableDrain".to_owned(),
         };
         let holds: Vec<&str> = self.holds.iter().map(|it| it.text.as_str()).collect();
         let holds = match (holds.is_empty(), self.nodes) {

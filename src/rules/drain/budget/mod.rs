@@ -18,7 +18,7 @@ use crate::{
     base::field_error::FieldError,
     rules::model::{
         LabelList,
-        pool::{Pool, WITHOUT_POOL, selecting_pools},
+        pool::{DEFAULT_LIMIT, Pool, selecting_pools},
     },
 };
 
@@ -458,7 +458,7 @@ impl DrainBudget {
 /// `None` means the nodes without a pool.
 pub(super) fn drain_limit(pool: Option<&Pool>, size: usize) -> Result<usize, DrainDenial> {
     let Some(pool) = pool else {
-        return Ok(WITHOUT_POOL);
+        return Ok(DEFAULT_LIMIT);
     };
     match pool.drain_limit(|| size) {
         Ok(0) => Err(DrainDenial::Never(Arc::clone(pool.name()))),

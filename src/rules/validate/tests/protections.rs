@@ -87,13 +87,9 @@ fn the_ordinary_cases_stay_quiet() {
 }
 
 #[test]
-fn a_missing_limit_matters_only_if_the_operator_drains() {
+fn a_pool_needs_no_limit() {
     let unlimited = pool(json!({}));
-    assert_warnings(
-        &cluster(&[]),
-        &unlimited,
-        &["spec.maxUnavailable: is not set"],
-    );
+    assert_warnings(&cluster(&[]), &unlimited, &[]);
     let disabled = config(json!({"disableDrain": true}));
     assert_warnings(&cluster(&[&disabled.object]), &unlimited, &[]);
 }

@@ -48,10 +48,6 @@ fn a_protection_without_effect_is_named_once() {
             "protects no node",
         ),
         (
-            pool("workers", json!({})),
-            "workers: spec.maxUnavailable: is not set",
-        ),
-        (
             with_metadata(workers(), &json!({"labels": {PAUSED: "true"}})),
             "as a label",
         ),

@@ -45,7 +45,7 @@ fn a_row_has_the_nodes_the_limit_and_the_effective_holds() {
             none(),
             "Pool       a: 1 node, 1 drain at a time, no hold",
         ),
-        (none(), limit(Value::Null), "a: 1 node, all drain at once"),
+        (none(), limit(Value::Null), "a: 1 node, 1 drain at a time"),
         (none(), limit(json!("x")), "a: 1 node, no drain allowed"),
         (
             none(),
