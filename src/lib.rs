@@ -37,6 +37,7 @@
 //! | `server` | the TLS listener of the webhooks |
 //! | `process` | start, probes, logs and shutdown |
 //! | `cli` | the commands |
+//! | `internals` | the items that the tests, the fuzzers and the benchmark need |
 
 mod admission;
 pub mod api;
