@@ -49,12 +49,8 @@ fn the_pool_of_a_node_limits_the_number_of_drains() {
         ("one of all without a pool", vec![], 1, 0),
         ("two", vec![("p", of("bm", json!(2)))], 2, 1),
         ("none", vec![("p", of("bm", json!(0)))], 0, 1),
-        (
-            "all without a limit",
-            vec![("p", of("bm", Value::Null))],
-            10,
-            1,
-        ),
+        ("no limit", vec![("p", of("bm", Value::Null))], 1, 1),
+        ("all", vec![("p", of("bm", json!("100%")))], 10, 1),
         (
             "a third, rounded down",
             vec![("p", of("bm", json!("33%")))],

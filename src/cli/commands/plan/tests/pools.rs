@@ -82,9 +82,12 @@ fn a_protection_without_effect_is_named_once() {
 
 #[test]
 fn a_stored_limit_matters_only_for_a_drain() {
-    let unlimited = [pool("workers", json!({}))];
-    assert_eq!(warnings(&unlimited, &[]), [""; 0]);
-    assert_eq!(warnings(&unlimited, &unlimited).len(), 1);
+    let stored = [
+        pool("workers", json!({"maxUnavailable": 1})),
+        config("default", json!({"disableDrain": true})),
+    ];
+    assert_eq!(warnings(&stored, &[]), [""; 0]);
+    assert_eq!(warnings(&stored, &stored[..1]).len(), 1);
 }
 
 #[test]
