@@ -16,6 +16,7 @@ mod nad_collection;
 mod nad_list;
 mod network_names;
 mod platform;
+mod pod_watch;
 mod pods;
 mod recent;
 mod shared;
@@ -28,6 +29,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 pub(crate) use claims::read_claims;
 pub(crate) use cluster::{ClusterStores, PolicyList, StoreUnavailable};
 pub(crate) use nad_collection::nad_collection;
+pub(crate) use pod_watch::PodWatch;
 pub(crate) use pods::PodStores;
 pub(crate) use shared::Caches;
 

@@ -176,3 +176,6 @@ pub(super) fn owner(pod: &Value) -> &Value {
 pub(super) fn is_workload(pod: &Value) -> bool {
     owner(pod)["kind"] == "ReplicaSet"
 }
+
+pub(super) const NETWORKS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";
+pub(super) const NETWORK_RESOURCE: &str = "k8s.v1.cni.cncf.io/resourceName";

@@ -34,6 +34,7 @@ local health = {
   NoPolicy = "Suspended",
   OutsideMaintenanceWindow = "Suspended",
   Paused = "Suspended",
+  ResourceInUse = "Suspended",
 }
 local progressing = conditions.Progressing or ready
 return {

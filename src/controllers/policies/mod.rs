@@ -35,6 +35,7 @@ mod plugin_config;
 mod reboot_guard;
 mod reconcile;
 mod reports;
+mod resource_users;
 mod rollout;
 mod snapshot;
 mod stale;
@@ -63,6 +64,7 @@ use self::{
     key::PolicyQueue,
     plugin_caches::PluginCaches,
     plugin_config::PluginConfig,
+    resource_users::ResourceUsers,
     trial_store::TrialStore,
     waits::WaitTimes,
     writer::{NodeWriteError, NodeWriter},
@@ -129,6 +131,7 @@ pub(crate) struct PolicyController {
     holders: Mutex<BTreeMap<HoldSource, WaitReason>>,
     trials: TrialStore,
     waits: WaitTimes,
+    users: ResourceUsers,
     crds: WatchedCrds,
     client: Client,
     events: Events,
@@ -271,6 +274,7 @@ impl PolicyController {
             holders: Mutex::default(),
             trials: TrialStore::new(context, inputs, &queue),
             waits,
+            users: ResourceUsers::new(context, &queue),
             crds: WatchedCrds::new(caches, inputs, &queue),
             client: client.clone(),
             events: context.events.clone(),

@@ -61,6 +61,7 @@ impl PolicyController {
         &self,
         target: NodeTarget<'_>,
         wait: Option<&NodeWait>,
+        in_use: Option<&NodeWait>,
         is_report_unconfirmed: bool,
     ) -> Result<ReconcileOutcome, NodeWriteError> {
         let NodeTarget {
@@ -107,15 +108,17 @@ impl PolicyController {
                 .and_then(|edit| self.plugin.find_lack_of_room(edit)),
             mode: mode.as_ref().map(|choice| choice.mode),
             wait,
+            in_use,
         };
         let refusal = compared.refusal();
         if let Some(cause) = refusal {
             self.report_lack_of_room(target, cause);
         }
         // A drain does not wait for a spec that the node cannot get.
-        let awaits_spec = compared.has_new_spec() && refusal.is_none();
+        let awaits_spec =
+            compared.has_new_spec() && refusal.is_none() && compared.kept_for_users().is_none();
         let next = compared.next_change();
-        if let (Some(mode), None) = (mode, wait) {
+        if let (Some(mode), None) = (mode, wait.or(compared.kept_for_users())) {
             self.follow_mode(target, mode).await?;
         }
         self.record_spec(name, awaits_spec);

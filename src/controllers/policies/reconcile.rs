@@ -23,6 +23,9 @@ use crate::{
 
 /// The delay before the next look at a Node that its watch shows late.
 const STALE_NODE_DELAY: Duration = Duration::from_secs(2);
+/// The interval of the checks during the wait for a resource in use. No change of this node shows
+/// that a watch works again, or that a policy has found another node.
+const IN_USE_CHECK: Duration = Duration::from_secs(30);
 
 /// A wait that has not ended.
 struct RunningWait {
@@ -50,11 +53,16 @@ impl PolicyController {
             Err(reason) => return self.reconcile_unselected(name, state, reason).await,
         };
         let mut absences = std::mem::take(&mut snapshot.absences);
+        let mut orphans = std::mem::take(&mut snapshot.orphans);
         if state.is_none() {
             // A new policy needs a node state, so the wait for that policy would never end.
             absences.retain(|absence| absence.wait.reason != WaitReason::NoPolicy);
+            orphans.clear();
         }
         let absence = self.waits.record_absences(name, absences);
+        let stored_wait = state.and_then(|state| state.conditions.verdict.wait);
+        let was_waiting = stored_wait == Some(WaitReason::ResourceInUse);
+        let in_use = self.users.find_wait(name, orphans, was_waiting);
         // Subscribers record the time of each edit. Wait for them, or the node could get an edit in
         // the snapshot without waiting for further edits.
         self.policies.wait_for_subscribers();
@@ -64,13 +72,9 @@ impl PolicyController {
             self.waits.continue_edit_wait(name, edits_since);
             return Ok(self.queue.postpone(name, left));
         }
-        let running = match absence {
-            Some((wait, end)) => {
-                self.continue_wait(name, &snapshot.node.labels, wait, end)
-                    .await?
-            }
-            None => None,
-        };
+        let labels = &snapshot.node.labels;
+        let running = self.continue_wait(name, labels, absence).await?;
+        let in_use = self.continue_wait(name, labels, in_use).await?;
         let unconfirmed = state.and_then(|state| self.record_report(name, state));
         if let Some(unconfirmed) = &unconfirmed {
             snapshot.selected.set_nics(&unconfirmed.nics);
@@ -83,13 +87,17 @@ impl PolicyController {
             ticket,
         };
         let wait = running.as_ref().map(|running| &running.wait);
-        let outcome = self.configure(target, wait, unconfirmed.is_some()).await?;
+        let kept = in_use.as_ref().map(|running| &running.wait);
+        let outcome = self
+            .configure(target, wait, kept, unconfirmed.is_some())
+            .await?;
         if self.lists.is_awaited_by(name) {
             // With a new wait after each list, frequent edits would delay the node without end.
             self.waits.continue_edit_wait(name, edits_since);
         }
         Ok(outcome
             .requeue_within(unconfirmed.map(|unconfirmed| unconfirmed.left))
+            .requeue_within(in_use.map(|it| it.check_after.unwrap_or(IN_USE_CHECK)))
             .requeue_within(running.and_then(|running| running.check_after)))
     }
 
@@ -103,6 +111,7 @@ impl PolicyController {
             self.queue.record(RolloutEvent::Unselected(name));
             self.reports.lock().remove(name);
             self.waits.forget(name);
+            self.users.forget(name);
         }
         match reason {
             NoSnapshot::Changed => Ok(self.queue.postpone(name, BATCH_DELAY)),
@@ -126,9 +135,11 @@ impl PolicyController {
         &self,
         name: &str,
         labels: &LabelList,
-        wait: NodeWait,
-        end: Option<Instant>,
+        wait: Option<(NodeWait, Option<Instant>)>,
     ) -> Result<Option<RunningWait>, Error> {
+        let Some((wait, end)) = wait else {
+            return Ok(None);
+        };
         let now = tokio::time::Instant::now().into_std();
         let check_after = match end {
             None => None,

@@ -14,7 +14,10 @@ use crate::{
         node_state::placement::{DaemonPlacement, SelectedNode, find_placement},
         render::CONFIG_DAEMON,
         rollout::{
-            change::waits::{Absence, CurrentObjects},
+            change::{
+                in_use::orphaned_resources,
+                waits::{Absence, CurrentObjects},
+            },
             hold::rollout_settings,
             policy_hold::find_node_hold,
             stored::NodeStateSummary,
@@ -30,6 +33,8 @@ pub(super) struct NodeSnapshot {
     pub(super) selected: Box<SelectedNode>,
     pub(super) installation: Option<u32>,
     pub(super) absences: Vec<Absence>,
+    /// The resources of the node that have lost their last policy.
+    pub(super) orphans: Vec<String>,
     /// True if a policy that has VFs on the node cannot be applied.
     pub(super) has_policy_hold: bool,
 }
@@ -121,6 +126,7 @@ impl PolicyController {
                 selected,
                 installation,
                 absences,
+                orphans: state.map_or_else(Vec::new, |it| orphaned_resources(name, it, cluster)),
                 has_policy_hold: policy_hold.is_some(),
             })
         })

@@ -9,7 +9,6 @@
 //! The use needs a watch of all pods, so it has a feature gate. The controller writes nothing to
 //! the cluster.
 
-mod pod_watch;
 mod series;
 
 use std::time::Duration;
@@ -17,7 +16,7 @@ use std::time::Duration;
 use kube::Client;
 use parking_lot::Mutex;
 
-use self::{pod_watch::PodWatch, series::ResourceSeries};
+use self::series::ResourceSeries;
 use super::{
     controller::{Controller, ControllerContext},
     inputs::ControllerInputs,
@@ -25,11 +24,12 @@ use super::{
 };
 use crate::{
     api::{SriovOperatorConfig, features::Feature},
+    caches::PodWatch,
     k8s::{cache::Cache, call::CallError as Error},
     rules::{
         model::{
             NodeSummary,
-            vf_totals::{VfTotals, capacities},
+            vf_totals::{HeldVfs, VfTotals, capacities},
         },
         rollout::stored::StoredPolicy,
     },
@@ -49,7 +49,7 @@ pub(super) struct ResourceMetricsController {
     policies: Cache<StoredPolicy>,
     queue: Queue<()>,
     /// `None` without the feature gate.
-    pods: Mutex<Option<PodWatch>>,
+    pods: Mutex<Option<PodWatch<HeldVfs>>>,
     capacity: ResourceSeries,
     used: ResourceSeries,
 }
@@ -122,10 +122,10 @@ impl ResourceMetricsController {
         }
         let pods = pods.get_or_insert_with(|| {
             let queue = self.queue.clone();
-            let on_change = move || queue.add_after((), BATCH_DELAY);
+            let on_change = move |_: Option<&str>| queue.add_after((), BATCH_DELAY);
             PodWatch::start(&self.client, &self.prefix, on_change)
         });
-        match pods.totals(resources.keys()) {
+        match pods.read(|held| held.totals(resources.keys())) {
             Some(used) => (used, ReconcileOutcome::RequeueAfter(WATCH_CHECK)),
             None => (VfTotals::new(), ReconcileOutcome::RequeueAfter(BATCH_DELAY)),
         }

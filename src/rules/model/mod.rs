@@ -40,6 +40,7 @@ pub(crate) mod taint;
 pub(crate) mod vf_range;
 pub(crate) mod vf_totals;
 pub(crate) mod vf_use;
+pub(crate) mod vf_users;
 pub(crate) mod virtual_nic;
 
 use std::{
@@ -427,6 +428,15 @@ impl Cluster {
                 .find(|node| self.selects_nic_of(policy, node))
                 .map(Box::from)
         })
+    }
+
+    /// Returns the policies that give a NIC this resource, or that wait for their nodes.
+    pub(crate) fn providers<'a>(&'a self, resource: &'a str) -> impl Iterator<Item = &'a str> {
+        let own = self.policies.iter();
+        own.filter(move |policy| policy.spec().resource_name == resource)
+            .filter(|policy| policy.may_wait_for_nodes() || self.has_nic_for(policy.name()))
+            .map(|policy| policy.name())
+            .filter(|name| *name != DEFAULT_POLICY_NAME)
     }
 
     fn selects_nic_of(&self, policy: &str, node: &str) -> bool {

@@ -39,33 +39,42 @@ pub(crate) fn capacities<'a, 'b>(
     totals
 }
 
+/// The facts that a watch keeps about the pods with VFs.
+pub(crate) trait PodIndex: Default + Send + 'static {
+    /// Adds a pod that the index does not contain. Returns true if the pod holds VFs.
+    fn add(&mut self, pod: &PodFields, prefix: &str) -> bool;
+
+    /// Removes a pod. Returns true if it held VFs.
+    fn remove(&mut self, namespace: &str, name: &str) -> bool;
+
+    /// Returns the number of entries.
+    fn len(&self) -> usize;
+}
+
+/// Returns the fingerprint of each resource that a pod holds, with its number of VFs. All resources
+/// with the prefix count, because a policy can define one later.
+pub(super) fn held_vfs(pod: &PodFields, prefix: &str) -> impl Iterator<Item = (u64, u32)> {
+    let held = pod.held_devices().into_iter().flat_map(|(_, held)| held);
+    held.filter(move |(resource, _)| resource.split_once('/').is_some_and(|it| it.0 == prefix))
+        .take(MAX_POD_RESOURCES)
+        .map(|(resource, count)| (fingerprint(&resource), count.try_into().unwrap_or(u32::MAX)))
+}
+
 /// The VFs that pods hold, by the fingerprints of the pod and the resource. An entry has 20 bytes,
 /// and other pods have none.
 #[derive(Debug, Default)]
 pub(crate) struct HeldVfs(BTreeMap<(u64, u64), u32>);
 
-impl HeldVfs {
-    /// Adds a pod that this map does not contain. Counts all resources with the prefix, because a
-    /// policy can define one later. Returns true if the pod holds one.
-    pub(crate) fn add(&mut self, pod: &PodFields, prefix: &str) -> bool {
-        let Some((_, held)) = pod.held_devices() else {
-            return false;
-        };
+impl PodIndex for HeldVfs {
+    fn add(&mut self, pod: &PodFields, prefix: &str) -> bool {
         let key = pod_key(&pod.metadata.namespace, &pod.metadata.name);
-        let own = held.iter().filter(|(resource, _)| {
-            let parts = resource.split_once('/');
-            parts.is_some_and(|(own, _)| own == prefix)
-        });
         let before = self.len();
-        for (resource, count) in own.take(MAX_POD_RESOURCES) {
-            let count = u32::try_from(*count).unwrap_or(u32::MAX);
-            self.0.insert((key, fingerprint(resource)), count);
-        }
+        let held = held_vfs(pod, prefix).map(|(resource, count)| ((key, resource), count));
+        self.0.extend(held);
         self.len() > before
     }
 
-    /// Removes a pod. Returns true if it held VFs.
-    pub(crate) fn remove(&mut self, namespace: &str, name: &str) -> bool {
+    fn remove(&mut self, namespace: &str, name: &str) -> bool {
         let key = pod_key(namespace, name);
         let before = self.len();
         while let Some((&entry, _)) = self.0.range((key, 0)..=(key, u64::MAX)).next() {
@@ -74,11 +83,12 @@ impl HeldVfs {
         self.len() < before
     }
 
-    /// Returns the number of entries.
-    pub(crate) fn len(&self) -> usize {
+    fn len(&self) -> usize {
         self.0.len()
     }
+}
 
+impl HeldVfs {
     /// Returns the held VFs of these resources.
     pub(crate) fn totals<'a>(&self, resources: impl IntoIterator<Item = &'a String>) -> VfTotals {
         let mut sums: HashMap<u64, i64> = HashMap::new();

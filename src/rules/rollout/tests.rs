@@ -72,6 +72,7 @@ fn write_state(case: &Value, nics: &[Value], stored_state: Option<&Value>) -> (V
         lack_of_room: None,
         mode: None,
         wait: None,
+        in_use: None,
     };
     let origin = compared.new_origin(Some(1), &[], true).annotation();
     let mut state = node_state(NAMESPACE, "a", &json!(spec), &status);

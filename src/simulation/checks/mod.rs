@@ -12,6 +12,7 @@ mod drains;
 pub(super) mod gaps;
 pub(super) mod harm;
 mod holds;
+mod in_use;
 pub(super) mod plans;
 pub(super) mod readiness;
 pub(super) mod restarts;
@@ -50,7 +51,8 @@ pub(crate) enum Check {
     /// `harm`.
     Accidents,
     /// With drains, no pod has a VF when its NIC changes, or runs at a reboot. The device plugin
-    /// and the DRA driver never run together. See `harm`.
+    /// and the DRA driver never run together. A resource in use outlasts its last policy. See
+    /// `harm`, `in_use`.
     Pods,
     /// A cordon that somebody else set before ours stays. See `harm`.
     Cordons,
@@ -72,10 +74,11 @@ pub(crate) enum Check {
 }
 
 /// The reasons of `Progressing` for a node that a hold or an absence keeps waiting.
-const HOLD_REASONS: [&str; 7] = [
+const HOLD_REASONS: [&str; 8] = [
     "LabelMissing",
     "ObjectMissing",
     "NoPolicy",
+    "ResourceInUse",
     "Paused",
     "WaitingForCanary",
     "CanaryFailed",

@@ -34,6 +34,7 @@ impl WriteChecks {
     pub(crate) fn check(&mut self, world: &World, activity: &Activity, change: &ObjectChange) {
         drains::check_write(world, activity, change);
         harm::check_write(world, activity, change);
+        super::in_use::check_write(world, change);
         self.causes.check_write(world, activity, change);
         self.restarts.check_write(world, activity, change);
         self.trials.check_write(world, activity, change);

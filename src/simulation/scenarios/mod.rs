@@ -1,6 +1,7 @@
 //! Scripted tests, with exact limits. `script` has what they share, and each other file has the
 //! tests of one subject.
 
+mod in_use;
 mod incidents;
 mod large_pool;
 mod losses;

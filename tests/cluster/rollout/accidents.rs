@@ -7,8 +7,8 @@ use super::harness::{CANARY_NODES, CANARY_READY_FOR, NODES, PAUSED, Rollout, pol
 use crate::support::{
     cli,
     config_daemons::{COMPLETE, CURRENT, DaemonBehavior, annotation, offer},
-    kinds::{CONFIG_MAP, CRD, DAEMON_SET, NODE, NODE_STATE, POLICY, POOL},
-    world::condition,
+    kinds::{CONFIG_MAP, CRD, DAEMON_SET, NAD, NODE, NODE_STATE, POLICY, POOL},
+    world::{condition, custom, pod},
 };
 
 const CAPABLE: &str = "feature.node.kubernetes.io/network-sriov.capable";
@@ -99,6 +99,37 @@ async fn a_node_keeps_its_policy_and_its_pause_while_a_label_is_missing() -> Res
     rollout.scene.operator.argument("--missing-label-delay=1s");
     rollout.restart().await?;
     rollout.label(None).await?;
+    rollout.until_specs(&[0; 2]).await?;
+    rollout.scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn a_resource_in_use_outlasts_its_last_policy() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(2, &[]).await?;
+    let mut network = custom(NAD, "net", &json!({ "config": "{}" }));
+    network["metadata"]["namespace"] = "default".into();
+    network["metadata"]["annotations"] =
+        json!({ "k8s.v1.cni.cncf.io/resourceName": "openshift.io/fast" });
+    rollout.admin.create(&network).await?;
+    let mut user = pod("user", "net");
+    user["spec"]["nodeName"] = NODES[0].into();
+    user["spec"]["containers"][0]["resources"] = json!({ "limits": { "openshift.io/fast": 1 } });
+    rollout.admin.create(&user).await?;
+    let says = "the pod default/user and the network default/net use it";
+    let kubeconfig = rollout.scene.cluster.admin_kubeconfig();
+    let plan = cli::run(&kubeconfig, &["plan", "--delete", "fast", "-o=json"]).await?;
+    let plan: Value = serde_json::from_str(&plan.succeeded()?)?;
+    ensure!(plan["held"].to_string().contains(says), "{plan:#}");
+    ensure!(plan["summary"]["drain"] == 1, "{plan:#}");
+
+    rollout.admin.delete(POLICY, "fast").await?;
+    rollout.until_specs(&[4, 0]).await?;
+    rollout.restart().await?;
+    rollout.keeps(&[4, 0]).await?;
+    rollout
+        .is_in_status(&NODES[..1], "ResourceInUse", says)
+        .await?;
+    rollout.admin.delete(NAD, "default/net").await?;
     rollout.until_specs(&[0; 2]).await?;
     rollout.scene.was_allowed_everything()
 }

@@ -235,7 +235,7 @@ spec:
             description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ "{{ $labels.name }}" }} names the cause.
         - alert: SriovOperatorRolloutStopped
           # The other reasons are the choice of an administrator, or have a time limit.
-          expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy",{{ $here }}}[2m])) > 0
+          expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy|ResourceInUse",{{ $here }}}[2m])) > 0
           for: 15m
           labels:
             severity: warning

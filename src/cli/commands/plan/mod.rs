@@ -20,6 +20,7 @@ mod resources;
 mod screen;
 #[cfg(test)]
 mod tests;
+mod vf_users;
 
 use std::{path::PathBuf, process::ExitCode};
 
@@ -162,6 +163,13 @@ impl PlanCommand {
             state.is_hosted = platform.is_ok_and(|it| it.is_hosted);
         }
         protections::read_misplaced_pools(cluster, &mut state).await;
+        vf_users::read(
+            &FactReader::new(cluster),
+            &mut state,
+            documents,
+            self.deletes(),
+        )
+        .await;
         let resources = state.vf_resources();
         let prefix = state.settings.components.resource_prefix.clone();
         let mut report = self.plan(state, documents)?;
@@ -182,8 +190,7 @@ impl PlanCommand {
     /// the objects.
     fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
         let mut before = Baseline::new(&state);
-        let deletes = self.prune || !self.deletions.is_empty();
-        let invalid = if deletes {
+        let invalid = if self.deletes() {
             self.count_invalid(&state, documents)
         } else {
             0
@@ -230,6 +237,10 @@ impl PlanCommand {
             report.notes.insert(0, ONE_STEP.to_owned());
         }
         Ok(report)
+    }
+
+    fn deletes(&self) -> bool {
+        self.prune || !self.deletions.is_empty()
     }
 
     fn count_invalid(&self, state: &ClusterState, documents: &[Document]) -> usize {

@@ -200,7 +200,10 @@ impl<'a> NodeEffects<'a> {
             }
             NodeOutcome::Blocked { .. } => {
                 let hold = node.hold.as_ref()?;
-                if hold.reason == WaitReason::NoPolicy {
+                if matches!(
+                    hold.reason,
+                    WaitReason::NoPolicy | WaitReason::ResourceInUse
+                ) {
                     return Some(self.planned(name, Vec::new(), None));
                 }
                 let cause = &hold.text;

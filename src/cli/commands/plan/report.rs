@@ -136,6 +136,7 @@ impl PlanReport {
                  after the change, or a pod of another resource can get a used VF and not start"
             ));
         }
+        notes.extend(preview.doubts.iter().cloned());
         notes.append(&mut effects.notes);
         // The screen shows only the first notes, so those about the change come before these.
         notes.extend_from_slice(&state.ignored);

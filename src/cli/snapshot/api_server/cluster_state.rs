@@ -1,6 +1,9 @@
 //! The state of a cluster that objects are checked against.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
 
 use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
 use serde::Deserialize;
@@ -18,7 +21,10 @@ use crate::{
     rules::{
         drain::VfResources,
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-        model::{Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool},
+        model::{
+            Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool,
+            vf_users::VfUsers,
+        },
         network::NetworkRef,
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{
@@ -63,6 +69,8 @@ pub(crate) struct ClusterState {
     pub(crate) definitions: Definitions,
     /// The reason why the state lacks some NetworkAttachmentDefinitions.
     pub(crate) unread_definitions: Option<String>,
+    /// `None` if the pods were not read.
+    pub(crate) vf_users: Option<Arc<VfUsers>>,
     pub(crate) claims: ClaimObjects,
     pub(crate) control_switches: ControlSwitches,
     stored: HashMap<ResourceId, Value>,
@@ -115,6 +123,7 @@ impl ClusterState {
             nads: Nads::default(),
             definitions: Definitions::default(),
             unread_definitions: None,
+            vf_users: None,
             claims: ClaimObjects::default(),
             // The content of the ConfigMap that the operator creates.
             control_switches: ControlSwitches {

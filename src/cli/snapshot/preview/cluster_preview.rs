@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
+use super::used_resources::UsedResources;
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig},
     cli::snapshot::{
@@ -49,6 +50,8 @@ pub(crate) struct ClusterPreview {
     pub(crate) nodes: BTreeMap<String, NodePreview>,
     /// The warning about the first use of further ConfigMaps for the device plugins.
     pub(crate) extension_warning: Option<&'static str>,
+    /// The notes about resources that may be in use.
+    pub(crate) doubts: BTreeSet<String>,
 }
 
 /// The future of one node.
@@ -101,6 +104,7 @@ struct NodeDraft<'a> {
     plan: NodePlan,
     plugin_edit: Option<PluginEdit>,
     wait: Option<NodeWait>,
+    in_use: Option<NodeWait>,
 }
 
 /// The input of the prediction.
@@ -109,6 +113,7 @@ struct Predictor<'a> {
     config: SriovOperatorConfig,
     pools: Vec<Pool>,
     plugins: PluginMaps<'a>,
+    used: UsedResources<'a>,
     /// These two stand for a Node or a node state that is missing or malformed.
     unknown_node: NodeSummary,
     unknown_state: NodeStateSummary,
@@ -129,7 +134,10 @@ impl ClusterPreview {
                     let draft = predictor.draft(name, selected);
                     // The key of a node with an invalid or missing policy stays, so it frees no
                     // room.
-                    if draft.member.policy_hold.is_none() && draft.wait.is_none() {
+                    if draft.member.policy_hold.is_none()
+                        && draft.wait.is_none()
+                        && draft.in_use.is_none()
+                    {
                         edits.extend(draft.plugin_edit.clone());
                     }
                     drafts.push(draft);
@@ -152,7 +160,11 @@ impl ClusterPreview {
 
         let volume = state.plugin_volume;
         let writes = PluginWrites::new(&predictor.plugins, &edits, volume);
+        let mut doubts = BTreeSet::new();
         for draft in drafts {
+            if draft.in_use.is_none() {
+                doubts.extend(predictor.used.describe_doubt(draft.member.name));
+            }
             let edit = draft.plugin_edit.as_ref();
             let lack_of_room = edit.and_then(|edit| writes.refusal(edit, volume));
             let (member, preview) = predictor.compare(draft, lack_of_room);
@@ -171,6 +183,7 @@ impl ClusterPreview {
         Self {
             nodes,
             extension_warning: is_extended.then_some(EXTENSION),
+            doubts,
         }
     }
 
@@ -189,6 +202,7 @@ impl<'a> Predictor<'a> {
             config: state.config(),
             pools: state.pools(),
             plugins: PluginMaps::new(&state.plugins),
+            used: UsedResources::new(state),
             unknown_node: NodeSummary::default(),
             unknown_state: NodeStateSummary::unknown(),
             now,
@@ -255,6 +269,7 @@ impl<'a> Predictor<'a> {
             plan,
             plugin_edit,
             wait: self.find_wait_for_policy(name),
+            in_use: self.used.find_wait(name),
         }
     }
 
@@ -280,6 +295,7 @@ impl<'a> Predictor<'a> {
             plan,
             plugin_edit,
             wait,
+            in_use,
         } = draft;
         let name = member.name;
         let stored = self.state.node_state(name);
@@ -297,6 +313,7 @@ impl<'a> Predictor<'a> {
             lack_of_room,
             mode: mode.as_ref().map(|choice| choice.mode),
             wait: wait.as_ref(),
+            in_use: in_use.as_ref(),
         };
         let next = compared.next_change();
         let wanted_move = compared.wanted_move();
@@ -304,10 +321,7 @@ impl<'a> Predictor<'a> {
         let needs_drain = member.change.and_then(|it| it.needs_drain) != Some(false);
         let hold = match &next {
             NextChange::Wait(wait) => Some(wait.clone()),
-            _ => member
-                .held_by_policy(needs_drain)
-                .cloned()
-                .map(NodeWait::from),
+            _ => member.held_by_policy(needs_drain).cloned(),
         };
         let problems = plan
             .problems
@@ -403,7 +417,7 @@ impl<'a> Predictor<'a> {
             .nodes
             .into_iter()
             .filter_map(|(name, decision)| match decision {
-                HoldDecision::Hold { hold, .. } => Some((name, hold.into())),
+                HoldDecision::Hold { hold, .. } => Some((name, hold)),
                 HoldDecision::Release { .. } => None,
             })
             .collect()

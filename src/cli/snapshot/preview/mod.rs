@@ -3,3 +3,4 @@
 pub(crate) mod cluster_preview;
 pub(crate) mod held_nodes;
 pub(crate) mod lost_resources;
+mod used_resources;

@@ -10,6 +10,7 @@
 
 #[cfg(test)]
 mod field_tests;
+pub(crate) mod in_use;
 pub(crate) mod next;
 pub(crate) mod origin;
 pub(crate) mod shrunk;

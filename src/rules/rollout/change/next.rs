@@ -31,8 +31,8 @@ use crate::{
 pub(crate) enum NextChange {
     /// The settings stay. The operator may repair its objects, and nothing holds a repair.
     Nothing,
-    /// The node keeps its settings, because something that is missing may return, or because no
-    /// ConfigMap has room for its device plugin.
+    /// The node keeps its settings, because something that is missing may return, because a
+    /// resource is in use, or because no ConfigMap has room for its device plugin.
     Wait(NodeWait),
     Spec,
     /// Only the configuration of the device plugin changes, which needs no drain.
@@ -63,6 +63,8 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) mode: Option<AllocationMode>,
     /// The wait for something that is missing. Previews pass only one that no time ends.
     pub(crate) wait: Option<&'a NodeWait>,
+    /// The wait for a resource in use. Unlike `wait`, it delays no drain for the stored spec.
+    pub(crate) in_use: Option<&'a NodeWait>,
 }
 
 impl NextChange {
@@ -86,6 +88,9 @@ impl NextChange {
 impl ComparedNode<'_> {
     /// Returns the next change. The spec comes first, and a move comes last.
     pub(crate) fn next_change(&self) -> NextChange {
+        if let Some(wait) = self.kept_for_users() {
+            return NextChange::Wait(wait.clone());
+        }
         if let Some(cause) = self.refusal() {
             return NextChange::Wait(NodeWait {
                 reason: WaitReason::PluginConfigFull,
@@ -109,6 +114,12 @@ impl ComparedNode<'_> {
             Some(wait) if has_work => NextChange::Wait(wait.clone()),
             _ => change,
         }
+    }
+
+    /// Returns the wait for a resource in use, once nothing else that is missing can return.
+    pub(crate) fn kept_for_users(&self) -> Option<&NodeWait> {
+        self.in_use
+            .filter(|_| self.wait.is_none() && self.has_new_spec())
     }
 
     /// Returns why the node cannot get its desired state. During a wait, that state is not final.

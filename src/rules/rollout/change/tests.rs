@@ -3,13 +3,17 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::{
+    in_use::orphaned_resources,
     next::{ComparedNode, NextChange},
     origin::SpecOrigin,
     versions::ChangeContent,
     waits::{Absence, AbsenceTimers, CurrentObjects, edits_end_at},
 };
 use crate::{
-    api::{SriovOperatorConfig, annotations::SPEC_ORIGIN},
+    api::{
+        SriovOperatorConfig,
+        annotations::{SPEC_ORIGIN, WAIT_FOR_NODES},
+    },
     rules::{
         model::{
             Cluster, NodeSummary, allocation::AllocationMode, installation::Installation,
@@ -93,6 +97,7 @@ impl TestNode {
             lack_of_room: None,
             mode: None,
             wait: None,
+            in_use: None,
         })
     }
 
@@ -442,4 +447,48 @@ fn an_edit_of_the_mtu_does_not_end_the_loss_of_a_nic() {
     test.policy("fast", &edited);
     test.write(DaemonReport::Applied);
     assert_eq!(missing_nics(&test), ["ens2"]);
+}
+
+#[test]
+fn a_resource_is_orphaned_if_each_of_its_policies_is_deleted_or_selects_no_node() {
+    fn rename(test: &mut TestNode, patch: &Value) {
+        test.cluster.remove_policy("fast");
+        test.policy("renamed", patch);
+    }
+    let orphans = |change: fn(&mut TestNode)| {
+        let mut test = TestNode::new();
+        change(&mut test);
+        orphaned_resources("a", test.stored.as_ref().unwrap(), &test.cluster).join(",")
+    };
+    let accidents: [fn(&mut TestNode); 6] = [
+        |test| test.cluster.remove_policy("fast"),
+        |test| test.label(&json!({"nic": "no"})),
+        |test| test.policy("fast", &json!({"nodeSelector": {"nic": "typo"}})),
+        |test| rename(test, &json!({"resourceName": "typo"})),
+        |test| rename(test, &json!({"nodeSelector": {"nic": "typo"}})),
+        |test| rename(test, &json!({"nicSelector": {"pfNames": ["typo"]}})),
+    ];
+    for (index, accident) in accidents.into_iter().enumerate() {
+        assert!(orphans(accident).ends_with("/fast"), "accident {index}");
+    }
+    let decisions: [fn(&mut TestNode); 6] = [
+        |_| {},
+        |test| test.policy("fast", &json!({"numVfs": 0})),
+        |test| test.policy("fast", &json!({"resourceName": "other"})),
+        |test| rename(test, &json!({})),
+        |test| {
+            let spec = policy_spec("ens1f0", &json!({"nodeSelector": {"nic": "later"}}));
+            let mut policy = custom_resource("SriovNetworkNodePolicy", "fast", spec);
+            policy["metadata"]["annotations"] = json!({WAIT_FOR_NODES: "true"});
+            assert!(test.cluster.insert_policy(&object(policy)).is_ok());
+        },
+        |test| {
+            test.cluster.insert_node("b", [("nic", "yes")], "");
+            test.cluster.insert_state("b", object(status()));
+            test.label(&json!({"nic": "no"}));
+        },
+    ];
+    for (index, decision) in decisions.into_iter().enumerate() {
+        assert_eq!(orphans(decision), "", "decision {index}");
+    }
 }

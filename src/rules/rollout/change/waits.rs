@@ -9,6 +9,7 @@
 //! | a policy or pool is missing with a CRD | until the CRD returns |
 //! | a policy or pool is missing after a new config or CRD | as for a label, if any policy exists |
 //! | no policy exists after a new config or CRD | until one does, or the node state is deleted |
+//! | a resource in use has lost its last policy | while it is in use (`in_use`) |
 //! | the config is missing | until it returns (`node_state::placement`) |
 //! | a report lacks a NIC | until the report is stable (`node_state::nic_reports`) |
 //! | the config daemon has left the node | until it returns (`controllers::policies::stale`) |
@@ -36,7 +37,7 @@ const POOL: &str = "SriovNetworkPoolConfig";
 const EDITS_END_AFTER: Duration = Duration::from_secs(1);
 const LONGEST_WAIT_FOR_EDITS: Duration = Duration::from_secs(5);
 /// The time in which `kubectl replace --force` creates a deleted object again.
-const REPLACED_WITHIN: Duration = Duration::from_secs(5);
+pub(super) const REPLACED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Returns the end of a wait for further edits that began at `since`.
 pub(crate) fn edits_end_at(since: Instant, last_edit: Instant) -> Instant {
@@ -52,7 +53,7 @@ pub(crate) struct Absence {
 }
 
 impl Absence {
-    fn new(reason: WaitReason, text: String, limit: Option<Duration>) -> Self {
+    pub(super) fn new(reason: WaitReason, text: String, limit: Option<Duration>) -> Self {
         let text = match limit.map(format_duration) {
             Some(limit) => format!(
                 "{text}, and the node changes unless it returns within {limit}, which can evict its pods"

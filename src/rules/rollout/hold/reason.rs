@@ -21,12 +21,14 @@ pub(crate) enum WaitReason {
     ObjectMissing,
     /// No policy has existed since the installation.
     NoPolicy,
+    /// A pod and a network use a resource that has lost its last policy. Drains continue.
+    ResourceInUse,
     /// No ConfigMap has room for the new configuration of the device plugin. Drains continue.
     PluginConfigFull,
 }
 
 impl WaitReason {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Paused,
         Self::WaitingForCanary,
         Self::CanaryFailed,
@@ -34,6 +36,7 @@ impl WaitReason {
         Self::LabelMissing,
         Self::ObjectMissing,
         Self::NoPolicy,
+        Self::ResourceInUse,
         Self::PluginConfigFull,
     ];
 
@@ -58,6 +61,7 @@ impl WaitReason {
             Self::LabelMissing => "LabelMissing",
             Self::ObjectMissing => "ObjectMissing",
             Self::NoPolicy => "NoPolicy",
+            Self::ResourceInUse => "ResourceInUse",
             Self::PluginConfigFull => PLUGIN_CONFIG_FULL,
         }
     }

@@ -108,6 +108,7 @@ impl Scene {
             lack_of_room: None,
             mode: None,
             wait: None,
+            in_use: None,
         };
         self.state.origin = compared.new_origin(None, &[], is_complete).into();
         self.state.written = WrittenState::new(&self.spec, spec_hash, None);

@@ -32,9 +32,10 @@ fn each_wait_has_its_health_in_argo_cd() {
             WaitReason::WaitingForCanary | WaitReason::LabelMissing | WaitReason::ObjectMissing => {
                 "Progressing"
             }
-            WaitReason::Paused | WaitReason::OutsideMaintenanceWindow | WaitReason::NoPolicy => {
-                "Suspended"
-            }
+            WaitReason::Paused
+            | WaitReason::OutsideMaintenanceWindow
+            | WaitReason::NoPolicy
+            | WaitReason::ResourceInUse => "Suspended",
             WaitReason::CanaryFailed | WaitReason::PluginConfigFull => "Degraded",
         };
         for (kind, expected) in [
@@ -66,7 +67,10 @@ fn each_wait_that_needs_a_repair_raises_an_alert() {
             WaitReason::Paused
             | WaitReason::WaitingForCanary
             | WaitReason::OutsideMaintenanceWindow => false,
-            WaitReason::CanaryFailed | WaitReason::ObjectMissing | WaitReason::NoPolicy => true,
+            WaitReason::CanaryFailed
+            | WaitReason::ObjectMissing
+            | WaitReason::NoPolicy
+            | WaitReason::ResourceInUse => true,
             // `LabelMissing` has a time limit, and `PluginConfigFull` makes the node `Degraded`.
             WaitReason::LabelMissing | WaitReason::PluginConfigFull => false,
         };

@@ -64,9 +64,12 @@ impl NodeRolloutFacts {
 
     /// Returns true if the node waits for a label or an object, so that its next change is unknown.
     pub(crate) fn has_absence(&self) -> bool {
-        self.absence
-            .as_ref()
-            .is_some_and(|wait| wait.reason != WaitReason::PluginConfigFull)
+        self.absence.as_ref().is_some_and(|wait| {
+            !matches!(
+                wait.reason,
+                WaitReason::PluginConfigFull | WaitReason::ResourceInUse
+            )
+        })
     }
 
     /// Returns the reason that the conditions show. A hold comes first, because it lasts longer.

@@ -98,6 +98,19 @@ pub(crate) fn warn_about_deletion(
     let mut rollout = Rollout::new(None, old.as_ref(), view.cluster);
     rollout.add_released(subject.name, view);
     rollout.report(validation);
+    // A dedicated server can read neither pods nor networks.
+    if let Some(resource) = old.as_ref().map(|it| &it.spec().resource_name)
+        && view.cluster.has_nic_for(subject.name)
+        && view
+            .cluster
+            .providers(resource)
+            .all(|it| it == subject.name)
+    {
+        validation.add_warning(format!(
+            "no other policy provides the resource {resource}. While a network names it, each node \
+             on which a pod uses it keeps its settings"
+        ));
+    }
 }
 
 fn stored_policy(subject: &ValidationSubject<'_>) -> Option<ParsedPolicy> {

@@ -40,7 +40,9 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             ". If this is an accident, apply the object again before the wait ends.",
             facts.kubectl("get sriovnetworknodepolicies,sriovnetworkpoolconfigs"),
         ),
-        WaitReason::NoPolicy => ("", facts.kubectl("get sriovnetworknodepolicies")),
+        WaitReason::NoPolicy | WaitReason::ResourceInUse => {
+            ("", facts.kubectl("get sriovnetworknodepolicies"))
+        }
     };
     let reason = held.reason.as_str();
     let answer = Explanation::information(

@@ -1,5 +1,5 @@
-//! Watches the pods of all namespaces, and keeps only the number of their VFs. A `Cache` would keep
-//! the name and the uid of each pod.
+//! Watches the pods of all namespaces, and keeps only an index of those with VFs. A `Cache` would
+//! keep the name and the uid of each pod.
 
 use std::{collections::HashSet, sync::Arc};
 
@@ -17,25 +17,22 @@ use crate::{
         object::{ObjectKey, RawObject},
         watch::{self, AnyCache},
     },
-    rules::model::{
-        pod_fields::PodFields,
-        vf_totals::{HeldVfs, VfTotals},
-        vf_use::HOLDING_PODS,
-    },
+    rules::model::{pod_fields::PodFields, vf_totals::PodIndex, vf_use::HOLDING_PODS},
 };
 
 /// The watch of the pods. It ends when this is dropped.
-pub(super) struct PodWatch {
-    store: Arc<PodStore>,
+pub(crate) struct PodWatch<I> {
+    store: Arc<PodStore<I>>,
     _task: AbortOnDropHandle<()>,
 }
 
-impl PodWatch {
-    /// Calls `on_change` if the totals may have changed. `prefix` is the prefix of the resources.
-    pub(super) fn start(
+impl<I: PodIndex> PodWatch<I> {
+    /// Calls `on_change` with the node whose pods may have changed, or with `None` for all nodes.
+    /// `prefix` is the prefix of the resources.
+    pub(crate) fn start(
         client: &Client,
         prefix: &str,
-        on_change: impl Fn() + Send + Sync + 'static,
+        on_change: impl Fn(Option<&str>) + Send + Sync + 'static,
     ) -> Self {
         let store = Arc::new(PodStore {
             prefix: prefix.to_owned(),
@@ -53,28 +50,27 @@ impl PodWatch {
         }
     }
 
-    /// Returns the held VFs of these resources. Returns `None` before the first list has ended, and
-    /// while the API server is silent.
-    pub(super) fn totals<'a>(
-        &self,
-        resources: impl IntoIterator<Item = &'a String>,
-    ) -> Option<VfTotals> {
+    /// Reads the index. Returns `None` before the first list has ended, and while the API server is
+    /// silent.
+    pub(crate) fn read<R>(&self, read: impl FnOnce(&I) -> R) -> Option<R> {
         let is_fresh = self.store.health.is_fresh(Instant::now());
-        is_fresh.then(|| self.store.held.lock().totals(resources))
+        is_fresh.then(|| read(&self.store.held.lock()))
     }
 }
 
-struct PodStore {
+type OnChange = Box<dyn Fn(Option<&str>) + Send + Sync>;
+
+struct PodStore<I> {
     prefix: String,
     health: WatchHealth,
-    held: Mutex<HeldVfs>,
-    /// The pods of the running list. They replace `held` at its end, so that the totals are never
+    held: Mutex<I>,
+    /// The pods of the running list. They replace `held` at its end, so that the index is never
     /// incomplete.
-    listed: Mutex<HeldVfs>,
-    on_change: Box<dyn Fn() + Send + Sync>,
+    listed: Mutex<I>,
+    on_change: OnChange,
 }
 
-impl PodStore {
+impl<I: PodIndex> PodStore<I> {
     /// Returns `None` for a pod that cannot hold VFs.
     fn decode(&self, pod: &RawObject) -> Option<PodFields> {
         // Most pods do not contain the prefix, and the search is much faster than the decoding.
@@ -86,20 +82,22 @@ impl PodStore {
             .ok()
     }
 
-    fn replace(&self, key: &ObjectKey, pod: Option<&PodFields>) {
+    fn replace(&self, object: &RawObject, exists: bool) {
+        let key = &object.key;
+        let pod = self.decode(object);
         let mut held = self.held.lock();
         let had_vfs = held.remove(&key.namespace, &key.name);
-        let has_vfs = pod.is_some_and(|pod| held.add(pod, &self.prefix));
+        let has_vfs = exists && pod.as_ref().is_some_and(|pod| held.add(pod, &self.prefix));
         drop(held);
         if had_vfs || has_vfs {
-            (self.on_change)();
+            (self.on_change)(pod.as_ref().and_then(|pod| pod.spec.node_name.as_deref()));
         }
     }
 }
 
-impl AnyCache for PodStore {
+impl<I: PodIndex> AnyCache for PodStore<I> {
     fn begin_list(&self) {
-        *self.listed.lock() = HeldVfs::default();
+        *self.listed.lock() = I::default();
     }
 
     fn put_listed(&self, object: RawObject) {
@@ -115,15 +113,15 @@ impl AnyCache for PodStore {
     fn end_list(&self, _: &HashSet<ObjectKey>, _: u64) {
         let listed = std::mem::take(&mut *self.listed.lock());
         *self.held.lock() = listed;
-        (self.on_change)();
+        (self.on_change)(None);
     }
 
     fn put(&self, object: RawObject) {
-        self.replace(&object.key, self.decode(&object).as_ref());
+        self.replace(&object, true);
     }
 
     fn remove(&self, object: &RawObject) {
-        self.replace(&object.key, None);
+        self.replace(object, false);
     }
 
     /// The store needs no versions, because this process writes no pods to it.
@@ -147,7 +145,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::{k8s::fake_api::FakeApi, rules::model::vf_totals::HeldVfs};
 
     const PODS: &str = "/api/v1/pods";
 
@@ -157,9 +155,9 @@ mod tests {
     }
 
     /// Returns the use of the resource after this number of seconds of the paused clock.
-    async fn used_after(watch: &PodWatch, seconds: u64) -> Option<i64> {
+    async fn used_after(watch: &PodWatch<HeldVfs>, seconds: u64) -> Option<i64> {
         sleep(Duration::from_secs(seconds)).await;
-        let totals = watch.totals([&"a.io/fast".to_owned()])?;
+        let totals = watch.read(|held| held.totals([&"a.io/fast".to_owned()]))?;
         Some(totals["a.io/fast"])
     }
 
@@ -170,7 +168,7 @@ mod tests {
         api.put(PODS, pod("b", "a.io/fast", "2"));
         api.put(PODS, pod("plain", "cpu", "1"));
         api.fail("pods", Some(StatusCode::FORBIDDEN));
-        let watch = PodWatch::start(&api.client(), "a.io", || {});
+        let watch = PodWatch::start(&api.client(), "a.io", |_| {});
         assert_eq!(used_after(&watch, 10).await, None);
         api.fail("pods", None);
         assert_eq!(used_after(&watch, 20).await, Some(3));
