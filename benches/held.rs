@@ -10,8 +10,9 @@ use serde_json::json;
 use crate::{
     fill::create,
     fleet::{self, EVERYWHERE},
+    load::count,
     operator::{cpu, memory},
-    report::{Limit, Report, count},
+    report::{Limit, Report},
     sizes,
     support::{
         kinds::{NAD, NODE_STATE, POLICY, text},

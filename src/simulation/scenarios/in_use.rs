@@ -46,7 +46,7 @@ async fn delete_network(world: &World, server: &Server) {
 /// Deletes the pods with VFs, and keeps their successors away.
 fn scale_down(world: &World, server: &Server) {
     act(world, "cordon a node", |_, it| {
-        _ = it.cordoned.insert(server.name.clone())
+        it.cordoned.insert(server.name.clone());
     });
     for pod in world.pods_on(&server.name) {
         if pod["spec"].to_string().contains(RESOURCE_PREFIX) {
@@ -106,7 +106,7 @@ fn a_new_leader_and_a_failing_list_keep_the_wait_until_the_policy_returns() {
             world.api.fail("/api/v1/pods", None);
             assert_stays(world, "the VFs", || wanted_vfs(world, server) == 4).await;
             act(world, "restore the policy", |_, it| {
-                it.policies.clone_from(&before.policies)
+                it.policies.clone_from(&before.policies);
             });
             wait_for(world, "the rollout", || is_rolled_out(world)).await;
             assert_eq!(find_pod(world, server, &server.name), pod);

@@ -34,7 +34,6 @@ pub(crate) struct ReportedNode {
 
 /// The reported state of a physical function.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ReportedPf {
     /// The name, or the PCI address if there is none.
     pub name: Box<str>,

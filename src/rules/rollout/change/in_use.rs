@@ -109,7 +109,7 @@ pub(crate) fn find_wait(uses: &[ResourceUse], has_begun: bool, delay: Duration) 
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
+    use tokio::time::Instant;
 
     use super::{super::waits::AbsenceTimers, *};
 
@@ -145,7 +145,7 @@ mod tests {
             };
             let uses: Vec<_> = users.into_iter().map(of_users).collect();
             let length = |has_begun| {
-                let now = Instant::now();
+                let now = Instant::now().into_std();
                 let wait = find_wait(&uses, has_begun, Duration::from_secs(120));
                 let (_, end) = AbsenceTimers::default().record(Vec::from_iter(wait), now)?;
                 Some(end.map(|end| end - now))

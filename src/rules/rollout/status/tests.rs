@@ -63,16 +63,17 @@ fn each_wait_that_needs_a_repair_raises_an_alert() {
     let (_, rest) = rules.split_once("held_nodes{reason=~\"").unwrap();
     let (alerting, _) = rest.split_once('"').unwrap();
     for reason in WaitReason::ALL {
+        // `LabelMissing` has a time limit, and `PluginConfigFull` makes the node `Degraded`.
         let needs_alert = match reason {
             WaitReason::Paused
             | WaitReason::WaitingForCanary
-            | WaitReason::OutsideMaintenanceWindow => false,
+            | WaitReason::OutsideMaintenanceWindow
+            | WaitReason::LabelMissing
+            | WaitReason::PluginConfigFull => false,
             WaitReason::CanaryFailed
             | WaitReason::ObjectMissing
             | WaitReason::NoPolicy
             | WaitReason::ResourceInUse => true,
-            // `LabelMissing` has a time limit, and `PluginConfigFull` makes the node `Degraded`.
-            WaitReason::LabelMissing | WaitReason::PluginConfigFull => false,
         };
         let has_alert = alerting.split('|').any(|it| it == reason.as_str());
         assert_eq!(has_alert, needs_alert, "{reason:?}");
