@@ -94,7 +94,8 @@ impl ResourceUsers {
             return None;
         }
         let now = tokio::time::Instant::now();
-        let knows_networks = self.nads.health().is_fresh(now);
+        let health = self.nads.health();
+        let knows_networks = health.is_fresh(now) || health.is_unknown_kind();
         self.nads.wait_for_subscribers();
         let known = &mut *self.known.lock();
         if resources

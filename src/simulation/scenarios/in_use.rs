@@ -151,3 +151,23 @@ fn a_waiting_node_gets_its_vfs_back_after_a_reboot() {
         },
     );
 }
+
+#[test]
+fn without_multus_no_network_keeps_a_resource() {
+    run(
+        |_| {},
+        async |world, server| {
+            world
+                .api
+                .set_unknown("network-attachment-definitions", true);
+            world.operator.stop();
+            sleep(minutes(10)).await;
+            act(world, "delete the policy", |_, it| it.policies.clear());
+            let wait = (Instant::now(), Duration::from_secs(5));
+            wait_exactly(world, wait, "the empty spec", || {
+                wanted_vfs(world, server) == 0
+            })
+            .await;
+        },
+    );
+}
