@@ -87,7 +87,14 @@ async fn a_deletion_is_in_the_plan_and_in_a_warning_and_needs_no_server() -> Res
         ensure!(plan["daemonSetPods"][0]["name"] == "router-a", "{plan:#}");
         let warnings = admin.ask_delete(&policy).await?.warnings;
         let expected = "1 node will be drained";
-        ensure!(warnings == [expected], "{warnings:?}");
+        ensure!(
+            warnings.len() == 2 && warnings[0] == expected,
+            "{warnings:?}"
+        );
+        ensure!(
+            warnings[1].contains("While a network names it"),
+            "{warnings:?}"
+        );
         Ok(())
     })
     .await?;

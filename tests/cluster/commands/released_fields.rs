@@ -133,10 +133,11 @@ async fn the_json_fields_about_risky_changes_stay() -> Result<()> {
     )?;
     let config = world::config(&json!({"disableDrain": true}));
     let unlimited = write(&scene, "unlimited.json", &[config])?;
-    let commands: [&[&str]; 8] = [
+    let commands: [&[&str]; 9] = [
         &["status"],
         &["vfs"],
         &["check", &renamed],
+        &["plan", &renamed],
         &["plan", &dpdk],
         &["plan", "--delete", "intel"],
         &["plan", "--delete", "pool/offload"],

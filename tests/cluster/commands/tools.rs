@@ -61,7 +61,7 @@ fn edits() -> [Edit; 5] {
             "resourceName": "other", "numVfs": 2, "nicSelector": {"vendor": "8086"},
             "nodeSelector": {"kubernetes.io/hostname": "worker-1"},
         },
-        "pool": {"maxUnavailable": 1, "nodeSelector": {"matchLabels": linux}},
+        "pool": {"maxUnavailable": 2, "nodeSelector": {"matchLabels": linux}},
     });
     [
         edit(first, None, &[][..]),
@@ -77,7 +77,7 @@ fn edits() -> [Edit; 5] {
             &TOOLS[2..],
         ),
         edit(
-            json!({"pool": {"maxUnavailable": 1}}),
+            json!({"pool": {"maxUnavailable": 2}}),
             Some(PAUSED),
             &[Tool::Replace],
         ),

@@ -125,8 +125,7 @@ async fn pools_limit_the_number_of_concurrent_drains() -> Result<()> {
     settles(admin, &nodes, COMPLETE, 2).await?;
     set_drain_request(admin, "three", DRAIN).await?;
     settles(admin, &nodes, COMPLETE, 2).await?;
-    // The pool has no limit any more.
-    let unlimited = json!({ "spec": { "maxUnavailable": null } });
+    let unlimited = json!({ "spec": { "maxUnavailable": "100%" } });
     admin.merge(POOL, "bm", &unlimited).await?;
     settles(admin, &nodes, COMPLETE, 3).await?;
 

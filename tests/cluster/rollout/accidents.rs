@@ -8,7 +8,7 @@ use crate::support::{
     cli,
     config_daemons::{COMPLETE, CURRENT, DaemonBehavior, annotation, offer},
     kinds::{CONFIG_MAP, CRD, DAEMON_SET, NAD, NODE, NODE_STATE, POLICY, POOL},
-    world::{condition, custom, pod},
+    world::{condition, custom, load, pod, seeds},
 };
 
 const CAPABLE: &str = "feature.node.kubernetes.io/network-sriov.capable";
@@ -106,6 +106,10 @@ async fn a_node_keeps_its_policy_and_its_pause_while_a_label_is_missing() -> Res
 #[tokio::test]
 async fn a_resource_in_use_outlasts_its_last_policy() -> Result<()> {
     let mut rollout = Rollout::with_nodes(2, &[]).await?;
+    let mut crds = seeds()?;
+    crds.retain(|it| it["kind"] == CRD.name);
+    load(&rollout.admin, &crds).await?;
+    rollout.restart().await?;
     let mut network = custom(NAD, "net", &json!({ "config": "{}" }));
     network["metadata"]["namespace"] = "default".into();
     network["metadata"]["annotations"] =
@@ -247,10 +251,11 @@ async fn a_healthy_trial_and_its_drain_outlast_the_leader() -> Result<()> {
         .run_until("the new leader must record the offers", async |rollout| {
             let states = rollout.admin.list(NODE_STATE).await?;
             for state in &states {
-                ensure!(
-                    condition(state, "Degraded")?["status"] == "False",
-                    "{state}"
-                );
+                // The earlier leader can end before the first conditions of a node state.
+                let Ok(degraded) = condition(state, "Degraded") else {
+                    return Ok(false);
+                };
+                ensure!(degraded["status"] == "False", "{state}");
             }
             let ready = rollout
                 .admin
