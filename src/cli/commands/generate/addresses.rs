@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
+use anyhow::{Result, bail};
 use ipnet::{IpAdd, IpNet};
 use serde_json::Value;
 
@@ -24,13 +25,14 @@ pub(super) struct Ipam {
 }
 
 impl Ipam {
-    /// Returns `None` if the network has no addresses.
+    /// Returns `None` if the network has no addresses. Fails if they would repeat, unless the user
+    /// has chosen the plugin.
     pub(super) fn choose(
         request: &NetworkRequest,
         targets: &Targets<'_>,
         known: &KnownCluster,
         warnings: &mut Vec<String>,
-    ) -> Option<Self> {
+    ) -> Result<Option<Self>> {
         let Some(subnet) = request.subnet else {
             if !request.dpdk {
                 warnings.push(
@@ -38,7 +40,7 @@ impl Ipam {
                         .to_owned(),
                 );
             }
-            return None;
+            return Ok(None);
         };
         let is_one_node = targets.is_one_node() && !is_resource_shared(request, targets, known);
         let plugin = request.ipam.unwrap_or(match known.has_whereabouts {
@@ -47,6 +49,13 @@ impl Ipam {
             _ => IpamPlugin::HostLocal,
         });
         let repeats = plugin == IpamPlugin::HostLocal && !is_one_node;
+        if repeats && request.ipam.is_none() {
+            bail!(
+                "the cluster has no Whereabouts, and host-local gives pods on two nodes the same \
+                 addresses. Install Whereabouts, or use --node with a resource that no other node \
+                 offers. To accept the same addresses, add --ipam host-local"
+            );
+        }
         if repeats {
             let fix = match known.has_whereabouts {
                 Some(false) => "Install Whereabouts and run this command again",
@@ -71,7 +80,7 @@ impl Ipam {
             warnings,
         );
         warn_about_overlaps(subnet, &request.name(), known, warnings);
-        Some(ipam)
+        Ok(Some(ipam))
     }
 
     /// Returns the configuration of the plugin as JSON.

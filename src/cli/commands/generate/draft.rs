@@ -67,7 +67,7 @@ impl Draft {
         let targets = Targets::find(request, &known, &mut warnings)?;
         warn_about_other_uses(&targets, &known, &mut warnings);
         let vfs = VfSettings::choose(request, &targets, &known, &mut warnings)?;
-        let ipam = Ipam::choose(request, &targets, &known, &mut warnings);
+        let ipam = Ipam::choose(request, &targets, &known, &mut warnings)?;
         let text = manifest::write(request, &known, &targets, &vfs, ipam.as_ref())?;
         let text = format!("{}\n", text.trim_end());
         let objects = input::parse(&text)?;

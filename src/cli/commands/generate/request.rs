@@ -27,7 +27,7 @@ pub(super) struct NetworkRequest {
     #[arg(long, value_name = "CIDR", value_parser = subnet)]
     pub(super) subnet: Option<IpNet>,
     /// IPAM plugin for the subnet. The default is whereabouts if the cluster has it, and host-local
-    /// otherwise.
+    /// for one node.
     #[arg(long, value_enum, value_name = "PLUGIN", requires = "subnet")]
     pub(super) ipam: Option<IpamPlugin>,
     /// Create VFs for DPDK.

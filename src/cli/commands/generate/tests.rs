@@ -50,10 +50,11 @@ fn node(name: &str) -> Value {
     json!({"kind": "Node", "metadata": {"name": name, "labels": labels}, "spec": {"providerID": "openstack:///1"}})
 }
 
-/// Returns a cluster without Whereabouts. Its nodes `a`, `b` and so on have these lists of NICs.
+/// Returns a cluster whose nodes `a`, `b` and so on have these lists of NICs. It has Whereabouts
+/// only if it has several nodes.
 fn cluster(nodes: &[Value], more: &[Value]) -> KnownCluster {
     let mut known = KnownCluster::new(ClusterState::new(settings()));
-    known.has_whereabouts = Some(false);
+    known.has_whereabouts = Some(nodes.len() > 1);
     let data = json!({"a": "8086 10c9 10ca", "b": "15b3 1017 1018"});
     known.insert(&json!({"kind": "ConfigMap", "metadata": {"name": "supported-nic-ids", "namespace": "sriov"}, "data": data}));
     for (name, nics) in ["a", "b", "c"].into_iter().zip(nodes) {
@@ -135,23 +136,31 @@ fn one_node_gets_a_policy_of_its_own_and_host_local() {
 }
 
 #[test]
-fn addresses_never_repeat_without_a_warning() {
+fn addresses_repeat_only_on_request_and_with_a_warning() {
     let spec = json!({"resourceName": "enp1s0", "numVfs": 2, "nicSelector": {"pfNames": ["enp1s0"]}, "nodeSelector": {"kubernetes.io/hostname": "host-b"}});
     let same_resource = [custom("SriovNetworkNodePolicy", "other", &spec)];
-    for (flags, others, has_whereabouts, plugin, repeats) in [
-        ("", &[][..], Some(false), "host-local", true),
-        ("", &[], Some(true), "whereabouts", false),
-        ("", &[], None, "whereabouts", false),
-        (" --ipam host-local", &[], Some(true), "host-local", true),
-        (" --ipam host-local", &[], None, "host-local", true),
-        (" --node a", &[], Some(false), "host-local", false),
-        (" --node a", &[], None, "host-local", false),
-        (" --node a", &same_resource, Some(false), "host-local", true),
-        (" --node a,b", &[], Some(false), "host-local", true),
-        (" -l rack=1", &[], Some(false), "host-local", true),
+    for (flags, others) in [
+        ("", &[][..]),
+        (" --node a", &same_resource),
+        (" --node a,b", &[]),
+        (" -l rack=1", &[]),
+    ] {
+        let mut known = cluster(&[json!([plain()]), json!([plain()])], others);
+        known.has_whereabouts = Some(false);
+        fails(&format!("{FAST}{flags}"), known, "add --ipam host-local");
+    }
+    for (flags, has_whereabouts, plugin, repeats) in [
+        (" --ipam host-local", Some(false), "host-local", true),
+        (" --ipam whereabouts", Some(false), "whereabouts", false),
+        ("", Some(true), "whereabouts", false),
+        ("", None, "whereabouts", false),
+        (" --ipam host-local", Some(true), "host-local", true),
+        (" --ipam host-local", None, "host-local", true),
+        (" --node a", Some(false), "host-local", false),
+        (" --node a", None, "host-local", false),
     ] {
         let mut known = match has_whereabouts {
-            Some(_) => cluster(&[json!([plain()]), json!([plain()])], others),
+            Some(_) => with(&[plain(), plain()]),
             None => KnownCluster::unknown(settings()),
         };
         known.has_whereabouts = has_whereabouts;

@@ -83,6 +83,9 @@ async fn a_generated_network_is_admitted_and_its_vfs_are_listed() -> Result<()> 
         "--subnet=192.0.2.0/24",
         "--vlan=7",
     ];
+    let error = cli::run(&kubeconfig, &generate).await?.failed()?;
+    ensure!(error.contains("add --ipam host-local"), "{error}");
+    let generate = [&generate[..], &["--ipam=host-local"]].concat();
     let generated = cli::run(&kubeconfig, &generate).await?;
     ensure!(
         generated.err.contains("the same addresses"),
