@@ -67,11 +67,18 @@ activeDeadlineSeconds: {{ add 300 (mul 2 $timeout) }}
 ttlSecondsAfterFinished: 600
 {{- end -}}
 
-{{/* The rule with which a Job reads itself, to learn which program has created it. Takes its name. */}}
-{{- define "sriov-operator.ownJobRule" -}}
+{{/*
+The rules with which a Job reads itself and the Deployment of the operator, to learn which program has created them.
+Takes a dict of root and the name of the Job.
+*/}}
+{{- define "sriov-operator.ownJobRules" -}}
 - apiGroups: [batch]
   resources: [jobs]
-  resourceNames: [{{ . | quote }}]
+  resourceNames: [{{ .name | quote }}]
+  verbs: [get]
+- apiGroups: [apps]
+  resources: [deployments]
+  resourceNames: [{{ include "sriov-operator.fullname" .root | quote }}]
   verbs: [get]
 {{- end -}}
 

@@ -202,17 +202,20 @@ async fn the_applied_output_of_helm_template_leaves_a_working_installation() -> 
     let render = format!("{HELM} template {RELEASE} deploy/chart --kube-version 1.30.0");
     let values = "-f deploy/chart/values-recommended.yaml";
     let mut installed = None;
-    for flags in [
-        "",
-        "--server-side --force-conflicts",
-        "--server-side --force-conflicts --field-manager=kustomize-controller",
+    let as_manager = |name| format!("--server-side --force-conflicts --field-manager={name}");
+    let by_manager = "as an ordinary manifest";
+    for (flags, reason) in [
+        (String::new(), by_manager),
+        (as_manager("kubectl"), by_manager),
+        (as_manager("kustomize-controller"), by_manager),
+        (as_manager("pulumi-kubernetes"), "neither Helm nor Argo CD"),
     ] {
         let apply = format!("{render} {values} | kubectl apply {flags} -f -");
         release.run(&apply).await?;
         let now = release.until("the installation", uids).await?;
         let pod = JobPod::of(&mut release, HOOK).await?;
         let said = pod.run(&mut release).await?;
-        ensure!(said.contains("as an ordinary manifest"), "{said}");
+        ensure!(said.contains(reason), "{said}");
         let status = release.output("kubectl sriov status --wait").await?;
         ensure!(!status.contains(HOOK), "{status}");
 
@@ -223,5 +226,13 @@ async fn the_applied_output_of_helm_template_leaves_a_working_installation() -> 
         ensure!(error.to_string().contains("nothing was changed"), "{error}");
         ensure!(uids(release.admin()).await? == *installed.get_or_insert(now));
     }
+
+    // If Argo CD tracks objects by a label, its field manager is the only evidence.
+    let apply = as_manager("argocd-controller");
+    let apply = format!("{render} {values} | kubectl apply {apply} -f -");
+    release.run(&apply).await?;
+    let pod = JobPod::of(&mut release, HOOK).await?;
+    pod.run(&mut release).await?;
+    ensure!(release.admin().get(CONFIG, "default").await?.is_none());
     Ok(())
 }

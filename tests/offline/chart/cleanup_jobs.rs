@@ -7,7 +7,7 @@ use crate::support::helm::{Helm, environment, everything, render};
 use crate::support::kinds::text;
 
 #[test]
-fn each_job_knows_its_name_and_may_read_only_itself() -> Result<()> {
+fn each_job_knows_its_name_and_may_read_itself_and_the_deployment() -> Result<()> {
     let objects = render(&everything())?;
     ensure!(objects.of("Job").count() == 2);
     for job in objects.of("Job") {
@@ -23,6 +23,14 @@ fn each_job_knows_its_name_and_may_read_only_itself() -> Result<()> {
             "apiGroups": ["batch"], "resources": ["jobs"], "resourceNames": [name], "verbs": ["get"],
         });
         ensure!(rules == [&own], "{role}");
+        let variables = environment(pod)?;
+        let deployment = objects.get("Deployment", &variables["CLEANUP_DEPLOYMENT_NAME"])?;
+        let rule = json!({
+            "apiGroups": ["apps"], "resources": ["deployments"], "verbs": ["get"],
+            "resourceNames": [deployment["metadata"]["name"]],
+        });
+        let mut rules = role["rules"].as_array().into_iter().flatten();
+        ensure!(rules.any(|it| *it == rule), "{role}");
     }
     Ok(())
 }

@@ -29,7 +29,7 @@ rules:
     resources: [secrets]
     resourceNames: {{ $secrets | toJson }}
     verbs: [get, delete]
-  {{- include "sriov-operator.ownJobRule" $name | nindent 2 }}
+  {{- include "sriov-operator.ownJobRules" (dict "root" $ "name" $name) | nindent 2 }}
 {{- else if eq $kind "RoleBinding" }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -61,6 +61,8 @@ spec:
             - --namespace={{ $.Release.Namespace }}
             - --cert-manager-secrets={{ join "," $secrets }}
           env:
+            - name: CLEANUP_DEPLOYMENT_NAME
+              value: {{ include "sriov-operator.fullname" $ | quote }}
             - name: CLEANUP_JOB_NAME
               value: {{ $name | quote }}
           # A ResourceQuota that admits the replicas must admit this pod too.

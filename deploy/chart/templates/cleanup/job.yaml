@@ -35,6 +35,8 @@ spec:
             - --namespace={{ .Release.Namespace }}
             - --timeout={{ .Values.cleanup.timeout }}
           env:
+            - name: CLEANUP_DEPLOYMENT_NAME
+              value: {{ include "sriov-operator.fullname" $ | quote }}
             - name: CLEANUP_JOB_NAME
               value: {{ include "sriov-operator.cleanupJobName" . | quote }}
           {{- with .Values.operator.admissionControllers.certificates.secretNames }}

@@ -24,7 +24,7 @@ rules:
     resources: [leases]
     resourceNames: [sriov-operator]
     verbs: [delete]
-  {{- include "sriov-operator.ownJobRule" (include "sriov-operator.cleanupJobName" .) | nindent 2 }}
+  {{- include "sriov-operator.ownJobRules" (dict "root" . "name" (include "sriov-operator.cleanupJobName" .)) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -3,7 +3,10 @@
 //! Helm and Argo CD create them as hooks, and leave them if the uninstallation is interrupted. The
 //! output of `helm template` contains them too, so other programs can apply them by mistake.
 
-use k8s_openapi::{api::batch::v1::Job, apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry};
+use k8s_openapi::{
+    api::{apps::v1::Deployment, batch::v1::Job},
+    apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry,
+};
 use kube::{ResourceExt, api::ObjectMeta};
 
 use super::{
@@ -17,6 +20,14 @@ pub(crate) const CLEANUP_POD_NAME: &str = "sriov-operator-cleanup";
 /// The variable from which the program in a Job learns the name of that Job. It is no flag, because
 /// an older image would reject an unknown flag.
 pub(crate) const JOB_NAME_VARIABLE: &str = "CLEANUP_JOB_NAME";
+/// The variable of a Job with the name of the operator's Deployment.
+const DEPLOYMENT_VARIABLE: &str = "CLEANUP_DEPLOYMENT_NAME";
+/// The annotations that Helm and Argo CD add to the objects that they manage. The chart must not
+/// render them.
+const EVIDENCE: [&str; 2] = [
+    "meta.helm.sh/release-name",
+    "argocd.argoproj.io/tracking-id",
+];
 
 /// The paths in `fieldsV1` that a program owns after it has applied a Job. If a hook has created
 /// the same Job before, `kubectl apply` owns only its annotation.
@@ -31,6 +42,8 @@ pub(crate) struct CleanupJob {
     pub(crate) metadata: ObjectMeta,
     /// True if the Job changes nothing, because it knows that it was applied as a manifest.
     is_harmless: bool,
+    /// The result of [`deployment_to_check`].
+    deployment: Option<String>,
 }
 
 impl CleanupJob {
@@ -51,6 +64,7 @@ impl CleanupJob {
         let knows_its_name = variables.any(|variable| variable.name == JOB_NAME_VARIABLE);
         Some(Self {
             is_harmless: knows_its_name && applying_program(&job).is_some(),
+            deployment: deployment_to_check(&job).map(str::to_owned),
             metadata: job.metadata,
         })
     }
@@ -68,6 +82,14 @@ impl CleanupJob {
     pub(crate) async fn list_hooks(cluster: &ConnectedCluster) -> Vec<Self> {
         let mut jobs = Self::list(cluster).await.required().unwrap_or_default();
         jobs.retain(|job| !job.is_harmless);
+        if jobs.iter().any(|job| job.deployment.is_some()) {
+            let deployments = FactReader::new(cluster).list_own::<Deployment>().await;
+            for deployment in deployments.required().unwrap_or_default() {
+                if !is_of_helm_or_argo_cd(&deployment.metadata) {
+                    jobs.retain(|job| job.deployment != deployment.metadata.name);
+                }
+            }
+        }
         jobs
     }
 
@@ -87,7 +109,7 @@ impl CleanupJob {
 
 /// Returns the field manager that has applied the Job as an ordinary manifest.
 ///
-/// Only kubectl and Flux are known to run no hooks. Each other field manager counts as a hook,
+/// Only kubectl and Flux are known to run no hooks. Other field managers prove nothing,
 /// because Helm and Argo CD use the name of their executable, which users can change.
 pub(crate) fn applying_program(job: &Job) -> Option<&str> {
     let has_applied = |entry: &&ManagedFieldsEntry| {
@@ -99,6 +121,28 @@ pub(crate) fn applying_program(job: &Job) -> Option<&str> {
     entries
         .filter_map(|entry| entry.manager.as_deref())
         .find(|manager| manager.starts_with("kubectl") || *manager == "kustomize-controller")
+}
+
+/// Returns the name of the Deployment that must show Helm or Argo CD, if it exists. Returns `None`
+/// if the Job itself shows one of them, or comes from a chart that does not name the Deployment.
+pub(crate) fn deployment_to_check(job: &Job) -> Option<&str> {
+    if is_of_helm_or_argo_cd(&job.metadata) {
+        return None;
+    }
+    let containers = &job.spec.as_ref()?.template.spec.as_ref()?.containers;
+    let mut variables = containers.iter().flat_map(|it| it.env.iter().flatten());
+    let variable = variables.find(|variable| variable.name == DEPLOYMENT_VARIABLE)?;
+    variable.value.as_deref()
+}
+
+/// Returns true if an object has evidence of Helm or Argo CD. If Argo CD tracks objects by a label,
+/// only its field manager is evidence, because the chart renders that label too.
+pub(crate) fn is_of_helm_or_argo_cd(metadata: &ObjectMeta) -> bool {
+    let mut annotations = metadata.annotations.iter().flatten();
+    let entries = metadata.managed_fields.iter().flatten();
+    let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
+    annotations.any(|(key, _)| EVIDENCE.contains(&key.as_str()))
+        || managers.any(|manager| manager.starts_with("argocd"))
 }
 
 #[cfg(test)]
@@ -163,6 +207,37 @@ mod tests {
             let job = CleanupJob::new(job(&[("kubectl", &template_fields())], variable));
             assert_eq!(job.unwrap().is_harmless, is_harmless);
         }
+    }
+
+    #[test]
+    fn only_the_marks_of_helm_and_argo_cd_are_evidence() {
+        let manager = |name: &str| json!({"managedFields": [{"manager": name}]});
+        let rendered = json!({
+            "labels": {"app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "a"},
+            "annotations": {"helm.sh/hook": "pre-delete", "argocd.argoproj.io/hook": "PreDelete"},
+        });
+        for (metadata, is_evidence) in [
+            (
+                json!({"annotations": {"meta.helm.sh/release-name": "a"}}),
+                true,
+            ),
+            (
+                json!({"annotations": {"argocd.argoproj.io/tracking-id": "a"}}),
+                true,
+            ),
+            (manager("argocd-controller"), true),
+            (manager("pulumi-kubernetes-1a2b"), false),
+            (manager("helm"), false),
+            (rendered, false),
+        ] {
+            let job = json!({"metadata": metadata, "spec": {"template": {"spec": {"containers": [
+                {"name": "cleanup", "env": [{"name": DEPLOYMENT_VARIABLE, "value": "operator"}]},
+            ]}}}});
+            let job: Job = serde_json::from_value(job).unwrap();
+            let expected = (!is_evidence).then_some("operator");
+            assert_eq!(deployment_to_check(&job), expected, "{metadata}");
+        }
+        assert_eq!(deployment_to_check(&job(&[], JOB_NAME_VARIABLE)), None);
     }
 
     #[test]
