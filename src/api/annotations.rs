@@ -7,6 +7,9 @@
 pub(crate) const WAIT_FOR_NODES: &str = "sriovnetwork.openshift.io/wait-for-nodes";
 /// Annotation: `true` pauses the rollout.
 pub const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
+/// The field manager of [`PAUSED`]. With a name that begins with `kubectl`, Flux would remove the
+/// pause.
+pub(crate) const PAUSE_FIELD_MANAGER: &str = "sriov-rollout";
 /// Annotation: the number of nodes that change first.
 pub const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
 /// Annotation: how long the canaries must be ready before the others change.

@@ -97,6 +97,8 @@ reasons! {
     RolloutHeld: Normal Rollout,
     /// The held nodes may change.
     RolloutContinued: Normal Rollout,
+    /// The operator paused a new config, because the previous one was deleted during a pause.
+    PauseRestored: Warning Rollout,
     /// A node has made a step between the device plugin and the DRA driver.
     NodeMoving: Normal ConfigureNode,
     /// A node does not get the device allocation of its pool.

@@ -60,6 +60,11 @@ pub(crate) struct SharedState {
     /// True while the new pod template of the DRA driver waits for young pods. The controller of
     /// the driver writes this, and that of the config reports it.
     pub(super) driver_wait: watch::Sender<bool>,
+    /// The ConfigMaps of other programs whose names the device plugins need. The controller of
+    /// policies writes this, and that of the config reports it.
+    pub(super) foreign_plugin_maps: watch::Sender<Vec<&'static str>>,
+    /// The uid of the config that has been checked for a kept pause.
+    pub(super) checked_for_pause: Arc<tokio::sync::Mutex<Box<str>>>,
     table: SharedNodeTable,
 }
 

@@ -26,6 +26,7 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
+use super::kept_pause::KeptPause;
 use crate::{
     api::SriovOperatorConfig,
     caches::Caches,
@@ -54,6 +55,7 @@ pub(super) struct HoldLists {
     config: Cache<SriovOperatorConfig>,
     pools: Cache<StoredPool>,
     policies: Cache<StoredPolicy>,
+    pub(super) kept_pause: KeptPause,
     /// True if a hold or a pool has changed since the last list of the policies.
     have_holds_changed: Arc<AtomicBool>,
     rounds: Mutex<ListRounds>,
@@ -96,7 +98,7 @@ pub(super) struct ListTicket {
 }
 
 impl HoldLists {
-    pub(super) fn new(caches: &Caches) -> Self {
+    pub(super) fn new(caches: &Caches, kept_pause: KeptPause) -> Self {
         let config = caches.config();
         let pools = caches.pools();
         // A hold can have ended just before this leadership.
@@ -115,6 +117,7 @@ impl HoldLists {
             config,
             pools,
             policies: caches.policies(),
+            kept_pause,
             have_holds_changed,
             rounds: Mutex::default(),
             requested: Notify::new(),
@@ -226,6 +229,8 @@ impl HoldLists {
     async fn list(&self) -> Result<(), Error> {
         let holders = [self.config.health(), self.pools.health()];
         let ends = try_join_all(holders.map(refresh)).await?;
+        // A new config can still lack the pause of the config before it.
+        self.kept_pause.restore().await?;
         // The end of a hold must not overtake the revert before it. The end of a window or of a
         // trial changes no object, so each hold that exists counts too.
         if self.have_holds_changed.swap(false, Ordering::SeqCst) || self.has_holds() {
@@ -274,7 +279,7 @@ impl ListRounds {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::k8s::{fake_api::FakeApi, reflectors::Reflectors};
+    use crate::k8s::{events::Events, fake_api::FakeApi, reflectors::Reflectors};
 
     /// The time of each request.
     const LATENCY: Duration = Duration::from_millis(300);
@@ -283,7 +288,14 @@ mod tests {
         let api = FakeApi::default();
         let (reflectors, watches) = Reflectors::new(api.client());
         tokio::spawn(watches);
-        let lists = HoldLists::new(&Caches::new(reflectors, "sriov"));
+        let caches = Caches::new(reflectors, "sriov");
+        let kept_pause = KeptPause {
+            client: api.client(),
+            config: caches.config(),
+            events: Events::new(api.client(), "leader").0,
+            checked: Arc::default(),
+        };
+        let lists = HoldLists::new(&caches, kept_pause);
         sleep(FRESH_FOR).await;
         api.set_delay(LATENCY);
         tokio::select! {

@@ -32,6 +32,7 @@ mod drift;
 mod failures;
 mod hold_lists;
 mod inputs;
+mod kept_pause;
 mod leader;
 pub(crate) mod networks;
 mod node_delays;

@@ -67,7 +67,7 @@ use crate::{
     api::SriovOperatorConfig,
     certs::dry_run::WebhookTest,
     k8s::{
-        apply::{Applier, ObjectRef},
+        apply::{self, Applier, Kind, ObjectRef},
         call::CallError as Error,
         lease::Leadership,
     },
@@ -186,6 +186,13 @@ impl ConfigController {
         if *self.context.shared.driver_wait.borrow() {
             report.wait_for_young_pods("dra-driver", DRIVER_DAEMON_SET);
         }
+        for name in self.context.shared.foreign_plugin_maps.borrow().iter() {
+            let map = ObjectRef {
+                kind: &Kind::CONFIG_MAP,
+                name: (*name).into(),
+            };
+            report.add_lasting_error(Component::DevicePlugin, apply::Error::OfOthers(map));
+        }
         self.status.reconcile(config, report).await
     }
 
@@ -215,6 +222,8 @@ impl Controller for ConfigController {
     async fn follow(&self) {
         let add_all = || add_all(&self.queue);
         add_all();
+        let add_status = || self.queue.add(ConfigKey::Status);
+        let shared = &self.context.shared;
         let listed = async {
             self.status.pods.wait_listed().await;
             self.status.warnings.wait_listed().await;
@@ -232,9 +241,8 @@ impl Controller for ConfigController {
                 .follow(|| self.queue.add(ConfigKey::Component(Component::Injector))),
             follow(self.context.serving.changes(), add_all),
             follow(self.context.control_switches.clone(), add_all),
-            follow(self.context.shared.driver_wait.subscribe(), || self
-                .queue
-                .add(ConfigKey::Status)),
+            follow(shared.driver_wait.subscribe(), add_status),
+            follow(shared.foreign_plugin_maps.subscribe(), add_status),
             listed,
             self.status
                 .warnings

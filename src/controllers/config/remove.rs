@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, event_reason::Reason},
     base::{finalizers::FinalizerChange, object::Cached, text::ShortList},
-    installation::NodeRelease,
+    installation::{NodeRelease, keep_pause},
     k8s::{
         apply::{ObjectRef, teardown},
         call::CallError as Error,
@@ -112,6 +112,10 @@ impl ConfigController {
                 .is_some_and(|namespace| namespace.is_terminating())
             {
                 return true;
+            }
+            if let Err(error) = Box::pin(keep_pause(&self.context.client, config, false)).await {
+                report.add_error("pause", error);
+                return false;
             }
             match self.guard.verdict(Some(&config.uid)) {
                 Some(InstallationVerdict::Alone) => Box::pin(release.release()).await,

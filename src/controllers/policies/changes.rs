@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{
     key::{PolicyKey, PolicyQueue},
+    plugin_caches::is_foreign,
     waits::WaitTimes,
 };
 use crate::{
@@ -178,6 +179,9 @@ pub(super) fn on_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &Policy
         .map(PluginMap);
     for node in changed_nodes(before, after) {
         queue.add(PolicyKey::Node(node));
+    }
+    if change.before.is_some_and(is_foreign) != change.after.is_some_and(is_foreign) {
+        queue.add(PolicyKey::All);
     }
     // The ConfigMap has shrunk, so the key of a waiting node may fit now.
     if after.map(PluginMap::size) < before.map(PluginMap::size) {

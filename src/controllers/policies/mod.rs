@@ -52,6 +52,7 @@ use std::{
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{Client, Resource};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 pub(crate) use self::key::PolicyKey;
 use self::{
@@ -75,6 +76,7 @@ use super::{
     drift::Drift,
     hold_lists::HoldLists,
     inputs::ControllerInputs,
+    kept_pause::KeptPause,
     leader::NewLeader,
     node_delays::NodeDelays,
     node_table::{NodeTable, TableReader},
@@ -122,6 +124,7 @@ pub(crate) struct PolicyController {
     pools: Cache<StoredPool>,
     daemon_sets: Cache<LiveObject>,
     plugin: PluginConfig,
+    foreign_maps: watch::Sender<Vec<&'static str>>,
     writer: NodeWriter,
     patcher: Patcher<NodeSummary>,
     new_leader: NewLeader,
@@ -256,7 +259,7 @@ impl PolicyController {
         Self {
             cluster: Arc::clone(&context.cluster),
             new_leader: NewLeader::new(context),
-            lists: HoldLists::new(caches),
+            lists: HoldLists::new(caches, KeptPause::new(context)),
             config,
             patcher: Patcher::new(client, &slots, Kind::NODE, "", &nodes),
             nodes,
@@ -269,6 +272,7 @@ impl PolicyController {
             pools,
             daemon_sets,
             plugin: PluginConfig::new(client, &slots, namespace, plugin_caches),
+            foreign_maps: context.shared.foreign_plugin_maps.clone(),
             writer: NodeWriter::new(context, &slots),
             delays: context.delays.clone(),
             holders: Mutex::default(),
@@ -311,6 +315,10 @@ impl PolicyController {
     /// config and the pools.
     async fn reconcile_all(&self) -> Result<ReconcileOutcome, NodeWriteError> {
         self.plugin.caches.wait_until_complete().await?;
+        let foreign = self.plugin.caches.mounted().read().foreign();
+        if *self.foreign_maps.borrow() != foreign {
+            self.foreign_maps.send_replace(foreign);
+        }
         let nodes = self.node_names();
         self.queue.record(RolloutEvent::NodesListed(&nodes));
         for node in nodes {
@@ -338,6 +346,7 @@ impl PolicyController {
                     .publish_once(&about, Reason::InvalidPool, &error);
             }
         }
+        self.lists.kept_pause.restore().await?;
         if let Some(owner) = &config.metadata.uid {
             self.plugin.adopt(owner).await?;
         }

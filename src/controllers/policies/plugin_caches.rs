@@ -18,7 +18,7 @@ use crate::{
             DEVICE_PLUGIN,
             plugin_volume::{PLUGIN_MAPS, PluginVolume},
         },
-        rollout::plugin_map::PluginMaps,
+        rollout::plugin_map::{PluginMaps, has_only_plugin_configs, is_owned_by_config},
     },
 };
 
@@ -37,8 +37,19 @@ pub(super) struct LiveMaps(pub(super) Vec<Arc<Cached<LiveObject>>>);
 
 impl LiveMaps {
     pub(super) fn read(&self) -> PluginMaps<'_> {
-        PluginMaps::new(self.0.iter().filter_map(|live| live.as_config_map()))
+        let (foreign, own): (Vec<_>, Vec<_>) = self.0.iter().partition(|live| is_foreign(live));
+        let mut maps = PluginMaps::new(own.into_iter().filter_map(|live| live.as_config_map()));
+        for map in foreign.into_iter().filter_map(|live| live.as_config_map()) {
+            maps.add_foreign(map);
+        }
+        maps
     }
+}
+
+/// Returns true if nothing proves that a ConfigMap belongs to the operator.
+pub(super) fn is_foreign(live: &LiveObject) -> bool {
+    let is_own = |map| is_owned_by_config(map) || has_only_plugin_configs(map);
+    !live.is_managed && !live.as_config_map().is_some_and(is_own)
 }
 
 impl PluginCaches {

@@ -27,7 +27,9 @@ use crate::{
     rules::{
         node_state::ResourceNames,
         render::plugin_volume::{PLUGIN_MAPS, PluginVolume, is_marked},
-        rollout::plugin_map::{PluginEdit, PluginPatch, PluginWrites, find_lack_of_room},
+        rollout::plugin_map::{
+            PluginEdit, PluginPatch, PluginWrites, find_lack_of_room, is_owned_by_config,
+        },
     },
 };
 
@@ -151,8 +153,7 @@ impl PluginConfig {
             let Some(map) = live.as_config_map() else {
                 continue;
             };
-            let owners = map.owner_references();
-            if owners.iter().all(|it| it.kind != "SriovOperatorConfig") {
+            if !is_owned_by_config(map) {
                 continue;
             }
             let name = map.name_any();
@@ -232,7 +233,7 @@ impl PluginConfig {
         self.caches.watch_further().await?;
         let live = self.caches.all();
         let maps = live.read();
-        if !maps.at(0).is_some_and(|first| is_marked(first.0)) {
+        if maps.can_write(0) && !maps.at(0).is_some_and(|first| is_marked(first.0)) {
             info!("the device plugins need more than one ConfigMap");
             self.send(&PluginPatch::mark(&maps), owner).await?;
         }

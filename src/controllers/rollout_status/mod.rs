@@ -43,6 +43,7 @@ use crate::{
     caches::ClusterStores,
     k8s::{apply::Repairs, cache::Cache, call::CallError as Error, object::ObjectKey},
     rules::rollout::{
+        hold::has_pause,
         status::StoredConditions,
         stored::{NodeStateSummary, StoredPolicy, StoredPool},
         tracker::RolloutTracker,
@@ -102,6 +103,11 @@ impl Controller for RolloutStatusController {
     }
 
     async fn reconcile(&self, key: &StatusKey) -> Result<ReconcileOutcome, Error> {
+        // The finalizer reads in the conditions if the pause of a deleted config has held a node.
+        let config = self.config.current();
+        if config.is_some_and(|it| it.metadata.deletion_timestamp.is_some() && has_pause(&it)) {
+            return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
+        }
         match key {
             StatusKey::NodeState(name) => self.reconcile_node_state(name).await,
             StatusKey::Policy(name) => self.reconcile_policy(key, name).await,

@@ -42,9 +42,23 @@ pub(super) fn warn_about_deletion(subject: &ValidationSubject<'_>, validation: &
         CANARY_READY_FOR,
     ]
     .into_iter()
+    // The next config gets a pause that holds a node.
+    .filter(|key| *key != PAUSED || settings.pool.is_some())
     .filter(|key| subject.annotations[key].is_string())
     .filter_map(|key| key.rsplit('/').next())
     .collect();
+    if settings.pool.is_none()
+        && subject.annotations[PAUSED]
+            .as_str()
+            .is_some_and(|it| it != "false")
+    {
+        validation.add_warning(
+            "if the annotation rollout-paused holds a node, the operator pauses the next SriovOperatorConfig too; otherwise, the pause ends".to_owned(),
+        );
+    }
+    if names.is_empty() {
+        return;
+    }
     validation.add_warning(format!(
         "the hold of {} ends, so held nodes can drain; to keep the hold, give the replacement the same annotations: {}",
         settings.owner(),

@@ -7,7 +7,8 @@ use tokio::{task::spawn_local, time::sleep};
 
 use super::{faults::Fault, installation, machine_pool, server::Server};
 use crate::simulation::{
-    checks::{delays::GRACE, harm},
+    checks::{delays::GRACE, harm, kept_pause},
+    intent::Intent,
     objects::{
         ALLOCATION, ALLOCATION_MOVE, DAEMON_LABEL, FEATURE_LABEL, NODES, ObjectFields, POLICIES,
         POOLS, ZONE_LABEL, now_text,
@@ -144,7 +145,8 @@ fn replace_object(world: &Rc<World>, collection: &str) -> bool {
     true
 }
 
-/// Deletes the config and creates it again. In a restore, the other objects return after it.
+/// Deletes the config and creates it again, without a pause that holds a server. In a restore, the
+/// other objects return after it.
 pub(crate) fn replace_config(world: &Rc<World>, is_restore: bool) -> bool {
     if !is_possible(world) {
         return false;
@@ -153,6 +155,7 @@ pub(crate) fn replace_config(world: &Rc<World>, is_restore: bool) -> bool {
     let random = &world.random;
     let gap = random.seconds(random.pick(&[0..=3, 3..=300]));
     let lag = some_absence(world);
+    let forgets_pause = kept_pause::expect_no_harm(world);
     run_alone(world, async move |world| {
         installation::delete_config(world).await;
         if is_restore {
@@ -161,7 +164,9 @@ pub(crate) fn replace_config(world: &Rc<World>, is_restore: bool) -> bool {
         }
         sleep(gap).await;
         world.journal.step("administrator", "creates the config");
-        installation::write_config(world, &world.intent());
+        let mut files = Intent::clone(&world.intent());
+        files.holds.is_paused &= !forgets_pause;
+        installation::write_config(world, &files);
         if is_restore {
             sleep(lag).await;
             installation::write_pools_and_policies(world, &world.intent());

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     base::time,
     simulation::{
-        checks::delays::GRACE,
+        checks::{delays::GRACE, kept_pause},
         intent::{Holds, Intent, NO_ZONE, NicSettings, NodeChoice, Policy, Pool, Window},
         objects::ObjectFields,
         random::Random,
@@ -92,6 +92,9 @@ pub(crate) fn act(world: &World, name: &str, action: impl FnOnce(&World, &mut In
         if !before.has_same_effect(&intent, &server.name, &server.truth().nics) {
             server.change(|truth| truth.has_only_accident = false);
         }
+    }
+    if before.holds.is_paused && !intent.holds.is_paused {
+        kept_pause::record_resume(world);
     }
     world.push_intent(intent);
     world.stay_active_for(Duration::ZERO);

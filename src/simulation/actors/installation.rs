@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use super::{machine_pool, nic::INTEL, server::Server};
 use crate::{
     base::time,
-    installation::NodeRelease,
+    installation::{NodeRelease, keep_pause},
     simulation::{
         intent::{Holds, Intent, NO_ZONE, NodeChoice, Policy, Pool, policy_name},
         objects::{
@@ -119,8 +119,12 @@ pub(crate) async fn delete_config(world: &World) {
         world.api.writer("helm").delete(DAEMON_SETS, name, None);
     }
     let client = world.api.client();
+    let typed = serde_json::from_value(Value::clone(&config)).unwrap();
     loop {
         sleep(Duration::from_secs(2)).await;
+        if Box::pin(keep_pause(&client, &typed, false)).await.is_err() {
+            continue;
+        }
         let outcome = Box::pin(NodeRelease::new(&client, NAMESPACE, false).release()).await;
         if outcome.stopping.is_empty() && outcome.errors.is_empty() {
             break;

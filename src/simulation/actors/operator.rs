@@ -27,7 +27,7 @@ use crate::{
     rules::render::Renderer,
     settings::Settings,
     simulation::{
-        objects::{NAMESPACE, RESOURCE_PREFIX},
+        objects::{NAMESPACE, RESOURCE_PREFIX, TRIALS},
         random::Random,
     },
 };
@@ -330,6 +330,10 @@ impl Operator {
                         .query()
                         .is_some_and(|it| it.contains("status.phase"))
                 {
+                    return operator.api.clone().serve(request).await;
+                }
+                // The same goes for the read of a kept pause.
+                if !is_write && path.ends_with(TRIALS) {
                     return operator.api.clone().serve(request).await;
                 }
                 if !is_write && !is_watch {

@@ -13,6 +13,7 @@ pub(super) mod gaps;
 pub(super) mod harm;
 mod holds;
 mod in_use;
+pub(super) mod kept_pause;
 pub(super) mod plans;
 pub(super) mod readiness;
 pub(super) mod restarts;
@@ -48,7 +49,7 @@ pub(crate) enum Check {
     /// `commands`, `holds`.
     Reasons,
     /// An accident that ends within its wait evicts no pod, removes no VF and reboots no node. See
-    /// `harm`.
+    /// `harm`, `kept_pause`.
     Accidents,
     /// With drains, no pod has a VF when its NIC changes, or runs at a reboot. The device plugin
     /// and the DRA driver never run together. A resource in use outlasts its last policy. See

@@ -3,6 +3,7 @@
 
 mod in_use;
 mod incidents;
+mod kept_pause;
 mod large_pool;
 mod losses;
 mod maintenance;

@@ -1,6 +1,8 @@
 //! Ordinary mistakes with the installation and its objects. None of them takes a VF from a pod.
 
 mod denials;
+mod foreign_plugin_config;
+mod kept_pause;
 mod new_config;
 mod second_installation;
 

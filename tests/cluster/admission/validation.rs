@@ -289,7 +289,7 @@ async fn the_webhook_and_the_commands_warn_about_firmware_and_taken_names() -> R
     std::fs::write(&file, network.to_string())?;
     for line in [
         &format!("plan -f {}", file.display()),
-        "generate --nic ens1f0 --vfs 4 --subnet 192.0.2.0/24 --name fast",
+        "generate --nic ens1f0 --vfs 4 --subnet 192.0.2.0/24 --ipam whereabouts --name fast",
         "verify fast --image=example.com/operator:1 --timeout=1s",
     ] {
         let arguments: Vec<&str> = line.split(' ').collect();

@@ -198,10 +198,9 @@ impl Cleaner {
 
     async fn clean(&mut self, election: LeaderElection, timeout: Duration) {
         // The deletion of the config would delete the node states that it still owns.
-        if !self.keep_node_states().await {
+        if !self.keep_node_states().await || !self.delete_config().await {
             return;
         }
-        self.delete_config().await;
         // A running upstream operator restores the owner until its config is deleted.
         self.keep_node_states().await;
         let (remaining, mut problems) = self.remaining_objects().await;

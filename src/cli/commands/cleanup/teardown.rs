@@ -7,33 +7,49 @@ use super::{CONFIG, Cleaner, problem::CleanupProblem};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, OPERATOR_CONFIG_FINALIZER},
     certs::secrets::removal,
+    installation::keep_pause,
     k8s::{
         apply::{ObjectRef, teardown},
         call::CallError,
     },
-    rules::render::{Component, inventory},
+    rules::{
+        render::{Component, inventory},
+        rollout::hold::TRIALS,
+    },
 };
 
 impl Cleaner {
     /// Deletes the config, so that a running operator deploys nothing more. No webhook denies a
-    /// deletion.
-    pub(super) async fn delete_config(&mut self) {
+    /// deletion. Returns false if the config has to stay, because its pause would get lost.
+    pub(super) async fn delete_config(&mut self) -> bool {
         let config = match self.read(&self.configs, CONFIG, DEFAULT_CONFIG_NAME).await {
             Ok(Some(config)) => config,
-            Ok(None) => return,
-            Err(error) => return self.problems.push(error.into()),
+            Ok(None) => return true,
+            Err(error) => {
+                self.problems.push(error.into());
+                return true;
+            }
         };
+        match Box::pin(keep_pause(&self.client, &config, self.dry_run)).await {
+            Ok(true) => self.print_step(&format!("keep the pause in ConfigMap {TRIALS}")),
+            Ok(false) => {}
+            Err(error) => {
+                self.problems.push(error.into());
+                return false;
+            }
+        }
         if let Some(uid) = &config.metadata.uid {
             self.applier.set_config_uid(uid);
         }
         self.owner = config.controller_owner_ref(&()).unwrap_or_default();
         if config.metadata.deletion_timestamp.is_some() {
-            return;
+            return true;
         }
         self.print_step(&format!("remove {CONFIG} {DEFAULT_CONFIG_NAME}"));
         if let Err(error) = self.delete(&self.configs, CONFIG, &config.metadata).await {
             self.problems.push(error.into());
         }
+        true
     }
 
     /// Does what the operator does when its config is deleted: deletes the components and the

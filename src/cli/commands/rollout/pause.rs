@@ -13,7 +13,10 @@ use serde_json::json;
 
 use super::coverage::PauseCoverage;
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig, annotations::PAUSED},
+    api::{
+        DEFAULT_CONFIG_NAME, SriovNetworkPoolConfig, SriovOperatorConfig,
+        annotations::{PAUSE_FIELD_MANAGER, PAUSED},
+    },
     base::text::{escape_control, node_count, quote},
     cli::{
         output::{self, ReportFormat, print_warning},
@@ -21,7 +24,7 @@ use crate::{
             client::{ClusterArgs, ConnectedCluster},
             installation::{ensure_owns_nodes, warn_if_stopped},
             misplaced,
-            pause_owners::{FIELD_MANAGER, PauseOwners},
+            pause_owners::PauseOwners,
             reader::FactReader,
         },
     },
@@ -178,7 +181,7 @@ where
     let api: Api<K> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
     let name = object.name_any();
     let kind = K::kind(&());
-    let mut params = PatchParams::apply(FIELD_MANAGER);
+    let mut params = PatchParams::apply(PAUSE_FIELD_MANAGER);
     let patch = if paused {
         // Only an apply becomes an owner of a value that it does not change. With the uid, it
         // cannot create an object that was deleted meanwhile.

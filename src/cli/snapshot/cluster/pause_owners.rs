@@ -5,11 +5,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 
-use crate::api::annotations::PAUSED;
+use crate::api::annotations::{PAUSE_FIELD_MANAGER, PAUSED};
 
-/// The field manager of `rollout pause`. With a name that begins with `kubectl`, Flux would remove
-/// the pause.
-pub(crate) const FIELD_MANAGER: &str = "sriov-rollout";
 /// The manager to which the API server gives the fields without an owner, for example after a
 /// restore. Flux removes its fields too.
 const UNKNOWN_MANAGER: &str = "before-first-apply";
@@ -55,7 +52,7 @@ impl<'a> PauseOwners<'a> {
             && self
                 .entries
                 .iter()
-                .any(|entry| manager_of(entry) == FIELD_MANAGER)
+                .any(|entry| manager_of(entry) == PAUSE_FIELD_MANAGER)
     }
 
     /// Returns a manager that applies the annotation from a file, and so can restore its value.
@@ -65,7 +62,7 @@ impl<'a> PauseOwners<'a> {
             .iter()
             .filter(|entry| is_from_file(entry))
             .map(|entry| manager_of(entry))
-            .find(|manager| *manager != FIELD_MANAGER)
+            .find(|manager| *manager != PAUSE_FIELD_MANAGER)
     }
 
     /// Returns true if a person has set the annotation with kubectl. Without Flux,
@@ -108,7 +105,12 @@ mod tests {
             ),
             (&[apply], true, true, None),
             (&[apply], false, false, Some(apply.0)),
-            (&[annotate, (FIELD_MANAGER, "Apply")], true, false, None),
+            (
+                &[annotate, (PAUSE_FIELD_MANAGER, "Apply")],
+                true,
+                false,
+                None,
+            ),
             (&[annotate, flux], true, false, Some(flux.0)),
             (&[argo], false, false, Some(argo.0)),
         ] {

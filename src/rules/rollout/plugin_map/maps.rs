@@ -10,27 +10,49 @@ use crate::rules::render::plugin_volume::{PLUGIN_MAPS, is_marked};
 
 /// All ConfigMaps, in the order of [`PLUGIN_MAPS`].
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct PluginMaps<'a>([Option<PluginMap<'a>>; PLUGIN_MAPS.len()]);
+pub(crate) struct PluginMaps<'a> {
+    own: [Option<PluginMap<'a>>; PLUGIN_MAPS.len()],
+    /// True for each name that a ConfigMap of another program has.
+    is_foreign: [bool; PLUGIN_MAPS.len()],
+}
 
 impl<'a> PluginMaps<'a> {
     pub(crate) fn new(objects: impl IntoIterator<Item = &'a ConfigMap>) -> Self {
         let mut maps = Self::default();
         for object in objects {
-            let name = object.metadata.name.as_deref();
-            if let Some(index) = PLUGIN_MAPS.iter().position(|it| Some(*it) == name) {
-                maps.0[index] = Some(PluginMap(object));
+            if let Some(index) = position(object) {
+                maps.own[index] = Some(PluginMap(object));
             }
         }
         maps
     }
 
+    /// Adds a ConfigMap of another program, which the operator neither reads nor writes.
+    pub(crate) fn add_foreign(&mut self, object: &ConfigMap) {
+        if let Some(index) = position(object) {
+            self.is_foreign[index] = true;
+        }
+    }
+
+    /// Returns the names of the ConfigMaps of other programs.
+    pub(crate) fn foreign(&self) -> Vec<&'static str> {
+        let all = PLUGIN_MAPS.into_iter().zip(self.is_foreign);
+        all.filter_map(|(name, is)| is.then_some(name)).collect()
+    }
+
+    /// Returns true if the operator may write a ConfigMap. The further ones need the mark of the
+    /// first one.
+    pub(crate) fn can_write(&self, index: usize) -> bool {
+        !self.is_foreign[0] && !self.is_foreign[index]
+    }
+
     pub(crate) fn at(&self, index: usize) -> Option<PluginMap<'a>> {
-        *self.0.get(index)?
+        *self.own.get(index)?
     }
 
     /// Returns the index of the ConfigMap from which a device plugin gets its configuration.
     pub(super) fn index_of(&self, node: &str) -> Option<usize> {
-        self.0
+        self.own
             .iter()
             .rposition(|map| map.is_some_and(|map| map.get(node).is_some()))
     }
@@ -63,7 +85,7 @@ impl<'a> PluginMaps<'a> {
     }
 
     pub(crate) fn is_restart_due(&self, node: &str) -> bool {
-        self.0
+        self.own
             .iter()
             .flatten()
             .any(|map| map.restarts().any(|it| it == node))
@@ -71,12 +93,17 @@ impl<'a> PluginMaps<'a> {
 
     /// Returns the nodes that have a key, and those whose device plugin has to restart.
     pub(crate) fn nodes(&self) -> BTreeSet<&'a str> {
-        self.0
+        self.own
             .iter()
             .flatten()
             .flat_map(|map| map.data().map(|(node, _)| node).chain(map.restarts()))
             .collect()
     }
+}
+
+fn position(object: &ConfigMap) -> Option<usize> {
+    let name = object.metadata.name.as_deref()?;
+    PLUGIN_MAPS.iter().position(|it| *it == name)
 }
 
 /// One ConfigMap.

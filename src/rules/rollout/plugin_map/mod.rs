@@ -5,6 +5,7 @@
 
 mod edit;
 mod maps;
+mod ownership;
 mod patch;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ mod writes;
 pub(crate) use self::{
     edit::PluginEdit,
     maps::{PluginMap, PluginMaps, changed_nodes},
+    ownership::{has_only_plugin_configs, is_owned_by_config},
     patch::PluginPatch,
     writes::{PluginWrites, find_lack_of_room},
 };

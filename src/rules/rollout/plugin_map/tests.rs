@@ -261,3 +261,24 @@ fn the_nodes_that_differ_are_returned() {
     assert_eq!(changed_nodes(before, None).len(), 3);
     assert!(changed_nodes(before, before).is_empty());
 }
+
+#[test]
+fn no_key_goes_into_a_foreign_config_map() {
+    let mut foreign = map(&[], "");
+    let edits = [put_bytes("b", 100)];
+    let mut maps = PluginMaps::default();
+    maps.add_foreign(&foreign);
+    let writes = PluginWrites::new(&maps, &edits, PluginVolume::Extended);
+    assert!(writes.patches.is_empty(), "{writes:?}");
+    let refusal = find_lack_of_room(&maps, &edits[0], PluginVolume::Extensible);
+    assert!(refusal.unwrap().contains("not managed by this operator"));
+
+    let full = map(&[("a", &"x".repeat(MAX_BYTES))], "");
+    foreign.metadata.name = Some(PLUGIN_MAPS[1].to_owned());
+    let mut maps = PluginMaps::new([&full]);
+    maps.add_foreign(&foreign);
+    let writes = PluginWrites::new(&maps, &edits, PluginVolume::Extended);
+    let names: Vec<&str> = writes.patches.iter().map(PluginPatch::name).collect();
+    assert_eq!(names, [PLUGIN_MAPS[2]]);
+    assert_eq!(maps.foreign(), [PLUGIN_MAPS[1]]);
+}

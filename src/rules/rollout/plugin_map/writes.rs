@@ -37,6 +37,8 @@ const ALL_FULL: &str =
     "the ConfigMaps device-plugin-config* are full; use fewer resources or shorter NIC selectors";
 const FIRST_FULL: &str = "the ConfigMap device-plugin-config is full, and the copied template of \
     the device plugin can mount no further one; use the volume of the built-in template";
+const FIRST_FOREIGN: &str = "the ConfigMap device-plugin-config exists and is not managed by \
+    this operator: delete or rename it";
 
 /// The writes for the edits of several nodes.
 #[derive(Debug)]
@@ -84,6 +86,7 @@ impl<'a> PluginWrites<'a> {
                     let with_room = drafts
                         .iter_mut()
                         .skip(own)
+                        .filter(|draft| maps.can_write(draft.patch.index))
                         .filter(|draft| draft.has_room(node, draft.choose_text(full, terse)));
                     let best = with_room.min_by_key(|it| (it.patch.index != own, it.rank()));
                     if let Some(draft) = best {
@@ -126,8 +129,13 @@ pub(crate) fn find_lack_of_room(
     edit: &PluginEdit,
     volume: PluginVolume,
 ) -> Option<&'static str> {
+    if !maps.can_write(0) {
+        return Some(FIRST_FOREIGN);
+    }
     // Without this shortcut, each node of a rollout would add up the sizes of all keys.
-    let has_unused_map = volume != PluginVolume::Fixed && maps.at(PLUGIN_MAPS.len() - 1).is_none();
+    let last = PLUGIN_MAPS.len() - 1;
+    let has_unused_map =
+        volume != PluginVolume::Fixed && maps.at(last).is_none() && maps.can_write(last);
     if has_unused_map && !is_too_large(edit) {
         return None;
     }
