@@ -57,7 +57,7 @@ pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
 /// Annotation of a pool: what happens after the time limit.
 pub const DRAIN_TIMEOUT_ACTION: &str = "sriovnetwork.openshift.io/drain-timeout-action";
 /// Annotation of a pod: with `true`, the operator deletes the pod after a drain that it has stayed
-/// through, so that its successor gets a new VF.
+/// through, so that its successor gets a new VF. With `false`, it does not, even if the VF is gone.
 pub(crate) const RESTART_AFTER_DRAIN: &str = "sriovnetwork.openshift.io/restart-after-drain";
 
 // Leader election

@@ -74,12 +74,11 @@ reasons! {
     DrainGivenUp: Warning DrainNode,
     /// A node is drained, so that its config daemon can continue.
     DrainCompleted: Normal DrainNode,
-    /// Pods with VFs stay on a drained node, or return to it. Delete them after the drain, or give
-    /// them the annotation `restart-after-drain`.
+    /// Pods that the operator never restarts stay on a drained node, and can lose their VFs.
     PodsNotDrained: Warning DrainNode,
-    /// The operator has deleted the pods with the annotation `restart-after-drain`.
+    /// The operator has deleted pods, so that their successors get new VFs.
     PodsRestarted: Normal CompleteDrain,
-    /// The operator has failed to delete such pods. Delete them yourself.
+    /// A pod stays without its VF, or the operator has failed to delete it. Delete it yourself.
     PodsNotRestarted: Warning CompleteDrain,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,

@@ -192,6 +192,12 @@ impl DrainCaches {
         self.budget(|budget| budget.claim(node, given_up))
     }
 
+    /// Records whether a node counts toward `maxUnavailable` because of its pods.
+    pub(super) fn set_awaits_pods(&self, node: &str, awaits: bool) {
+        let next = self.budget(|budget| budget.set_awaits_pods(node, awaits));
+        add_nodes(&self.queue, &next);
+    }
+
     /// Reconciles the nodes that request a drain.
     pub(crate) fn add_requesting(&self) {
         let has_request = |node: &NodeSummary| protocol::has_drain_request(node.drain_request());

@@ -96,8 +96,8 @@ impl DrainEvents {
         let note = format!(
             "these pods stay on the drained node or return to it, and can lose their VFs: {}. After \
              the drain, delete those that kubectl sriov explain node/{node} names. The operator \
-             deletes a pod for you if it has a controller and the annotation \
-             {RESTART_AFTER_DRAIN}=true",
+             deletes no static pod, no pod without a controller, and none with the annotation \
+             {RESTART_AFTER_DRAIN}=false",
             names.join(", ")
         );
         let about = self.reference(node, state);

@@ -26,7 +26,7 @@ use crate::{
     rules::{
         drain::{
             DrainRequest, VfResources,
-            drained_pod::{DrainedPod, PodDeletion},
+            drained_pod::{DrainedPod, PodDeletion, RestartRule},
             pods::{EvictionRounds, should_evict},
             replicas::ReplicaStep,
         },
@@ -243,9 +243,9 @@ impl Evictions {
         if pods.is_empty() {
             return EvictionProgress::Done;
         }
-        let returning = pods
-            .iter()
-            .filter(|pod| pod.tolerates_cordon && pod.has_late_successor && !pod.asks_for_restart);
+        let returning = pods.iter().filter(|pod| {
+            pod.tolerates_cordon && pod.has_late_successor && pod.restart == RestartRule::Never
+        });
         self.returning.extend(
             returning.map(|pod| format!("the successor of {}/{}", pod.namespace, pod.name)),
         );
@@ -269,7 +269,7 @@ impl Evictions {
                     self.has_claimed_vf(calls, &pod, read_until).await,
                     Ok(Some(false))
                 );
-            if has_vf && !view.is_finished && !pod.asks_for_restart {
+            if has_vf && !view.is_finished && pod.restart == RestartRule::Never {
                 names.insert(format!("{}/{}", pod.namespace, pod.name));
             }
         }

@@ -218,8 +218,9 @@ impl Controller for DrainController {
     async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
         match key {
             DrainKey::Node(name) => {
-                let outcome = self.reconcile_node(name).await?;
-                let outcome = outcome.requeue_within(self.restart_vfio_pods(name).await);
+                let outcome = self.reconcile_node(name).await;
+                let again = self.follow_restarts(name).await;
+                let outcome = outcome?.requeue_within(again);
                 Ok(outcome.requeue_within(self.follow_cause(name).await?))
             }
             DrainKey::Pool(name) => {

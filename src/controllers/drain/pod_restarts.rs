@@ -1,21 +1,20 @@
-//! Deletes the pods that ask for a restart after a drain. They have run while the config daemon
-//! created their VFs again, and only a new pod gets a new VF.
+//! Deletes the pods that have run while the config daemon destroyed their VFs, because only a new
+//! pod gets a new VF. [`RestartedPods`] chooses them.
 
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{DrainController, evictions::PARALLEL};
 use crate::{
-    api::{annotations::RESTART_AFTER_DRAIN, event_reason::Reason},
+    api::event_reason::Reason,
     base::{object::Cached, text::ShortList},
-    k8s::call::CallError as Error,
     rules::{
-        drain::{drained_pod::DrainedPod, vfio::can_restart_early},
+        drain::{drained_pod::DrainedPod, node_vfs::NodeVfs, vfio::can_restart_early},
         model::NodeSummary,
         rollout::{
-            pod_restart::{is_plugin_stopped, is_resource_gone},
+            pod_restart::is_plugin_stopped, restarted_pods::RestartedPods, status::DaemonReport,
             stored::NodeStateSummary,
         },
     },
@@ -23,62 +22,185 @@ use crate::{
 
 /// The longest delay of the uncordon. A user can create many pods whose deletion is slow.
 const TIME_LIMIT: Duration = Duration::from_secs(30);
-/// The interval at which the operator lists the pods of a drained node with VFs of `vfio-pci`. No
-/// cache has the pods of users, and one of them can start late.
+/// The interval at which the operator lists the pods of a node while it waits for one of them. No
+/// cache has the pods of users.
 const CHECK_AGAIN: Duration = Duration::from_secs(5);
+/// The longest time after its drain for which a node counts toward `maxUnavailable`.
+const SUCCESSOR_WAIT: Duration = Duration::from_secs(300);
+
+/// The restarts of one drain.
+#[derive(Clone, Default)]
+pub(super) struct Restarts {
+    pods: RestartedPods,
+    /// The time and the boot in which the config daemon has ended its request.
+    ended: Option<(Instant, Option<u64>)>,
+}
+
+/// The node of a step.
+#[derive(Clone, Copy)]
+struct DrainedNode<'a> {
+    name: &'a str,
+    node: &'a NodeSummary,
+    state: &'a Cached<NodeStateSummary>,
+}
 
 impl DrainController {
-    /// Follows the drain of a node, and restarts the pods if the config daemon has just ended it.
+    /// Follows the drain of a node, and takes the first step if the config daemon has just ended it.
     pub(super) async fn restart_pods_if_due(
         &self,
         name: &str,
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) {
-        let (is_due, older_pods) = self.records.with(name, |it| {
-            let is_due = it.seen.record(node, state);
-            let has_ended = !it.seen.allows_change(node, state);
-            (is_due, it.older_pods.take_if(|_| has_ended))
-        });
+        let is_due = self.records.with(name, |it| it.seen.record(node, state));
         if !is_due || !self.may_restart_pods(node, state) {
             return;
         }
-        let is_older =
-            |pod: &DrainedPod| older_pods.as_ref().is_none_or(|it| it.contains(&pod.uid));
-        self.restart_pods(name, node, state, |pods| {
-            pods.retain(|pod| pod.is_due_for_restart() && is_older(pod));
-        })
-        .await;
+        let mut restarts = self.open_restarts(name);
+        restarts.ended = Some((Instant::now(), node.boot));
+        self.store_restarts(name, Some(restarts.clone()));
+        self.caches.set_awaits_pods(name, true);
+        let drained = DrainedNode { name, node, state };
+        self.continue_after_change(drained, restarts, true).await;
     }
 
-    /// Restarts the pods for which the config daemon would wait without end. Returns the time until
-    /// the next check.
-    pub(super) async fn restart_vfio_pods(&self, name: &str) -> Option<Duration> {
-        let state = self.caches.states.get(&self.namespace, name)?;
-        state.details.vfio.as_ref()?;
-        let node = self.caches.nodes.get("", name)?;
-        let seen = self.records.with(name, |it| it.seen);
-        if !seen.allows_change(&node, &state)
-            || !can_restart_early(&self.caches.config.installed()?.spec, &node)
-            || !self.may_restart_pods(&node, &state)
-        {
+    /// Takes the next step of the restarts of a node. Returns the time until the next check.
+    pub(super) async fn follow_restarts(&self, name: &str) -> Option<Duration> {
+        let node = self.caches.nodes.get("", name);
+        let state = self.caches.states.get(&self.namespace, name);
+        let Some((node, state)) = node.as_ref().zip(state.as_ref()) else {
+            self.store_restarts(name, None);
+            return None;
+        };
+        let drained = DrainedNode { name, node, state };
+        let (seen, restarts) = self.records.with(name, |it| (it.seen, it.restarts.clone()));
+        if seen.allows_change(node, state) {
+            return self.continue_during_change(drained).await;
+        }
+        // The caches can show the end of the request before `restart_pods_if_due` has seen it.
+        if seen.has_request() && restarts.as_ref().is_some_and(|it| it.ended.is_none()) {
             return None;
         }
+        let restarts = *restarts?;
+        let Some((ended, _)) = restarts
+            .ended
+            .filter(|(_, boot)| *boot == node.boot && !self.caches.is_uninstalled(node))
+        else {
+            self.store_restarts(name, None);
+            return None;
+        };
+        let left = SUCCESSOR_WAIT.saturating_sub(ended.elapsed());
+        if left.is_zero() {
+            self.caches.set_awaits_pods(name, false);
+            // A late report still restarts the pods.
+            if matches!(
+                state.report,
+                DaemonReport::Applied | DaemonReport::Differing(_)
+            ) {
+                self.continue_after_change(drained, restarts, false).await;
+                self.store_restarts(name, None);
+            }
+            return None;
+        }
+        if restarts.pods.awaits_report() && state.is_in_progress {
+            return Some(left);
+        }
+        self.continue_after_change(drained, restarts, false)
+            .await
+            .then(|| left.min(CHECK_AGAIN))
+    }
+
+    /// Remembers the old VFs, and restarts the pods for which the config daemon would wait without
+    /// end.
+    async fn continue_during_change(&self, drained: DrainedNode<'_>) -> Option<Duration> {
+        let DrainedNode { name, node, state } = drained;
+        let mut restarts = self.open_restarts(name);
+        let pods = &mut restarts.pods;
+        if pods.before.is_none() {
+            pods.before = self.read_vfs(name).await.ok();
+        }
+        let config = self.caches.config.installed();
+        let is_early = state.details.vfio.is_some()
+            && config.is_some_and(|it| can_restart_early(&it.spec, node))
+            && self.may_restart_pods(node, state);
+        if is_early {
+            self.attempt(drained, self.restart_early(drained, pods))
+                .await;
+        }
+        let again = (is_early || pods.before.is_none()).then_some(CHECK_AGAIN);
+        self.store_restarts(name, Some(restarts));
+        again
+    }
+
+    async fn restart_early(
+        &self,
+        drained: DrainedNode<'_>,
+        restarts: &mut RestartedPods,
+    ) -> Result<(), String> {
         // One list shows the device plugin and the other pods. With a late cache of the device
         // plugin, the operator would delete a successor that already has a new VF.
-        self.restart_pods(name, &node, &state, |pods| {
-            let is_stopped = is_plugin_stopped(pods, &self.namespace);
-            if is_stopped {
-                let asking = pods.iter().filter(|pod| pod.asks_for_restart);
-                let uids = asking.map(|pod| pod.uid.clone()).collect();
-                self.records.with(name, |it| it.older_pods = Some(uids));
+        let (pods, is_stopped) = self.list_vf_users(drained).await?;
+        if !is_stopped {
+            return Ok(());
+        }
+        let mut vfs = NodeVfs::default();
+        if pods.iter().any(DrainedPod::is_running) {
+            vfs = self.read_vfs(drained.name).await?;
+        }
+        let chosen = restarts.choose_early(&pods, drained.node, &vfs);
+        self.delete_pods(drained, restarts, chosen).await
+    }
+
+    /// Takes a step after the end of the request. Returns true if another step must follow.
+    async fn continue_after_change(
+        &self,
+        drained: DrainedNode<'_>,
+        mut restarts: Restarts,
+        is_first: bool,
+    ) -> bool {
+        let step = self.restart_after_change(drained, &mut restarts.pods, is_first);
+        let goes_on = self.attempt(drained, step).await.unwrap_or(true);
+        self.store_restarts(drained.name, goes_on.then_some(restarts));
+        goes_on
+    }
+
+    async fn restart_after_change(
+        &self,
+        drained: DrainedNode<'_>,
+        restarts: &mut RestartedPods,
+        is_first: bool,
+    ) -> Result<bool, String> {
+        let DrainedNode { name, state, .. } = drained;
+        let (mut pods, _) = self.list_vf_users(drained).await?;
+        let mut annotated = Ok(());
+        if is_first {
+            let chosen = restarts.choose_annotated(&pods);
+            let uids: Vec<_> = chosen.iter().map(|pod| pod.uid.clone()).collect();
+            annotated = self.delete_pods(drained, restarts, chosen).await;
+            pods.retain(|pod| annotated.is_err() || !uids.contains(&pod.uid));
+        }
+        // No cache has the single VFs.
+        if restarts.needs_report(&pods)
+            && let Some(read) = self.writer.read_state(name).await.map_err(text)?
+        {
+            let left: ShortList = restarts.judge(&pods, &read).into_iter().map(key).collect();
+            if !left.is_empty() {
+                let note = format!(
+                    "these pods have lost their VFs, so restart them yourself: {}",
+                    left.join(", ")
+                );
+                self.events
+                    .record_cause(name, state, Reason::PodsNotRestarted, &note);
             }
-            pods.retain(|pod| {
-                is_stopped && pod.is_due_for_restart() && is_resource_gone(pod, &node)
-            });
-        })
-        .await;
-        Some(CHECK_AGAIN)
+        }
+        annotated?;
+        let chosen = restarts.choose_lost(&pods);
+        self.delete_pods(drained, restarts, chosen).await?;
+        let is_unavailable = restarts.keeps_node_unavailable(&pods, state);
+        if !is_unavailable {
+            self.caches.set_awaits_pods(name, false);
+        }
+        Ok(is_unavailable || restarts.needs_report(&pods))
     }
 
     fn may_restart_pods(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
@@ -86,51 +208,92 @@ impl DrainController {
         !self.caches.is_uninstalled(node) && !self.expects_reboot(node, state)
     }
 
-    /// Lists the pods of a node, and deletes those that `choose` leaves in the list. A failure only
-    /// leaves an Event, so that it keeps no node cordoned.
-    async fn restart_pods(
+    /// Returns the restarts of the current drain.
+    fn open_restarts(&self, name: &str) -> Restarts {
+        let known = self.records.with(name, |it| it.restarts.clone());
+        let mut restarts = *known.unwrap_or_default();
+        if restarts.ended.take().is_some() {
+            restarts.pods = restarts.pods.for_next_drain();
+        }
+        restarts
+    }
+
+    fn store_restarts(&self, name: &str, restarts: Option<Restarts>) {
+        if restarts.as_ref().is_none_or(|it| it.ended.is_none()) {
+            self.caches.set_awaits_pods(name, false);
+        }
+        self.records
+            .with(name, |it| it.restarts = restarts.map(Box::new));
+    }
+
+    /// Runs a step. A failure only leaves an Event, so that it keeps no node cordoned.
+    async fn attempt<T>(
         &self,
-        name: &str,
-        node: &NodeSummary,
-        state: &Cached<NodeStateSummary>,
-        choose: impl FnOnce(&mut Vec<DrainedPod>),
-    ) {
-        let resources = self.vf_resources(name, node, state);
-        let resources = resources.with_vfio(state.details.vfio.as_ref());
-        let restarted = async {
-            let pods = self.pod_calls.list_unfinished_on(name, &resources).await;
-            let mut pods = pods.map_err(|error| error.to_string())?;
-            choose(&mut pods);
-            self.delete_pods(name, state, pods).await
-        };
-        let cause = match timeout(TIME_LIMIT, restarted).await {
-            Ok(Ok(())) => return,
+        drained: DrainedNode<'_>,
+        step: impl Future<Output = Result<T, String>>,
+    ) -> Option<T> {
+        let cause = match timeout(TIME_LIMIT, step).await {
+            Ok(Ok(result)) => return Some(result),
             Ok(Err(cause)) => cause,
             Err(_) => format!("the requests took more than {} s", TIME_LIMIT.as_secs()),
         };
+        let DrainedNode { name, state, .. } = drained;
         let note = format!(
-            "failed to restart pods with the annotation {RESTART_AFTER_DRAIN}, so delete them \
-             yourself: {cause}"
+            "failed to restart the pods that need new VFs, so delete those that kubectl sriov \
+             explain node/{name} names: {cause}"
         );
         self.events
             .record_cause(name, state, Reason::PodsNotRestarted, &note);
+        None
     }
 
-    /// Deletes the pods, and does not wait for their end. The error names the failed requests.
+    async fn read_vfs(&self, name: &str) -> Result<NodeVfs, String> {
+        let state = self.writer.read_state(name).await.map_err(text)?;
+        Ok(state.as_ref().map(NodeVfs::new).unwrap_or_default())
+    }
+
+    /// Returns the pods with VFs, and true if the device plugin is stopped.
+    async fn list_vf_users(
+        &self,
+        DrainedNode { name, node, state }: DrainedNode<'_>,
+    ) -> Result<(Vec<DrainedPod>, bool), String> {
+        let resources = self.vf_resources(name, node, state);
+        let resources = resources.with_vfio(state.details.vfio.as_ref());
+        let pods = self.pod_calls.list_unfinished_on(name, &resources).await;
+        let pods = pods.map_err(text)?;
+        let is_stopped = is_plugin_stopped(&pods, &self.namespace);
+        let mut users = Vec::new();
+        for pod in pods {
+            if self.has_vf(&pod).await.map_err(text)? {
+                users.push(pod);
+            }
+        }
+        Ok((users, is_stopped))
+    }
+
+    /// Deletes the pods, and does not wait for their end. An eviction would let a disruption budget
+    /// keep a broken pod. The error names the failed requests.
     async fn delete_pods(
         &self,
-        name: &str,
-        state: &Cached<NodeStateSummary>,
-        pods: Vec<DrainedPod>,
+        DrainedNode { name, state, .. }: DrainedNode<'_>,
+        restarts: &mut RestartedPods,
+        pods: Vec<&DrainedPod>,
     ) -> Result<(), String> {
-        let mut results = stream::iter(pods)
-            .map(|pod| self.restart_pod(pod))
-            .buffer_unordered(PARALLEL);
+        let mut calls = Vec::new();
+        for pod in pods {
+            restarts.await_successor(pod);
+            calls.push(async move {
+                let calls = &self.pod_calls;
+                let deleted = calls.delete_pod(&pod.namespace, &pod.name, &pod.uid);
+                deleted.await.map(|()| key(pod))
+            });
+        }
+        let mut results = stream::iter(calls).buffer_unordered(PARALLEL);
         let mut deleted = ShortList::default();
         let mut errors = ShortList::default();
         while let Some(result) = results.next().await {
             match result {
-                Ok(pod) => deleted.extend(pod),
+                Ok(pod) => deleted.add(|| pod),
                 // The pod with this uid has gone meanwhile.
                 Err(error) if error.is_outdated() => {}
                 Err(error) => errors.add(|| error.to_string()),
@@ -138,7 +301,7 @@ impl DrainController {
         }
         if !deleted.is_empty() {
             let note = format!(
-                "the operator has deleted the pods with the annotation {RESTART_AFTER_DRAIN}: {}",
+                "the operator has deleted these pods, so that their successors get new VFs: {}",
                 deleted.join(", ")
             );
             self.events
@@ -150,16 +313,12 @@ impl DrainController {
             Err(errors.join("; "))
         }
     }
+}
 
-    /// Deletes a pod if it has a VF, and then returns its name. An eviction would let a disruption
-    /// budget keep the broken pod.
-    async fn restart_pod(&self, pod: DrainedPod) -> Result<Option<String>, Error> {
-        if !self.has_vf(&pod).await? {
-            return Ok(None);
-        }
-        self.pod_calls
-            .delete_pod(&pod.namespace, &pod.name, &pod.uid)
-            .await?;
-        Ok(Some(format!("{}/{}", pod.namespace, pod.name)))
-    }
+fn key(pod: &DrainedPod) -> String {
+    format!("{}/{}", pod.namespace, pod.name)
+}
+
+fn text(error: impl std::fmt::Display) -> String {
+    error.to_string()
 }

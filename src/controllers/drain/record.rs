@@ -1,12 +1,12 @@
 //! The facts that a leader remembers about the drain of each node.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::evictions::Evictions;
+use super::{evictions::Evictions, pod_restarts::Restarts};
 use crate::rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain};
 
 /// The record of one node, which ends at the latest with the Node or its node state.
@@ -20,9 +20,8 @@ pub(super) struct DrainRecord {
     pub(super) history: Option<DrainHistory>,
     /// Lasts until the node state shows the end of the drain, so that pods restart only once.
     pub(super) seen: SeenDrain,
-    /// The uids of the pods that asked for a restart while the device plugin was stopped. Each
-    /// later pod gets a new VF. Lasts as long as the request of the config daemon.
-    pub(super) older_pods: Option<BTreeSet<Box<str>>>,
+    /// Lasts from the completion of a drain until its restarted pods are ready.
+    pub(super) restarts: Option<Box<Restarts>>,
     /// The boot in which this leader has last canceled a request. Outlasts the drain.
     pub(super) canceled_boot: Option<Option<u64>>,
 }
@@ -41,7 +40,7 @@ impl DrainRecords {
             && record.move_step.is_none()
             && record.history.is_none()
             && record.seen == SeenDrain::Nothing
-            && record.older_pods.is_none()
+            && record.restarts.is_none()
             && record.canceled_boot.is_none();
         if !is_empty {
             records.insert(node.into(), record);

@@ -2,20 +2,28 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+
 use super::{pods::PodView, vf_resources::VfResources};
 use crate::{
     api::{
         DEVICE_PLUGIN_APP, OPERATOR_NAME, WAIT_FOR_CONFIG,
         annotations::{NETWORK_STATUS, RESTART_AFTER_DRAIN},
     },
-    base::{names::check_dns_subdomain, object::MIRROR_ANNOTATION},
+    base::{fingerprint::fingerprint, names::check_dns_subdomain, object::MIRROR_ANNOTATION},
     rules::model::{
         pod_claims::{MAX_POD_CLAIMS, claim_names},
         pod_fields::PodFields,
         taint::NodeTaint,
         vf_use::is_finished,
     },
+    rules::node::multus::Attachment,
 };
+
+/// The most PCI addresses and the most resources that the operator keeps of a pod.
+const MAX_DEVICES: usize = 32;
+/// The length of a PCI address with the longest domain.
+const MAX_ADDRESS_BYTES: usize = 16;
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods
 /// to a node.
@@ -36,9 +44,9 @@ pub(crate) struct DrainedPod {
     pub(crate) is_device_plugin: bool,
     /// True if the pod waits for the config daemon, as a new pod of the device plugin does.
     pub(crate) waits_for_daemon: bool,
-    /// A requested resource whose VFs can have the driver `vfio-pci`, with its prefix.
+    /// A requested resource whose VFs a process can have open, with its prefix.
     pub(crate) vfio_resource: Option<Box<str>>,
-    /// True if a claim of the pod can have a VF with that driver.
+    /// True if a claim of the pod can have such a VF.
     has_vfio_claim: bool,
     /// True if the pod has the label of the operator. Each user can set this label.
     pub(crate) has_operator_label: bool,
@@ -46,13 +54,43 @@ pub(crate) struct DrainedPod {
     pub(crate) tolerates_cordon: bool,
     /// True if the successor can appear after the pod is gone, as for a `StatefulSet` or a Job.
     pub(crate) has_late_successor: bool,
-    /// True if the pod has [`RESTART_AFTER_DRAIN`], and a controller would create it again.
-    pub(crate) asks_for_restart: bool,
+    pub(crate) restart: RestartRule,
+    /// The fingerprint of the uid of the controller.
+    pub(crate) controller: Option<u64>,
+    /// The requested resources with VFs, with their prefix.
+    pub(crate) resources: Box<[Box<str>]>,
+    /// The PCI addresses of the devices that Multus reports.
+    pub(crate) addresses: Box<[Box<str>]>,
+    /// The time when the pod got its networks.
+    pub(crate) attached_at: Option<Timestamp>,
+    pub(crate) is_ready: bool,
     /// True if the pod has got its devices. Its init containers can still be running.
     has_started: bool,
     is_mirror: bool,
     is_finished: bool,
     has_virtual_functions: bool,
+}
+
+/// Says when the operator deletes a pod that has stayed on a drained node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RestartRule {
+    /// [`RESTART_AFTER_DRAIN`] is `false`, or nothing would create the pod again.
+    Never,
+    /// The change destroys a VF of the pod.
+    AfterLoss,
+    /// [`RESTART_AFTER_DRAIN`] is `true`.
+    Always,
+}
+
+impl RestartRule {
+    fn new(annotations: &BTreeMap<String, String>, has_controller: bool) -> Self {
+        match annotations.get(RESTART_AFTER_DRAIN).map(String::as_str) {
+            _ if !has_controller || annotations.contains_key(MIRROR_ANNOTATION) => Self::Never,
+            Some("true") => Self::Always,
+            Some("false") => Self::Never,
+            _ => Self::AfterLoss,
+        }
+    }
 }
 
 /// The progress of the deletion of a pod.
@@ -87,7 +125,8 @@ impl DrainedPod {
             PodDeletion::Running
         };
         let mut owners = metadata.owner_references.iter().flatten();
-        let has_controller = owners.clone().any(|owner| owner.controller == Some(true));
+        let controller = owners.clone().find(|owner| owner.controller == Some(true));
+        let controller = controller.map(|owner| fingerprint(&owner.uid));
         let has_late_successor =
             owners.any(|owner| !["ReplicaSet", "DaemonSet"].contains(&&*owner.kind));
         let daemon_set = metadata
@@ -125,18 +164,15 @@ impl DrainedPod {
         // annotation is malformed.
         let has_pci_nic = networks.is_some_and(|networks| networks.contains(r#""pci-address""#));
         // A needless eviction does less harm than a pod that loses its VF.
-        let has_virtual_functions = claims.len() > MAX_POD_CLAIMS
-            || requests.iter().any(|it| resources.is_vf(it, has_pci_nic));
+        let requested = find_vf_requests(&requests, resources, has_pci_nic);
+        let has_virtual_functions = claims.len() > MAX_POD_CLAIMS || !requested.is_empty();
         let has_vfio_claim = resources.has_vfio() && !claims.is_empty();
         let is_vfio = |resource: &String| resources.is_vfio(resource, has_pci_nic);
         let vfio_resource = requests.into_iter().find(is_vfio).map(Box::from);
         if has_virtual_functions {
             claims.clear();
         }
-        let is_mirror = annotations.contains_key(MIRROR_ANNOTATION);
-        let has_annotation = annotations
-            .get(RESTART_AFTER_DRAIN)
-            .is_some_and(|it| it == "true");
+        let sandbox = status.true_condition("PodReadyToStartContainers");
         Self {
             namespace: metadata.namespace.into(),
             name: metadata.name.into(),
@@ -158,23 +194,30 @@ impl DrainedPod {
             waits_for_daemon: annotations.contains_key(WAIT_FOR_CONFIG),
             vfio_resource,
             has_vfio_claim,
-            asks_for_restart: has_annotation && has_controller && !is_mirror,
+            restart: RestartRule::new(&annotations, controller.is_some()),
+            controller,
+            resources: requested,
+            addresses: networks.map(|it| find_addresses(it)).unwrap_or_default(),
+            attached_at: sandbox.and_then(|it| it.last_transition_time.as_ref()?.parse().ok()),
+            is_ready: status.true_condition("Ready").is_some(),
             has_started: has_pci_nic || status.phase.as_deref() == Some("Running"),
-            is_mirror,
+            is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
             is_finished,
             has_virtual_functions,
         }
     }
 
-    /// Returns true if the end of a drain deletes the pod, provided that it has a VF.
-    pub(crate) fn is_due_for_restart(&self) -> bool {
-        self.asks_for_restart
-            && self.has_started
-            && !self.is_finished
-            && self.deletion == PodDeletion::None
+    /// Returns true if the pod has got its devices, and does not stop.
+    pub(crate) fn is_running(&self) -> bool {
+        self.has_started && !self.is_finished && self.deletion == PodDeletion::None
     }
 
-    /// Returns true if the pod can have a VF open through `vfio-pci`, provided that it has a VF.
+    /// Returns the requested resources with VFs, without their prefix.
+    pub(crate) fn resource_names(&self) -> impl Iterator<Item = &str> {
+        self.resources.iter().filter_map(|it| it.rsplit('/').next())
+    }
+
+    /// Returns true if the pod can have a VF open, provided that it has a VF.
     pub(crate) fn can_block_change(&self) -> bool {
         (self.vfio_resource.is_some() || self.has_vfio_claim) && !self.is_finished
     }
@@ -198,6 +241,20 @@ impl DrainedPod {
             ..self.view(has_daemon_set)
         }
     }
+}
+
+/// Returns the requests for VFs. A resource that only resembles ours counts if the pod has no other.
+fn find_vf_requests(all: &[String], resources: &VfResources, has_pci_nic: bool) -> Box<[Box<str>]> {
+    let is_loose = has_pci_nic && !all.iter().any(|it| resources.is_vf(it, false));
+    let found = all.iter().filter(|it| resources.is_vf(it, is_loose));
+    found.take(MAX_DEVICES).map(|it| Box::from(&**it)).collect()
+}
+
+fn find_addresses(networks: &str) -> Box<[Box<str>]> {
+    let attached = Attachment::all(networks);
+    let addresses = attached.iter().filter_map(Attachment::pci_address);
+    let valid = addresses.filter(|it| it.len() <= MAX_ADDRESS_BYTES);
+    valid.take(MAX_DEVICES).map(Box::from).collect()
 }
 
 #[cfg(test)]
@@ -360,7 +417,8 @@ mod tests {
             let metadata = json!({"annotations": {RESTART_AFTER_DRAIN: "true"}, "ownerReferences": owners(true)});
             let metadata = crate::testing::merged(metadata, &patch);
             let pod = decode(json!({"metadata": metadata, "status": {"phase": phase}}));
-            assert_eq!(pod.is_due_for_restart(), is_due, "{patch} {phase}");
+            let asks = pod.restart == RestartRule::Always;
+            assert_eq!(asks && pod.is_running(), is_due, "{patch} {phase}");
         }
     }
 }

@@ -29,6 +29,7 @@ pub(crate) mod budget;
 pub(crate) mod drained_pod;
 mod machine_pool;
 mod node;
+pub(crate) mod node_vfs;
 pub(crate) mod pause;
 pub(crate) mod pods;
 pub(crate) mod protocol;

@@ -1,15 +1,15 @@
-//! Finds the resources whose pods can have a VF open through `vfio-pci`. Linux removes no such VF
-//! before the process has closed it, so the pod blocks the config daemon.
+//! Finds the resources whose pods can have a VF open through `vfio-pci` or vhost vDPA. Linux
+//! removes no such VF before the process has closed it, so the pod blocks the config daemon.
 
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfigSpec, features::Feature},
     rules::{
         model::{NodeSummary, allocation::AllocationMode, vf_range::VfRange},
-        node::config_daemon::{ReportedNode, ReportedPf, VFIO, has_difference},
+        node::config_daemon::{ReportedNode, ReportedPf, can_be_open, has_difference},
     },
 };
 
-/// The resources of a node that reports a VF with the driver `vfio-pci`.
+/// The resources of a node that reports a VF that a process can have open.
 ///
 /// The report does not name the resource of a VF, and the spec can be newer than the pods. So each
 /// resource counts, unless the spec and the report both give its VFs other drivers, or the change
@@ -36,9 +36,12 @@ impl VfioResources {
                 else {
                     continue;
                 };
-                let gets_driver = group.device_type.as_deref() == Some(VFIO);
+                let gets_driver = can_be_open(
+                    group.device_type.as_deref().unwrap_or_default(),
+                    group.vdpa_type.as_deref().unwrap_or_default(),
+                );
                 for vfs in pf.vfs.iter().filter(|it| it.range.common(range).is_some()) {
-                    let is_vfio = gets_driver || &*vfs.driver == VFIO;
+                    let is_vfio = gets_driver || vfs.can_be_open();
                     uses.push((resource, is_vfio && can_change));
                 }
             }
@@ -61,7 +64,7 @@ impl VfioResources {
 }
 
 /// Returns true if the report shows the NICs for which the node drains, and the spec names the
-/// resources of their `vfio-pci` VFs.
+/// resources of the VFs that can be open.
 fn knows_changing_nics(spec: &SriovNetworkNodeStateSpec, reported: &ReportedNode) -> bool {
     let settings = |pf: &ReportedPf| {
         let mut nics = spec.interfaces.iter().flatten();
@@ -69,7 +72,8 @@ fn knows_changing_nics(spec: &SriovNetworkNodeStateSpec, reported: &ReportedNode
     };
     let is_changing = |pf: &ReportedPf| settings(pf).is_none_or(|nic| has_difference(pf, nic));
     let mut with_vfs = reported.pfs.iter().filter(|pf| pf.num_vfs > 0);
-    with_vfs.clone().any(is_changing) && !with_vfs.any(|pf| pf.has_vfio() && settings(pf).is_none())
+    with_vfs.clone().any(is_changing)
+        && !with_vfs.any(|pf| pf.has_open_vfs() && settings(pf).is_none())
 }
 
 /// Returns true if the node stops offering its VFs before the config daemon changes them. Only then
@@ -87,7 +91,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{api::SriovNetworkNodeStateStatus, testing::object};
+    use crate::{
+        api::SriovNetworkNodeStateStatus, rules::node::config_daemon::VFIO, testing::object,
+    };
 
     #[test]
     fn only_a_resource_with_other_drivers_before_and_after_the_change_does_not_count() {

@@ -63,8 +63,26 @@ pub(crate) struct ContainerFields {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PodStatusFields {
     pub(crate) phase: Option<String>,
+    pub(crate) conditions: Option<Vec<PodConditionFields>>,
     pub(crate) resource_claim_statuses: Option<Vec<PodClaim>>,
     pub(crate) extended_resource_claim_status: Option<PodClaim>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct PodConditionFields {
+    #[serde(rename = "type")]
+    pub(crate) type_: String,
+    pub(crate) status: String,
+    pub(crate) last_transition_time: Option<String>,
+}
+
+impl PodStatusFields {
+    /// Returns a condition if it is true.
+    pub(crate) fn true_condition(&self, type_: &str) -> Option<&PodConditionFields> {
+        let mut all = self.conditions.iter().flatten();
+        all.find(|it| it.type_ == type_ && it.status == "True")
+    }
 }
 
 impl PodFields {

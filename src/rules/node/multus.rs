@@ -53,7 +53,8 @@ impl Attachment {
     }
 
     pub(crate) fn pci_address(&self) -> Option<&str> {
-        self.device_info["pci"]["pci-address"].as_str()
+        let address = |kind: &str| self.device_info[kind]["pci-address"].as_str();
+        address("pci").or_else(|| address("vdpa"))
     }
 }
 

@@ -20,6 +20,7 @@ pub(crate) mod plan;
 pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
 pub(crate) mod policy_hold;
+pub(crate) mod restarted_pods;
 pub(crate) mod selection;
 pub(crate) mod state_object;
 pub(crate) mod status;

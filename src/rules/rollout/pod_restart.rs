@@ -1,6 +1,6 @@
-//! Decides when the operator deletes the pods that have the annotation `restart-after-drain`: once,
-//! when the config daemon ends a completed drain without a reboot. A pod with a VF of `vfio-pci`
-//! would prevent this end, so the operator deletes it as soon as no successor can get a VF.
+//! Decides when the operator may delete the pods that have stayed on a drained node: when the
+//! config daemon has ended a completed drain without a reboot. A pod with an open VF would prevent
+//! this end, so the operator may delete it as soon as no successor can get a VF.
 //!
 //! The config daemon ends a drain by removing its request, so the leader remembers that request.
 
@@ -59,6 +59,10 @@ impl SeenDrain {
         self == unbooted && state.drain_progress() == Some(DRAIN_COMPLETE)
     }
 
+    pub(crate) fn has_request(self) -> bool {
+        matches!(self, Self::Request { .. })
+    }
+
     fn record_request(&mut self, node: &NodeSummary, state: &NodeStateSummary) {
         let is_raised = state.drain_request(Some(node)) == Some(REBOOT_REQUIRED);
         let boot = match *self {
@@ -85,11 +89,11 @@ pub(crate) fn is_plugin_stopped(pods: &[DrainedPod], namespace: &str) -> bool {
     pods.iter().filter(is_plugin).all(|it| it.waits_for_daemon)
 }
 
-/// Returns true if a pod has a resource of `vfio-pci` that its Node no longer offers. Until then,
-/// the scheduler would send successors that get an old VF, or that the kubelet rejects.
+/// Returns true if a pod has a resource that its Node no longer offers. Until then, the scheduler
+/// would send successors that get an old VF, or that the kubelet rejects.
 pub(crate) fn is_resource_gone(pod: &DrainedPod, node: &NodeSummary) -> bool {
-    let resource = pod.vfio_resource.as_ref().and_then(|it| it.split_once('/'));
-    resource.is_some_and(|(prefix, name)| node.offered(Some(prefix), name).unwrap_or(0) == 0)
+    let mut resources = pod.resources.iter().filter_map(|it| it.split_once('/'));
+    resources.any(|(prefix, name)| node.offered(Some(prefix), name).unwrap_or(0) == 0)
 }
 
 /// Returns true if `Ready` of the Node has changed during its drain. For a new leader, only that

@@ -1,13 +1,14 @@
 //! Agents are pods of users that no drain removes: the pods of DaemonSets, and a static pod. One
-//! agent of each node must restart after a drain. Each other agent lacks one of the conditions.
+//! agent of each node must restart after each drain, and one after the loss of its VF. Each other
+//! agent lacks one of the conditions.
 
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::server::Server;
+use super::{nic::Nic, server::Server};
 use crate::simulation::{
-    objects::{ObjectFields, RESTART_AFTER_DRAIN},
+    objects::{ObjectFields, RESTART_AFTER_DRAIN, annotation_patch},
     world::World,
 };
 
@@ -18,7 +19,8 @@ const MISSING_IMAGE: &str = "missing";
 
 /// Runs, has a VF and a DaemonSet, and asks for a restart.
 pub(crate) const ASKING: &str = "agent-asking";
-const SILENT: &str = "agent-silent";
+/// Has no annotation. Only this agent has a network, so Multus reports the address of its VF.
+pub(crate) const SILENT: &str = "agent-silent";
 const DECLINING: &str = "agent-declining";
 const WITHOUT_VF: &str = "agent-without-vf";
 const PENDING: &str = "agent-pending";
@@ -66,14 +68,29 @@ pub(super) fn pod(world: &World, server: &Server, app: &str, resource: &str) -> 
     })
 }
 
-/// Returns the pod that has a VF of a NIC open through `vfio-pci`. Only [`ASKING`] opens its VF,
-/// because each other agent would block its node for good.
-pub(super) fn find_holder(world: &World, server: &Server, nic: usize) -> Option<Arc<Value>> {
+/// Returns the annotation with which Multus reports that a pod has the first VF of a NIC.
+pub(super) fn network_status(nic: &Nic) -> Value {
+    let networks = json!([{ "device-info": { "pci": { "pci-address": nic.vf_address(0) } } }]);
+    annotation_patch("k8s.v1.cni.cncf.io/network-status", networks.to_string())
+}
+
+/// Returns the pods that have a VF of a NIC open through `vfio-pci`. Only [`ASKING`] and [`SILENT`]
+/// open their VFs, because each other agent would block its node for good.
+pub(super) fn find_holders(world: &World, server: &Server, nic: usize) -> Vec<Arc<Value>> {
     let truth = server.truth();
     let nic = &truth.nics[nic];
     let is_vfio = nic.vfs.first().is_some_and(|vf| vf.is_vfio);
-    let mut pods = world.pods_on(&server.name).into_iter();
-    pods.find(|pod| is_vfio && pod.label("app") == ASKING && nic.users.contains(pod.name()))
+    let mut pods = world.pods_on(&server.name);
+    pods.retain(|pod| {
+        is_vfio && [ASKING, SILENT].contains(&pod.label("app")) && nic.users.contains(pod.name())
+    });
+    pods
+}
+
+/// Returns true if a pod has a VF that still exists.
+pub(crate) fn has_vf(server: &Server, pod: &Value) -> bool {
+    let truth = server.truth();
+    truth.nics.iter().any(|nic| nic.users.contains(pod.name()))
 }
 
 pub(crate) fn is_agent(pod: &Value) -> bool {

@@ -334,16 +334,23 @@ impl ConfigDaemon {
             }
             harm::check_nic_change(&self.world, server, index);
             sleep(server.pace.per_nic).await;
-            self.wait_for_release(index).await;
+            let keeps_open_vf = nic.keeps_open_vf(entry);
+            if !keeps_open_vf {
+                self.wait_for_release(index).await;
+            }
             // A pod can have started during the work.
             harm::check_nic_change(&self.world, server, index);
             let has_succeeded = server.change(|truth| {
                 let nic = &mut truth.nics[index];
+                let users = nic.users.clone();
                 nic.reset();
                 let fails = truth.fault == Some(ServerFault::Fails)
                     || truth.fault == Some(ServerFault::FailsForOldName)
                         && entry["name"] != nic.name;
                 let has_succeeded = entry.is_null() || !fails && nic.configure(entry);
+                if keeps_open_vf && has_succeeded {
+                    nic.users = users;
+                }
                 nic.had_vfs = !entry.is_null() && (nic.had_vfs || has_succeeded);
                 has_succeeded
             });
@@ -356,19 +363,19 @@ impl ConfigDaemon {
 
     /// Waits like Linux, which removes no VF that a process has open through `vfio-pci`.
     async fn wait_for_release(&self, nic: usize) {
-        let holder = || agents::find_holder(&self.world, &self.server, nic);
-        let Some(pod) = holder() else {
+        let holders = || agents::find_holders(&self.world, &self.server, nic);
+        if holders().is_empty() {
             return;
-        };
+        }
         self.note("waits for a pod with an open VF");
         // The operator does not help here, so the administrator follows `explain node`.
         if self.world.platform.has_old_daemons() || !self.state().is_in_drain() {
-            self.world
-                .api
-                .writer("kubectl")
-                .delete(PODS, &key(&pod), None);
+            for pod in holders() {
+                let kubectl = self.world.api.writer("kubectl");
+                kubectl.delete(PODS, &key(&pod), None);
+            }
         }
-        self.server.wait_until(|| holder().is_none()).await;
+        self.server.wait_until(|| holders().is_empty()).await;
     }
 
     async fn reboot(&self, spec: &Value) {

@@ -17,7 +17,7 @@ use tokio::{
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
-    agents::{self, AGENTS, is_agent},
+    agents::{self, AGENTS, SILENT, is_agent},
     daemon::ConfigDaemon,
     installation,
     offers::{self, RunningPlugin},
@@ -250,7 +250,11 @@ impl Kubelet {
                 return;
             }
         }
-        let seconds = if app == CONFIG_DAEMON { 5..=50 } else { 2..=12 };
+        let seconds = match app {
+            CONFIG_DAEMON => 5..=50,
+            SILENT => 25..=25,
+            _ => 2..=12,
+        };
         if pod.is("Ready")
             || pod.has_annotation(WAIT_FOR_CONFIG)
             || !self.is_due(&format!("start {name}"), seconds)
@@ -259,6 +263,10 @@ impl Kubelet {
         }
         self.set_pod_ready(pod, "True");
         if let Some(nic) = nic {
+            if app == SILENT {
+                let networks = agents::network_status(&self.server.truth().nics[nic]);
+                self.writer().merge(PODS, &key(pod), &networks);
+            }
             self.server
                 .change(|truth| truth.nics[nic].users.insert(name.to_owned()));
         } else if app == DEVICE_PLUGIN {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::agents::SILENT;
 use crate::simulation::objects::ObjectFields;
 
 pub(crate) const INTEL: &str = "8086";
@@ -136,6 +137,10 @@ impl Nic {
             } else {
                 report["driver"] = vf_driver.into();
                 report["mtu"] = vf.mtu.into();
+                // The config daemon sees no interface that is in a pod.
+                if id == 0 && !self.users.iter().any(|pod| pod.starts_with(SILENT)) {
+                    report["name"] = format!("{}v0", self.name).into();
+                }
             }
             report
         });
@@ -161,6 +166,13 @@ impl Nic {
             || spec["numVfs"].number() != self.num_vfs()
             || !self.is_up
             || self.vfs.iter().enumerate().any(vf_differs)
+    }
+
+    /// Returns true if the first VF has the driver `vfio-pci`, and outlasts the change to this entry.
+    pub(crate) fn keeps_open_vf(&self, spec: &Value) -> bool {
+        self.vfs.first().is_some_and(|vf| vf.is_vfio)
+            && spec["numVfs"].number() == self.num_vfs()
+            && group_of(spec, 0).is_none_or(is_vfio)
     }
 
     /// Gives the NIC the settings of its entry in the spec. Returns false if the NIC refuses them.

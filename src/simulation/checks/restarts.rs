@@ -12,17 +12,23 @@ use super::{
 use crate::{
     k8s::fake_api::ObjectChange,
     simulation::{
-        actors::{agents::is_agent, kubelet::requested_resource, server::DrainUse},
+        actors::{
+            agents::{SILENT, has_vf, is_agent},
+            kubelet::requested_resource,
+            server::{DrainUse, Server},
+        },
         journal::describe,
-        objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESTART_AFTER_DRAIN, owner},
+        objects::{
+            CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESTART_AFTER_DRAIN, interface, owner,
+        },
         world::World,
     },
 };
 
 #[derive(Default)]
 pub(crate) struct RestartChecks {
-    /// The node, the number of its drain request and the leader of each restart.
-    restarts: BTreeSet<(String, u32, u64)>,
+    /// The node, the agent, the number of the drain request and the leader of each restart.
+    restarts: BTreeSet<(String, String, u32, u64)>,
     /// The number of the drain request and the time of the last uncordon of each node.
     uncordons: BTreeMap<String, (u32, Instant)>,
 }
@@ -49,6 +55,7 @@ impl RestartChecks {
         let truth = server.truth();
         let restart = (
             server.name.clone(),
+            change.before.label("app").to_owned(),
             truth.drain_requests,
             world.operator.term(),
         );
@@ -61,8 +68,15 @@ impl RestartChecks {
         });
         let is_early = truth.drain_use == DrainUse::Unfinished;
         let resource = requested_resource(&change.before).unwrap_or_default();
+        let is_silent = change.before.label("app") == SILENT;
         let rule = if !may_restart(&change.before) {
             "the operator deletes a pod that must stay"
+        } else if is_silent && !has_vf(server, &change.before) {
+            return world
+                .journal
+                .count("phase: a pod restarts after the loss of its VF");
+        } else if is_silent && !(is_early && may_lose_open_vf(world, server, &change.before)) {
+            "a pod restarts although its VF is intact"
         } else if is_early && !is_drained_with_vfio(&world.state(server)) {
             "a pod restarts before the config daemon has ended a completed drain"
         } else if is_early && truth.offered.contains_key(resource) {
@@ -87,9 +101,20 @@ fn is_drained_with_vfio(state: &Value) -> bool {
     state.annotation(CURRENT_STATE) == DRAIN_COMPLETE && vfs.any(|vf| vf["driver"] == "vfio-pci")
 }
 
-/// Returns true if a pod asks for a restart, runs, and has a VF and a DaemonSet.
+/// Returns true if a pod has a VF open that the spec destroys, or that an earlier spec may destroy.
+fn may_lose_open_vf(world: &World, server: &Server, pod: &Value) -> bool {
+    let (state, truth) = (world.state(server), server.truth());
+    let is_current = truth.work.spec.1 == state.generation();
+    let mut nics = truth.nics.iter().filter(|it| it.users.contains(pod.name()));
+    nics.any(|nic| {
+        let is_kept = is_current && nic.keeps_open_vf(interface(&state["spec"], &nic.address()));
+        nic.vfs[0].is_vfio && !is_kept
+    })
+}
+
+/// Returns true if a pod allows a restart, runs, and has a VF and a DaemonSet.
 fn may_restart(pod: &Value) -> bool {
-    pod.annotation(RESTART_AFTER_DRAIN) == "true"
+    pod.annotation(RESTART_AFTER_DRAIN) != "false"
         && pod["status"]["phase"] == "Running"
         && requested_resource(pod).is_some()
         && owner(pod)["kind"] == "DaemonSet"

@@ -1,4 +1,4 @@
-//! Scripted tests of the annotation `restart-after-drain`.
+//! Scripted tests of the restarts of the pods that no drain removes.
 
 use std::{rc::Rc, time::Duration};
 
@@ -11,9 +11,9 @@ use super::script::{
 use crate::simulation::{
     actors::{
         administrator::act,
-        agents::{AGENTS, ASKING},
+        agents::{AGENTS, ASKING, SILENT, has_vf},
         operator::{Platform, WriteFault},
-        server::ServerPace,
+        server::{Server, ServerPace},
     },
     checks::restarts::RestartChecks,
     intent::NicSettings,
@@ -21,6 +21,9 @@ use crate::simulation::{
     seeds::cluster::{self, in_virtual_time},
     world::World,
 };
+
+/// The agents of two nodes that restart if their VFs go.
+const AFTER_A_LOSS: [&str; 4] = [ASKING, SILENT, ASKING, SILENT];
 
 async fn cluster_with_agents() -> Rc<World> {
     let platform = Platform {
@@ -61,12 +64,12 @@ async fn replaced_agents(world: &World, before: &[(&'static str, String)]) -> Ve
 }
 
 #[test]
-fn a_drain_restarts_only_the_pods_that_ask_for_it_and_a_reboot_restarts_none() {
+fn a_drain_restarts_only_the_pods_that_allow_it_and_a_reboot_restarts_none() {
     in_virtual_time(async {
         let world = cluster_with_agents().await;
         let before = agent_pods(&world);
         edit_policy(&world, |settings| settings.num_vfs = 8);
-        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+        assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
 
         let before = agent_pods(&world);
         edit_policy(&world, |settings| settings.is_vfio = true);
@@ -86,7 +89,7 @@ fn failed_uncordons_do_not_restart_the_successor_of_a_pod() {
         let has_ended = || world.state(server).annotation(DESIRED_STATE) == IDLE;
         wait_for(&world, "the end of the request", has_ended).await;
 
-        // The first write is the deletion.
+        // The first write is the deletion of the pod that asks for it.
         world.operator.plan_fault(1, WriteFault::Fails);
         while world.operator.has_planned_fault() {
             sleep(Duration::from_millis(1)).await;
@@ -101,7 +104,7 @@ fn failed_uncordons_do_not_restart_the_successor_of_a_pod() {
         wait_for(&world, "the successor", has_successor).await;
         assert!(!is_idle(&world, server));
         world.operator.cancel_faults();
-        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+        assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
     });
 }
 
@@ -121,7 +124,7 @@ fn a_pod_with_an_open_vf_restarts_once_and_does_not_block_its_node() {
         for change in changes {
             let before = agent_pods(&world);
             edit_policy(&world, change);
-            assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+            assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
         }
     });
 }
@@ -139,6 +142,48 @@ fn a_failed_deletion_of_a_pod_with_an_open_vf_is_repeated() {
         assert!(is_any_drained());
         assert_eq!(agent_pods(&world), before);
         world.operator.cancel_faults();
-        assert_eq!(replaced_agents(&world, &before).await, [ASKING; 2]);
+        assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
     });
+}
+
+#[test]
+fn an_mtu_restarts_a_pod_without_the_annotation_only_if_its_vf_returns_to_the_host() {
+    for (is_vfio, restarted) in [(false, &AFTER_A_LOSS[..]), (true, &[ASKING; 2])] {
+        in_virtual_time(async {
+            let world = cluster_with_agents().await;
+            edit_policy(&world, |settings| settings.is_vfio = is_vfio);
+            replaced_agents(&world, &[]).await;
+            let before = agent_pods(&world);
+            edit_policy(&world, |settings| settings.mtu = Some(9000));
+            assert_eq!(replaced_agents(&world, &before).await, restarted);
+        });
+    }
+}
+
+#[test]
+fn one_pod_of_a_pair_works_at_each_moment() {
+    for is_vfio in [false, true] {
+        in_virtual_time(async {
+            let world = cluster_with_agents().await;
+            edit_policy(&world, |settings| settings.is_vfio = is_vfio);
+            replaced_agents(&world, &[]).await;
+            let count_working = || {
+                let works = |server: &&Rc<Server>| {
+                    world.pods_on(&server.name).iter().any(|pod| {
+                        let stops = pod["metadata"]["deletionTimestamp"].is_string();
+                        pod.label("app") == SILENT && !stops && has_vf(server, pod)
+                    })
+                };
+                world.servers.iter().filter(works).count()
+            };
+            edit_policy(&world, |settings| settings.num_vfs = 8);
+            let mut fewest = count_working();
+            for _ in 0..minutes(10).as_secs() {
+                sleep(Duration::from_secs(1)).await;
+                fewest = fewest.min(count_working());
+            }
+            assert!(is_rolled_out(&world));
+            assert_eq!((fewest, count_working()), (1, 2), "{is_vfio}");
+        });
+    }
 }

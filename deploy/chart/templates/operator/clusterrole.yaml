@@ -12,8 +12,8 @@ rules:
     resources: [nodes]
     verbs: [list, watch, patch]
   # Drains: the operator watches the pods of the node and evicts them. It ignores the pods of a DaemonSet that exists. It deletes
-  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods, or if a pod has the
-  # annotation sriovnetwork.openshift.io/restart-after-drain. With the feature gate resourceUseMetrics, it also watches all pods to
+  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods, or if a pod that
+  # has stayed on a drained node needs a new VF. With the feature gate resourceUseMetrics, it also watches all pods to
   # count their VFs. It watches them too while a network names a resource that has lost its last policy.
   - apiGroups: [""]
     resources: [pods]

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
 
+use super::nodes::PlannedNode;
 use crate::{
     api::annotations::RESTART_AFTER_DRAIN,
     cli::snapshot::cluster::{
@@ -14,8 +15,13 @@ use crate::{
     },
     k8s::collection::Collection,
     rules::{
-        drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
+        drain::{
+            DrainRequest, VfResources,
+            drained_pod::{DrainedPod, RestartRule},
+            pods::should_evict,
+        },
         model::pod_fields::PodFields,
+        node::config_daemon::VfFate,
     },
 };
 
@@ -33,19 +39,53 @@ pub(crate) struct DaemonSetPod {
     pub(crate) daemon_set: Option<String>,
     /// True if a drain evicts the pod, but its successor can start on the cordoned node.
     pub(crate) can_return: bool,
-    /// True if the pod asks for a restart after the drain, and the operator restarts it.
+    /// True if the operator restarts the pod, at least if the pod loses its VF.
     pub(crate) restarts_after_drain: bool,
-    /// True if the pod can have a VF of `vfio-pci` open, so that the config daemon waits until the
-    /// user deletes the pod.
+    pub(crate) outcome: PodOutcome,
+    /// True if the pod can have a VF open, so that the config daemon waits until the user deletes
+    /// the pod.
     pub(crate) can_block_node: bool,
+    /// True if only its annotation keeps the operator from restarting the pod.
+    #[serde(skip)]
+    declines_restart: bool,
+}
+
+/// The effect of a change on a pod that stays on its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum PodOutcome {
+    Restarts,
+    /// The pod restarts if it loses its VF.
+    MayRestart,
+    KeepsVf,
+    /// The pod can lose its VF, and the operator does not restart it.
+    NeedsRestart,
+}
+
+impl PodOutcome {
+    fn new(pod: &DrainedPod, rule: RestartRule, fates: Option<&BTreeMap<String, VfFate>>) -> Self {
+        let fate_of = |name| fates.and_then(|it| it.get(name).copied());
+        let own = pod.resource_names().map(fate_of);
+        let worst = own.map(|it| it.unwrap_or(VfFate::Unknown)).max();
+        match (rule, worst.unwrap_or(VfFate::Unknown)) {
+            (RestartRule::Always, _) | (RestartRule::AfterLoss, VfFate::Destroyed) => {
+                Self::Restarts
+            }
+            (_, VfFate::Kept) => Self::KeepsVf,
+            (RestartRule::AfterLoss, VfFate::Unknown) => Self::MayRestart,
+            (RestartRule::Never, _) => Self::NeedsRestart,
+        }
+    }
 }
 
 /// Returns the pods on `nodes`, sorted by node. The operator can restart those on `restarting`.
-pub(crate) async fn find(
+/// `planned` has the changes of the nodes, sorted by name.
+pub(super) async fn find(
     reader: &FactReader<'_>,
     nodes: &BTreeSet<&str>,
     resources: &BTreeMap<String, VfResources>,
     restarting: &BTreeSet<&str>,
+    planned: &[PlannedNode],
 ) -> Vec<DaemonSetPod> {
     let all = || Collection::of::<Pod>(None);
     let collections: Vec<Collection> = if nodes.len() <= MAX_SINGLE_NODES {
@@ -66,9 +106,30 @@ pub(crate) async fn find(
             let stays = !view.is_finished && (!is_evicted || pod.tolerates_cordon);
             if view.has_virtual_functions && stays && nodes.contains(&*pod.node) {
                 let claims = claims_of(&pod);
-                let restarts_after_drain = pod.asks_for_restart && restarting.contains(&*pod.node);
+                let index = planned.binary_search_by(|it| it.name.as_str().cmp(&pod.node));
+                let node = index.ok().and_then(|index| planned.get(index));
+                let can_restart = restarting.contains(&*pod.node);
+                let rule = if can_restart {
+                    pod.restart
+                } else {
+                    RestartRule::Never
+                };
+                let outcome = PodOutcome::new(&pod, rule, node.map(|it| &it.fates));
+                let restarts_after_drain =
+                    matches!(outcome, PodOutcome::Restarts | PodOutcome::MayRestart);
+                // Without a PCI address, the operator cannot tell if the change is for this pod.
+                let is_early = node.is_some_and(|it| it.can_restart_early)
+                    && (outcome == PodOutcome::Restarts
+                        || restarts_after_drain && !pod.addresses.is_empty());
                 let pod = DaemonSetPod {
-                    can_block_node: pod.can_block_change(),
+                    outcome,
+                    can_block_node: pod.can_block_change()
+                        && outcome != PodOutcome::KeepsVf
+                        && !is_early,
+                    declines_restart: can_restart
+                        && outcome == PodOutcome::NeedsRestart
+                        && pod.controller.is_some()
+                        && !view.is_mirror,
                     node: pod.node.into(),
                     namespace: pod.namespace.into(),
                     name: pod.name.into(),
@@ -89,21 +150,16 @@ pub(crate) async fn find(
 /// Explains why a pod blocks its node, if one of these pods can.
 pub(super) fn blocking_advice(pods: &[DaemonSetPod]) -> Option<&'static str> {
     pods.iter().any(|pod| pod.can_block_node).then_some(
-        "Linux removes no VF that a pod has open through vfio-pci, so the change of its node waits. \
-         Delete such a pod when kubectl sriov explain node names it.",
+        "Linux removes no VF that a pod has open through vfio-pci or vhost vDPA, so the change of \
+         its node waits. Delete such a pod when kubectl sriov explain node names it.",
     )
 }
 
 /// Names the annotation, if it would save the user from deleting one of these pods.
-pub(super) fn restart_advice(pods: &[DaemonSetPod], restarting: &BTreeSet<&str>) -> Option<String> {
-    let lacks_it = |pod: &DaemonSetPod| {
-        restarting.contains(&*pod.node)
-            && !pod.restarts_after_drain
-            && (pod.daemon_set.is_some() || pod.can_return)
-    };
-    pods.iter().any(lacks_it).then(|| {
+pub(super) fn restart_advice(pods: &[DaemonSetPod]) -> Option<String> {
+    pods.iter().any(|pod| pod.declines_restart).then(|| {
         format!(
-            "To let the operator restart a pod, give it the annotation {RESTART_AFTER_DRAIN}=true. \
+            "To let the operator restart a pod, remove its annotation {RESTART_AFTER_DRAIN}. \
              Otherwise, delete the pod yourself."
         )
     })

@@ -1,6 +1,6 @@
 //! Describes the effects of the preview on each node.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde::Serialize;
 
@@ -10,7 +10,9 @@ use super::{
     requests::{cancellation, is_canceled, requested_change},
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature},
+    api::{
+        SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature, node_state::Interface,
+    },
     base::{fingerprint::fingerprint, time},
     cli::snapshot::{
         api_server::cluster_state::ClusterState,
@@ -24,8 +26,8 @@ use crate::{
         model::{NodeSummary, allocation::AllocationMode, daemon_settings::DaemonSettings},
         node::{
             config_daemon::{
-                NodeChange, NodeEffect, ReportedNode, ReportedPf, RolloutView, certain_effect,
-                possible_effect, predict_changes_on, writes_card_with_vfio,
+                NodeChange, NodeEffect, ReportedNode, ReportedPf, RolloutView, VfFate,
+                certain_effect, possible_effect, predict_changes_on, writes_card_with_vfio,
             },
             device_plugin::restart::PluginEffect,
             resources::moved_resources,
@@ -137,6 +139,9 @@ pub(super) struct PlannedNode {
     /// The resources whose pods can block the change. `None` if no pod can block it.
     #[serde(skip)]
     pub(super) vfio: Option<VfioResources>,
+    /// The effect on the VFs of each resource that the node has so far.
+    #[serde(skip)]
+    pub(super) fates: BTreeMap<String, VfFate>,
     /// The pods that a drain evicts.
     #[serde(skip)]
     pub(super) eviction: Option<DrainRequest>,
@@ -277,6 +282,24 @@ impl<'a> NodeEffects<'a> {
         let reported = self.state.reported(name);
         let with_vfio = reported.filter(|reported| self.can_be_blocked(&node, reported));
         node.vfio = with_vfio.map(|reported| VfioResources::new(&plan.spec, reported));
+        if let Some(reported) = reported.filter(|_| node.disturbs_pods) {
+            let groups = applied
+                .interfaces
+                .iter()
+                .flatten()
+                .flat_map(Interface::groups);
+            for resource in groups.filter_map(|it| it.resource_name.as_ref()) {
+                let fate = match VfFate::of_resource(resource, reported, applied, &plan.spec) {
+                    _ if node.effect == NodeEffect::Restart => VfFate::Destroyed,
+                    // A move needs each VF back, and a reboot takes each VF.
+                    VfFate::Kept if moved_plugin.is_some() || node.possible_effect.is_some() => {
+                        VfFate::Unknown
+                    }
+                    fate => fate,
+                };
+                node.fates.insert(resource.clone(), fate);
+            }
+        }
         node.is_moving = moved_plugin.is_some();
         // A drain evicts the pods of the old resource.
         if node.effect == NodeEffect::Configure {
@@ -288,11 +311,11 @@ impl<'a> NodeEffects<'a> {
         node
     }
 
-    /// Returns true if the config daemon can wait for a VF that a pod has open through `vfio-pci`.
+    /// Returns true if the config daemon can wait for a VF that a pod has open.
     /// Before a reboot, only a reset of the firmware removes VFs.
     fn can_be_blocked(&self, node: &PlannedNode, reported: &ReportedNode) -> bool {
         if node.effect != NodeEffect::Restart {
-            return reported.pfs.iter().any(ReportedPf::has_vfio);
+            return reported.pfs.iter().any(ReportedPf::has_open_vfs);
         }
         let features = self.config.spec.features();
         features.is_enabled(Feature::MellanoxFirmwareReset)

@@ -200,30 +200,24 @@ impl PlanReport {
         nodes.map(|node| node.name.as_str()).collect()
     }
 
-    /// Adds the pods that stay on the disturbed nodes. A pod that the operator restarts early does
-    /// not block its node.
+    /// Adds the pods that stay on the disturbed nodes.
     pub(super) async fn add_daemon_set_pods(
         &mut self,
         reader: &FactReader<'_>,
         mut resources: BTreeMap<String, VfResources>,
     ) {
-        let mut early = BTreeSet::new();
         for node in &self.nodes {
             if let Some((name, own)) = resources.remove_entry(&node.name) {
                 resources.insert(name, own.with_vfio(node.vfio.as_ref()));
             }
-            early.extend(node.can_restart_early.then_some(&node.name));
         }
         let (nodes, restarting) = (self.disturbed_nodes(), self.restarting_nodes());
-        let mut pods = daemon_set_pods::find(reader, &nodes, &resources, &restarting).await;
-        for pod in &mut pods {
-            pod.can_block_node &= !(pod.restarts_after_drain && early.contains(&pod.node));
-        }
-        self.daemon_set_pods = pods;
+        self.daemon_set_pods =
+            daemon_set_pods::find(reader, &nodes, &resources, &restarting, &self.nodes).await;
     }
 
-    /// Returns the nodes on which the operator restarts the pods that ask for it. A move to DRA or
-    /// back waits until the user has removed them.
+    /// Returns the nodes on which the operator restarts pods. A move to DRA or back waits until
+    /// the user has removed them.
     pub(crate) fn restarting_nodes(&self) -> BTreeSet<&str> {
         let restarts = |node: &&PlannedNode| self.drainer == Drainer::Operator && !node.is_moving;
         let nodes = self.nodes.iter().filter(restarts);

@@ -108,7 +108,7 @@ impl Report for PlanReport {
             protected_pods: Shortened::new(&self.protected_pods, MAX_ITEMS, is_wide),
             daemon_set_pods: Shortened::new(&self.daemon_set_pods, MAX_ITEMS, is_wide),
             blocking_advice: blocking_advice(&self.daemon_set_pods),
-            restart_advice: restart_advice(&self.daemon_set_pods, &self.restarting_nodes()),
+            restart_advice: restart_advice(&self.daemon_set_pods),
             moved_vf_pods: Shortened::new(&self.moved_vf_pods, MAX_ITEMS, is_wide),
             notes: Shortened::new(&self.notes, MAX_ITEMS, is_wide),
             counts: counts_text(&self.summary),

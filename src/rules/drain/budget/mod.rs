@@ -118,12 +118,18 @@ struct DrainNode {
     is_draining: bool,
     /// The node may drain, and its node state does not say so yet.
     is_granted: bool,
+    /// The drain has ended, and the pods that have stayed on the node may not work yet.
+    awaits_pods: bool,
     result: NodeResult,
 }
 
 impl DrainNode {
     fn has_drain(&self) -> bool {
         self.is_draining || self.is_granted
+    }
+
+    fn is_unavailable(&self) -> bool {
+        self.has_drain() || self.awaits_pods
     }
 }
 
@@ -253,9 +259,21 @@ impl DrainBudget {
                 node.kept_labels.clear();
             }
         });
-        if was_draining != is_draining && self.has_failed_nodes() {
-            // A node that waits for failed nodes counts as blocked only while no node drains.
+        let awaits_pods = self.nodes.get(name).is_some_and(|node| node.awaits_pods);
+        if was_draining != is_draining && (awaits_pods || self.has_failed_nodes()) {
+            // The message of each wait changes. A node that waits for failed nodes counts as
+            // blocked only while no node drains.
             return self.waiting.keys().cloned().collect();
+        }
+        self.next_nodes()
+    }
+
+    /// Records whether a node still counts after its drain, because it waits for pods. Returns the
+    /// nodes to reconcile.
+    pub(crate) fn set_awaits_pods(&mut self, name: &str, awaits: bool) -> Vec<SharedName> {
+        match self.nodes.get_mut(name) {
+            Some(node) if node.awaits_pods != awaits => node.awaits_pods = awaits,
+            _ => return Vec::new(),
         }
         self.next_nodes()
     }
@@ -372,7 +390,7 @@ impl DrainBudget {
             for index in node.groups.iter().chain(&former) {
                 if let Some(group) = groups.get_mut(*index) {
                     group.size += 1;
-                    if node.has_drain() {
+                    if node.is_unavailable() {
                         group.draining.push(name);
                     } else if self.has_failed(node) {
                         group.failed += 1;
@@ -406,7 +424,7 @@ impl DrainBudget {
             return Err(DrainDenial::NoNode);
         };
         let limit = drain_limit(self.pools.get(*index), group.size)?;
-        let own = usize::from(node.has_drain());
+        let own = usize::from(node.is_unavailable());
         if group.count_unavailable(is_repair).saturating_sub(own) + ahead < limit {
             return Ok(());
         }
@@ -415,10 +433,16 @@ impl DrainBudget {
             .iter()
             .chain(&group.awaited)
             .take(LISTED_NAMES);
+        let describe = |name: &&SharedName| match self.nodes.get(*name) {
+            Some(node) if node.awaits_pods && !node.has_drain() => {
+                format!("{name} (until its pods are ready)").into()
+            }
+            _ => Arc::clone(name),
+        };
         Err(DrainDenial::Full {
             pool: self.pools.get(*index).map(|pool| Arc::clone(pool.name())),
             limit,
-            draining: draining.map(|name| Arc::clone(name)).collect(),
+            draining: draining.map(describe).collect(),
         })
     }
 
@@ -443,7 +467,8 @@ impl DrainBudget {
             let chosen = chosen.get_mut(index)?;
             let unavailable = groups
                 .get(index)?
-                .count_unavailable(self.lacks_success(node));
+                .count_unavailable(self.lacks_success(node))
+                .saturating_sub(usize::from(node.is_unavailable()));
             (unavailable + *chosen < *limits.get(index)?).then(|| *chosen += 1)
         };
         let mut waiting: Vec<_> = self.waiting.iter().collect();

@@ -356,3 +356,17 @@ fn failed_nodes_drain_in_turn_even_after_a_drain_that_was_given_up() {
     assert_eq!(budget.release_slot("bm-1"), ["bm-2".into()]);
     assert_eq!(budget.claim("bm-2", given_up), Ok(()));
 }
+
+#[test]
+fn a_node_that_awaits_its_pods_delays_only_the_other_nodes() {
+    let mut budget = budget(&[], 2);
+    budget.set_awaits_pods("bm-0", true);
+    let denial = budget.claim("bm-1", None).unwrap_err().to_string();
+    assert!(
+        denial.ends_with("bm-0 (until its pods are ready)"),
+        "{denial}"
+    );
+    assert_eq!(budget.claim("bm-0", None), Ok(()));
+    assert!(budget.release_slot("bm-0").is_empty());
+    assert_eq!(budget.set_awaits_pods("bm-0", false), ["bm-1".into()]);
+}

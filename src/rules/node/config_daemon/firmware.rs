@@ -97,7 +97,7 @@ pub(crate) fn writes_card_with_vfio(reported: &ReportedNode, changes: &[NodeChan
     };
     reported.pfs.iter().filter(is_written).any(|written| {
         let mut ports = reported.pfs.iter();
-        ports.any(|pf| card(&pf.pci_address) == card(&written.pci_address) && pf.has_vfio())
+        ports.any(|pf| card(&pf.pci_address) == card(&written.pci_address) && pf.has_open_vfs())
     })
 }
 

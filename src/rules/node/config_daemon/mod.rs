@@ -49,6 +49,7 @@ mod reboots;
 mod reported;
 mod timing;
 mod unlisted;
+mod vf_fate;
 mod view;
 
 pub(crate) use applied::{READ_WITHIN, all_differences, first_difference, has_difference};
@@ -56,9 +57,10 @@ pub(crate) use change::{NodeChange, NodeEffect, certain_effect, possible_effect}
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::{firmware_writes, writes_card_with_vfio};
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
-pub(crate) use reported::{ReportedNode, ReportedPf, VFIO};
+pub(crate) use reported::{ReportedNode, ReportedPf, VFIO, VHOST, can_be_open};
 pub(crate) use timing::settle_time;
 pub(crate) use unlisted::unlisted_models;
+pub(crate) use vf_fate::VfFate;
 pub(crate) use view::RolloutView;
 
 use crate::{

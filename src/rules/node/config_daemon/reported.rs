@@ -21,6 +21,14 @@ use crate::{
 const NETDEVICE: &str = "netdevice";
 /// The driver and device type of virtual functions for user space.
 pub(crate) const VFIO: &str = "vfio-pci";
+/// The vDPA type of virtual functions for user space.
+pub(crate) const VHOST: &str = "vhost";
+
+/// Returns true if a process can have a VF open. Linux removes no such VF before the process has
+/// closed it.
+pub(crate) fn can_be_open(driver: &str, vdpa_type: &str) -> bool {
+    driver == VFIO || vdpa_type == VHOST
+}
 
 /// The reported state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -150,6 +158,11 @@ impl ReportedPf {
         self.vfs.iter().any(|vfs| &*vfs.driver == VFIO)
     }
 
+    /// Returns true if a process can have a VF of the NIC open.
+    pub(crate) fn has_open_vfs(&self) -> bool {
+        self.vfs.iter().any(ReportedVfs::can_be_open)
+    }
+
     fn assumed(nic: &Nic, settings: Option<&Interface>) -> Self {
         let mode = settings.and_then(|settings| non_empty(settings.e_switch_mode.as_ref()));
         let mode = Some(&*nic.e_switch_mode)
@@ -220,6 +233,10 @@ impl ReportedVfs {
             mtu: vf.mtu.unwrap_or_default(),
             vdpa_type: vf.vdpa_type.as_deref().unwrap_or_default().into(),
         })
+    }
+
+    pub(crate) fn can_be_open(&self) -> bool {
+        can_be_open(&self.driver, &self.vdpa_type)
     }
 
     fn is_followed_by(&self, next: &Self) -> bool {

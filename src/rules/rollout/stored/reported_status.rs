@@ -17,8 +17,8 @@ use crate::{
         drain::vfio::VfioResources,
         model::{host_report::HostReport, nic_selector::Nic},
         node::config_daemon::{
-            PendingReboot, RebootCauses, ReportedNode, VFIO, all_differences, first_difference,
-            guid::nics_without_guids, link::nics_without_link,
+            PendingReboot, RebootCauses, ReportedNode, VFIO, VHOST, all_differences,
+            first_difference, guid::nics_without_guids, link::nics_without_link,
         },
         rollout::status::{ConditionKind, DaemonReport},
     },
@@ -43,7 +43,7 @@ pub(crate) struct NodeDetails {
     pub(crate) reboot_causes: RebootCauses,
     pub(crate) pending_reboot: PendingReboot,
     pub(crate) host: HostReport,
-    /// `None` if the node reports no VF with the driver `vfio-pci`.
+    /// `None` if the node reports no VF that a process can have open.
     pub(crate) vfio: Option<VfioResources>,
 }
 
@@ -104,7 +104,7 @@ impl ReportedStatus {
             details.reboot_causes = RebootCauses::new(reported, spec);
         }
         // Search the text, because the VFs are not decoded if the spec is empty.
-        if nics.is_some_and(|nics| nics.contains(VFIO)) {
+        if nics.is_some_and(|nics| nics.contains(VFIO) || nics.contains(VHOST)) {
             let known = reported.as_ref().map(|it| VfioResources::new(spec, it));
             details.vfio = Some(known.unwrap_or_default());
         }

@@ -57,7 +57,7 @@ pub(crate) struct NodeFacts {
     pub(super) is_operator_stopped: bool,
     /// The pods that have lost their VFs, or keep those of another resource.
     pub(super) pod_problems: Vec<Explanation>,
-    /// The pods that can block the current change with a VF of `vfio-pci`.
+    /// The pods that can block the current change with an open VF.
     pub(super) vfio_pods: Vec<DrainedPod>,
 }
 

@@ -1,5 +1,5 @@
 //! Names the pods for which the config daemon can wait, because they have a VF open through
-//! `vfio-pci`.
+//! `vfio-pci` or vhost vDPA.
 
 use k8s_openapi::api::core::v1::Pod;
 
@@ -15,11 +15,16 @@ use crate::{
     },
     k8s::collection::Collection,
     rules::{
-        drain::{VfResources, drained_pod::DrainedPod, vfio::can_restart_early},
+        drain::{
+            VfResources,
+            drained_pod::{DrainedPod, RestartRule},
+            node_vfs::NodeVfs,
+            vfio::can_restart_early,
+        },
         model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
-        node::config_daemon::VFIO,
         rollout::{
             pod_restart::{SeenDrain, is_resource_gone},
+            restarted_pods::is_deleted_early,
             status::DrainPhase,
         },
     },
@@ -47,8 +52,8 @@ pub(super) async fn read(reader: &FactReader<'_>, facts: &NodeFacts) -> Vec<Drai
     pods.into_iter().map(|(pod, _)| pod).collect()
 }
 
-/// Returns the resources of the node, if it has VFs of `vfio-pci` and the config daemon may remove
-/// them now.
+/// Returns the resources of the node, if a pod can have one of its VFs open, and the config daemon
+/// may remove them now.
 fn changing_resources(facts: &NodeFacts) -> Option<VfResources> {
     let judged = facts.judged()?;
     let state = &judged.state;
@@ -68,19 +73,26 @@ fn changing_resources(facts: &NodeFacts) -> Option<VfResources> {
 }
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    let vfs = facts.state().map(NodeVfs::new).unwrap_or_default();
     let pods = facts.vfio_pods.iter();
-    pods.filter_map(|pod| explain_pod(facts, pod)).collect()
+    pods.filter_map(|pod| explain_pod(facts, pod, &vfs))
+        .collect()
 }
 
-fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
+fn explain_pod(facts: &NodeFacts, pod: &DrainedPod, vfs: &NodeVfs) -> Option<Explanation> {
     let judged = facts.judged()?;
+    // After a revert, the config daemon can still wait because of the earlier spec.
+    let is_failure = judged.verdict.phase.is_failure();
+    if !is_failure && !pod.addresses.is_empty() && !vfs.is_blocked_by(pod) {
+        return None;
+    }
     let is_drained = judged.verdict.drain == DrainPhase::Drained;
     let config = facts.config.read().and_then(Option::as_ref);
     let mut drain = SeenDrain::default();
     drain.record(&judged.node, &judged.state);
     let operator_helps = drain.allows_change(&judged.node, &judged.state)
         && config.is_some_and(|it| can_restart_early(&it.spec, &judged.node));
-    let is_automatic = operator_helps && pod.asks_for_restart;
+    let is_automatic = operator_helps && is_deleted_early(pod, vfs);
     let (namespace, name) = (&pod.namespace, &pod.name);
     let mut next = format!("kubectl -n {namespace} delete pod {name}");
     let way_out = if pod.view(false).is_mirror {
@@ -90,9 +102,9 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
         "The operator deletes the pod when the device plugin has stopped. If the pod stays, delete \
          it yourself."
             .into()
-    } else if operator_helps {
+    } else if operator_helps && pod.restart == RestartRule::Never && pod.controller.is_some() {
         format!(
-            "Delete the pod. With the annotation {RESTART_AFTER_DRAIN}=true in its template, the \
+            "Delete the pod. Without the annotation {RESTART_AFTER_DRAIN} in its template, the \
              operator does that in later drains."
         )
     } else {
@@ -100,7 +112,7 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
     };
     let mut text = format!(
         "The pod {namespace}/{name} can block the change, because Linux removes no VF that a \
-         process has open through {VFIO}. {way_out}"
+         process has open through vfio-pci or vhost vDPA. {way_out}"
     );
     if !is_automatic && !is_resource_gone(pod, &judged.node) {
         text.push_str(
@@ -112,12 +124,12 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod) -> Option<Explanation> {
         Evidence::new(&format!("Pod {namespace}/{name}"), "spec", device),
         Evidence::new(
             &facts.state_name(),
-            "status.interfaces[*].Vfs[*].driver",
-            VFIO,
+            "status.interfaces[*].Vfs",
+            "vfio-pci or vhost",
         ),
     ];
     // Without a drain, most changes leave these VFs alone.
-    let is_problem = judged.verdict.phase.is_failure() || is_drained && !is_automatic;
+    let is_problem = is_failure || is_drained && !is_automatic;
     Some(Explanation::new(is_problem, &text, evidence, next))
 }
 
@@ -127,13 +139,16 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::annotations::{CURRENT_STATE, DESIRED_STATE, STATE},
+        api::annotations::{CURRENT_STATE, DESIRED_STATE, NETWORK_STATUS, STATE},
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
             snapshot::cluster::{readable::Readable, reader::ConnectedCluster},
         },
         k8s::fake_api::FakeApi,
-        rules::drain::{DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED},
+        rules::{
+            drain::{DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED},
+            node::config_daemon::VFIO,
+        },
         testing::object,
     };
 
@@ -192,8 +207,10 @@ mod tests {
         let drained =
             async |config, key| answers(VFIO, "DrainComplete", config, annotated(key)).await;
         let delete = "kubectl -n apps delete pod router";
+        let mut declining = annotated("a");
+        declining["annotations"][RESTART_AFTER_DRAIN] = "false".into();
         problem(
-            &drained(json!({}), "a").await,
+            &answers(VFIO, "DrainComplete", json!({}), declining).await,
             &[delete, RESTART_AFTER_DRAIN, "delete the new pod too"],
         );
         let mirror = drained(json!({}), "kubernetes.io/config.mirror").await;
@@ -205,6 +222,7 @@ mod tests {
         let undrained = answers(VFIO, "Idle", json!({"disableDrain": true}), annotated("a")).await;
         for (answers, says) in [
             (automatic, "The operator deletes"),
+            (drained(json!({}), "a").await, "The operator deletes"),
             (undrained, "Delete the"),
         ] {
             let [answer] = &answers[..] else {
@@ -214,6 +232,17 @@ mod tests {
                 !answer.is_problem && answer.text.contains(says),
                 "{answer:?}"
             );
+        }
+    }
+
+    #[tokio::test]
+    async fn a_pod_with_a_vf_that_the_change_leaves_alone_is_not_named() {
+        for (address, count) in [("0000:18:02.0", 1), ("0000:20:02.0", 0)] {
+            let mut pod = annotated("a");
+            let networks = json!([{"device-info": {"pci": {"pci-address": address}}}]);
+            pod["annotations"][NETWORK_STATUS] = networks.to_string().into();
+            let answers = answers(VFIO, "DrainComplete", json!({}), pod).await;
+            assert_eq!(answers.len(), count, "{answers:?}");
         }
     }
 

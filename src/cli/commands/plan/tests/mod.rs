@@ -378,7 +378,8 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .collect();
         let cluster = ConnectedCluster::fake(&api);
         let found =
-            daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources, &nodes).await;
+            daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources, &nodes, &[])
+                .await;
         let found: Vec<_> = found
             .iter()
             .map(|it| (&*it.name, it.daemon_set.as_deref()))

@@ -82,6 +82,7 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
     let annotation = crate::api::annotations::RESTART_AFTER_DRAIN;
     for (value, drainer, restarts, has_advice) in [
         ("true", Drainer::Operator, true, false),
+        ("", Drainer::Operator, true, false),
         ("false", Drainer::Operator, false, true),
         ("true", Drainer::External, false, false),
         ("true", Drainer::Disabled, false, false),
@@ -104,10 +105,40 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
 }
 
 #[tokio::test]
+async fn the_plan_says_which_pods_restart() {
+    let vfio = json!({"mtu": 9000, "deviceType": "vfio-pci"});
+    for (driver, edit, says) in [
+        ("iavf", json!({"numVfs": 8}), "router restarts"),
+        ("iavf", json!({"mtu": 9000}), "router maybe restarts"),
+        ("vfio-pci", vfio, "router keeps its VF"),
+    ] {
+        let change = |items: &mut Vec<Value>| {
+            let vf = |id| json!({"vfID": id, "pciAddress": "", "driver": driver});
+            for item in items {
+                if let Some(nic) = item.pointer_mut("/status/interfaces/0") {
+                    nic["Vfs"] = (0..4).map(vf).collect();
+                }
+            }
+        };
+        let api = api_with_router("");
+        let cluster = ConnectedCluster::fake(&api);
+        let resources = dump_with(change).unwrap().1.vf_resources();
+        let mut report = report(change, &[], &[policy(&edit)]);
+        report
+            .add_daemon_set_pods(&FactReader::new(&cluster), resources)
+            .await;
+        let text = words(&report);
+        assert!(text.contains(says), "{text}");
+    }
+}
+
+#[tokio::test]
 async fn a_pod_with_a_vfio_vf_blocks_its_node_unless_the_operator_deletes_it_early() {
     for (driver, value, gate, mode, blocks) in [
         ("vfio-pci", "false", true, "daemon", true),
         ("vfio-pci", "true", true, "daemon", false),
+        ("vfio-pci", "", true, "daemon", false),
+        ("vfio-pci", "", false, "daemon", true),
         ("vfio-pci", "true", false, "daemon", true),
         ("vfio-pci", "false", true, "systemd", false),
         ("iavf", "false", true, "daemon", false),

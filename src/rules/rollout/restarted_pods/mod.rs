@@ -1,0 +1,175 @@
+//! Follows the pods that stay on a drained node: chooses those that the operator deletes, and says
+//! how long the node still counts toward `maxUnavailable`.
+//!
+//! A pod counts only if it has got its VF before the end of the change. The report can be older
+//! than the VF of a later pod, and would then show that VF on the host.
+
+use std::collections::BTreeSet;
+
+use super::{pod_restart::is_resource_gone, stored::NodeStateSummary};
+use crate::{
+    api::SriovNetworkNodeState,
+    rules::{
+        drain::{
+            drained_pod::{DrainedPod, RestartRule},
+            node_vfs::NodeVfs,
+        },
+        model::NodeSummary,
+        node::multus::is_report_newer,
+    },
+};
+
+/// The pods of one drain. Each list of pods that a method gets has the pods with VFs of the node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RestartedPods {
+    /// The VFs at the completion of the drain.
+    pub(crate) before: Option<NodeVfs>,
+    /// The uids of the pods that are older than the change.
+    older: Option<BTreeSet<Box<str>>>,
+    /// The uids of the pods without their VFs. `None` until the report is judged.
+    lost: Option<BTreeSet<Box<str>>>,
+    deleted: Vec<DrainedPod>,
+}
+
+impl RestartedPods {
+    /// Returns the start for the next drain of the node, which still awaits the same successors.
+    pub(crate) fn for_next_drain(self) -> Self {
+        Self {
+            deleted: self.deleted,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the pods to delete during the change. The device plugin must be stopped, so that
+    /// each later pod gets a new VF.
+    pub(crate) fn choose_early<'a>(
+        &mut self,
+        pods: &'a [DrainedPod],
+        node: &NodeSummary,
+        now: &NodeVfs,
+    ) -> Vec<&'a DrainedPod> {
+        self.older = Some(uids(pods.iter().filter(|pod| pod.is_running())));
+        // After a revert, the config daemon can still be busy with the earlier spec.
+        let blocks = |pod: &DrainedPod| {
+            is_deleted_early(pod, now) || self.before.iter().any(|it| is_deleted_early(pod, it))
+        };
+        let is_due = |pod: &&DrainedPod| pod.is_running() && is_resource_gone(pod, node);
+        pods.iter().filter(is_due).filter(|it| blocks(it)).collect()
+    }
+
+    /// Returns the pods to delete before the uncordon.
+    pub(crate) fn choose_annotated<'a>(&self, pods: &'a [DrainedPod]) -> Vec<&'a DrainedPod> {
+        let older = pods.iter().filter(|pod| self.is_older(pod));
+        older
+            .filter(|it| it.restart == RestartRule::Always)
+            .collect()
+    }
+
+    /// Returns true if a pod may have lost its VF, and no report has decided that yet.
+    pub(crate) fn needs_report(&self, pods: &[DrainedPod]) -> bool {
+        self.lost.is_none() && pods.iter().any(|pod| self.is_older(pod))
+    }
+
+    /// Returns true if only the report of the config daemon is missing for the next step.
+    pub(crate) fn awaits_report(&self) -> bool {
+        self.older.is_some() && self.lost.is_none()
+    }
+
+    /// Records a node state that the operator has read after the pods and after the end of the
+    /// request. Returns the pods that have lost their VFs, and that the operator must not delete.
+    pub(crate) fn judge<'a>(
+        &mut self,
+        pods: &'a [DrainedPod],
+        state: &SriovNetworkNodeState,
+    ) -> Vec<&'a DrainedPod> {
+        let mut older: Vec<_> = pods.iter().filter(|pod| self.is_older(pod)).collect();
+        let status = state.status.as_ref();
+        if status.and_then(|it| it.sync_status.as_deref()) != Some("Succeeded") {
+            self.older = Some(uids(older));
+            return Vec::new();
+        }
+        if self.older.is_none() {
+            let summary = NodeStateSummary::of(state).ok();
+            let reported_at = summary.and_then(|it| it.times.report);
+            older.retain(|pod| {
+                let times = reported_at.zip(pod.attached_at);
+                times.is_none_or(|(reported, attached)| is_report_newer(reported, attached))
+            });
+        }
+        let before = self.before.take().unwrap_or_default();
+        let has_lost_vf = before.find_losses(state);
+        older.retain(|pod| has_lost_vf(pod));
+        self.lost = Some(uids(older.iter().copied()));
+        older.retain(|pod| pod.restart == RestartRule::Never);
+        older
+    }
+
+    /// Returns the pods to delete because they have lost their VFs.
+    pub(crate) fn choose_lost<'a>(&self, pods: &'a [DrainedPod]) -> Vec<&'a DrainedPod> {
+        let is_lost = |pod: &&DrainedPod| {
+            self.lost.as_ref().is_some_and(|it| it.contains(&pod.uid))
+                && pod.restart != RestartRule::Never
+                && self.is_older(pod)
+        };
+        pods.iter().filter(is_lost).collect()
+    }
+
+    /// Records that a pod is gone or stops. Call this also if the result of a deletion is unknown.
+    pub(crate) fn await_successor(&mut self, pod: &DrainedPod) {
+        if self.deleted.iter().all(|it| it.uid != pod.uid) {
+            self.deleted.push(pod.clone());
+        }
+    }
+
+    /// Returns true if the node still counts toward `maxUnavailable`.
+    pub(crate) fn keeps_node_unavailable(
+        &self,
+        pods: &[DrainedPod],
+        state: &NodeStateSummary,
+    ) -> bool {
+        let can_restart = |pod: &DrainedPod| pod.restart != RestartRule::Never;
+        let is_open = |pod: &DrainedPod| self.lost.is_none() && self.is_older(pod);
+        pods.iter().any(|pod| can_restart(pod) && is_open(pod))
+            || self
+                .deleted
+                .iter()
+                .any(|it| lacks_successor(it, pods, state))
+    }
+
+    fn is_older(&self, pod: &DrainedPod) -> bool {
+        pod.is_running() && self.older.as_ref().is_none_or(|it| it.contains(&pod.uid))
+    }
+}
+
+/// Returns true if the operator deletes a pod during the change, because the config daemon could
+/// wait for that pod without end.
+pub(crate) fn is_deleted_early(pod: &DrainedPod, vfs: &NodeVfs) -> bool {
+    match pod.restart {
+        RestartRule::Never => false,
+        RestartRule::AfterLoss => vfs.is_blocked_by(pod),
+        RestartRule::Always => pod.vfio_resource.is_some() || vfs.is_blocked_by(pod),
+    }
+}
+
+fn lacks_successor(deleted: &DrainedPod, pods: &[DrainedPod], state: &NodeStateSummary) -> bool {
+    // The spec decides, because the report can still be that of the earlier VFs.
+    let has_resource = |name: &str| state.vfs.iter().any(|(own, _)| **own == *name);
+    if state.vfs.is_empty() || !deleted.resource_names().all(has_resource) {
+        return false;
+    }
+    let mut siblings = pods.iter().filter(|it| it.controller == deleted.controller);
+    let works = |pod: &DrainedPod| pod.is_ready && pod.is_running() && pod.uid != deleted.uid;
+    if deleted.daemon_set.is_some() {
+        !siblings.any(works)
+    } else {
+        // The successor can be on another node.
+        !siblings.all(works)
+    }
+}
+
+fn uids<'a>(pods: impl IntoIterator<Item = &'a DrainedPod>) -> BTreeSet<Box<str>> {
+    pods.into_iter().map(|pod| pod.uid.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests;

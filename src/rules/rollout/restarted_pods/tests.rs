@@ -1,0 +1,161 @@
+//! Tests which pods restart, and how long their node counts as unavailable.
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{
+    api::annotations::{NETWORK_STATUS, RESTART_AFTER_DRAIN},
+    rules::drain::VfResources,
+    testing::{merged, object},
+};
+
+const VF: &str = "0000:19:02.0";
+
+/// Returns a ready pod of a DaemonSet that has the VF.
+fn pod(uid: &str, patch: &Value) -> DrainedPod {
+    let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
+    let networks = json!([{"device-info": {"pci": {"pci-address": VF}}}]).to_string();
+    let pod = json!({
+        "metadata": {"uid": uid, "ownerReferences": [owner], "annotations": {NETWORK_STATUS: networks}},
+        "spec": {"containers": [{"resources": {"requests": {"a.io/fast": "1"}}}]},
+        "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+    });
+    DrainedPod::new(
+        object(merged(pod, patch)),
+        &VfResources::new("a.io", ["fast"]),
+    )
+}
+
+fn annotated(key: &str, value: impl Into<Value>) -> Value {
+    json!({"metadata": {"annotations": {key: value.into()}}})
+}
+
+/// Returns a node state that wants `wanted` VFs, and reports `count` VFs with these fields.
+fn state(sync: &str, wanted: u8, count: u8, vf: &Value) -> SriovNetworkNodeState {
+    let kind = if vf["driver"] == "vfio-pci" {
+        "vfio-pci"
+    } else {
+        "netdevice"
+    };
+    let group = json!({"resourceName": "fast", "vfRange": "0-0", "deviceType": kind, "vdpaType": vf["vdpaType"]});
+    let nic =
+        json!({"pciAddress": "0000:18:00.0", "numVfs": wanted, "mtu": 9000, "vfGroups": [group]});
+    let vf = merged(json!({"vfID": 0, "pciAddress": VF, "driver": "iavf"}), vf);
+    let vfs = (count > 0).then_some([vf]);
+    let reported = json!({"pciAddress": "0000:18:00.0", "numVfs": count, "Vfs": vfs});
+    let written =
+        json!({"manager": "daemon", "subresource": "status", "time": "2027-01-01T00:01:00Z"});
+    object(json!({
+        "metadata": {"managedFields": [written]},
+        "spec": {"interfaces": (wanted > 0).then_some([nic])},
+        "status": {"syncStatus": sync, "interfaces": [reported]},
+    }))
+}
+
+fn drained(vf: &Value) -> RestartedPods {
+    RestartedPods {
+        before: Some(NodeVfs::new(&state("InProgress", 2, 2, vf))),
+        ..RestartedPods::default()
+    }
+}
+
+#[test]
+fn only_a_successful_report_that_shows_the_loss_restarts_a_pod() {
+    let (in_pod, on_host) = (json!({}), json!({"name": "eth0"}));
+    let vfio = json!({"driver": "vfio-pci"});
+    for (case, before, sync, count, after, restarts) in [
+        ("intact", &in_pod, "Succeeded", 2, &in_pod, false),
+        ("intact with VFIO", &vfio, "Succeeded", 2, &vfio, false),
+        ("no result", &in_pod, "InProgress", 2, &on_host, false),
+        ("on the host", &in_pod, "Succeeded", 2, &on_host, true),
+        (
+            "gone from its own bus",
+            &in_pod,
+            "Succeeded",
+            0,
+            &in_pod,
+            true,
+        ),
+        ("another driver", &in_pod, "Succeeded", 2, &vfio, true),
+        ("created again", &vfio, "Succeeded", 4, &vfio, true),
+    ] {
+        for (value, may_restart) in [(Value::Null, true), ("false".into(), false)] {
+            let pods = [pod("old", &annotated(RESTART_AFTER_DRAIN, value))];
+            let mut drain = drained(before);
+            let left = drain.judge(&pods, &state(sync, count, count, after));
+            assert_eq!(left.len(), usize::from(restarts && !may_restart), "{case}");
+            let chosen = drain.choose_lost(&pods).len();
+            assert_eq!(chosen, usize::from(restarts && may_restart), "{case}");
+        }
+    }
+}
+
+#[test]
+fn a_pod_that_has_got_its_vf_after_the_change_stays() {
+    let report = |sync| state(sync, 4, 4, &json!({"name": "eth0"}));
+    let mut drain = drained(&json!({}));
+    drain.judge(&[], &report("InProgress"));
+    let pods = [pod("new", &json!({}))];
+    drain.judge(&pods, &report("Succeeded"));
+    assert!(drain.choose_lost(&pods).is_empty());
+
+    // A new leader has only the times.
+    for (time, restarts) in [("2027-01-01T00:00:58Z", 0), ("2027-01-01T00:00:00Z", 1)] {
+        let sandbox = json!({"type": "PodReadyToStartContainers", "status": "True", "lastTransitionTime": time});
+        let pods = [pod("a", &json!({"status": {"conditions": [sandbox]}}))];
+        let mut drain = RestartedPods::default();
+        drain.judge(&pods, &report("Succeeded"));
+        assert_eq!(drain.choose_lost(&pods).len(), restarts, "{time}");
+    }
+}
+
+#[test]
+fn a_pod_restarts_early_only_if_the_change_destroys_a_vf_that_it_can_have_open() {
+    let (vfio, vhost) = (json!({"driver": "vfio-pci"}), json!({"vdpaType": "vhost"}));
+    let vdpa = json!([{"device-info": {"vdpa": {"pci-address": VF}}}]).to_string();
+    let other = json!([{"device-info": {"pci": {"pci-address": "0000:20:02.0"}}}]).to_string();
+    for (vf, wanted, patch, restarts) in [
+        (&vfio, 4, json!({}), 1),
+        (&vfio, 0, json!({}), 1),
+        (&vfio, 2, json!({}), 0),
+        (&vfio, 4, annotated(NETWORK_STATUS, other), 0),
+        (&vfio, 4, annotated(NETWORK_STATUS, Value::Null), 1),
+        (&vfio, 0, annotated(NETWORK_STATUS, Value::Null), 1),
+        (&vfio, 2, annotated(NETWORK_STATUS, Value::Null), 0),
+        (&vfio, 4, annotated(RESTART_AFTER_DRAIN, "false"), 0),
+        (&vhost, 4, annotated(NETWORK_STATUS, vdpa.clone()), 1),
+        (&vhost, 2, annotated(NETWORK_STATUS, vdpa), 0),
+        (&json!({"vdpaType": "virtio"}), 4, json!({}), 0),
+        (&json!({}), 4, json!({}), 0),
+    ] {
+        let state = state("InProgress", wanted, 2, vf);
+        let pods = [pod("old", &patch)];
+        let node = object(json!({"metadata": {}}));
+        let chosen = RestartedPods::default().choose_early(&pods, &node, &NodeVfs::new(&state));
+        assert_eq!(chosen.len(), restarts, "{vf} {wanted} {patch}");
+        let is_watched = NodeStateSummary::of(&state).unwrap().details.vfio.is_some();
+        assert_eq!(is_watched, *vf == vfio || *vf == vhost, "{vf}");
+    }
+}
+
+#[test]
+fn a_node_is_unavailable_until_its_report_is_judged_and_the_successors_are_ready() {
+    let report = |wanted| state("Succeeded", wanted, wanted, &json!({"name": "eth0"}));
+    let waits = |drain: &RestartedPods, pods: &[DrainedPod], wanted| {
+        drain.keeps_node_unavailable(pods, &NodeStateSummary::of(&report(wanted)).unwrap())
+    };
+    let old = [pod("old", &json!({}))];
+    let declining = [pod("a", &annotated(RESTART_AFTER_DRAIN, "false"))];
+    let mut drain = drained(&json!({}));
+    assert!(waits(&drain, &old, 4));
+    assert!(!waits(&drain, &[], 4) && !waits(&drain, &declining, 4));
+
+    drain.judge(&old, &report(4));
+    drain.await_successor(&old[0]);
+    let starting = [pod("new", &json!({"status": {"conditions": null}}))];
+    for pods in [&old[..], &[], &starting] {
+        assert!(waits(&drain, pods, 4), "{pods:?}");
+        assert!(!waits(&drain, pods, 0), "the resource is gone");
+    }
+    assert!(!waits(&drain, &[pod("new", &json!({}))], 4));
+}
