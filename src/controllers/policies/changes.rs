@@ -180,7 +180,9 @@ pub(super) fn on_plugin_map(change: &CacheChange<'_, LiveObject>, queue: &Policy
     for node in changed_nodes(before, after) {
         queue.add(PolicyKey::Node(node));
     }
-    if change.before.is_some_and(is_foreign) != change.after.is_some_and(is_foreign) {
+    if change.before.is_some_and(|it| is_foreign(it))
+        != change.after.is_some_and(|it| is_foreign(it))
+    {
         queue.add(PolicyKey::All);
     }
     // The ConfigMap has shrunk, so the key of a waiting node may fit now.

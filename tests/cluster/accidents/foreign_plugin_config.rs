@@ -23,8 +23,10 @@ async fn create_foreign(scene: &Scene, name: &str) -> Result<Value> {
 
 async fn is_reported(scene: &Scene, name: &str) -> Result<()> {
     let said = format!("{name} exists and is not managed by this operator: delete or rename it");
-    let reported = scene.is_not_ready("OperatorConfigSyncFailed", &[&said]);
-    reported.await.map(drop)
+    scene
+        .is_not_ready("OperatorConfigSyncFailed", &[&said])
+        .await?;
+    Ok(())
 }
 
 #[tokio::test]
