@@ -91,7 +91,10 @@ fn the_pool_of_a_node_limits_the_number_of_drains() {
         ),
         (
             "two pools that overlap",
-            vec![("p", of("bm", json!(2))), ("q", json!({}))],
+            vec![
+                ("p", of("bm", json!(2))),
+                ("q", json!({"maxUnavailable": "100%"})),
+            ],
             0,
             10,
         ),
