@@ -93,14 +93,17 @@ impl WeeklyWindow {
         let mut days = [true; 7];
         if let Some(word) = words.next_if(|word| !word.contains(':')) {
             days = [false; 7];
-            for day in word.split(',') {
-                let known = DAYS
-                    .iter()
-                    .position(|known| known.eq_ignore_ascii_case(day))
-                    .and_then(|index| days.get_mut(index));
-                *known.ok_or_else(|| {
-                    format!("{ALLOWED_VALUES}; the days are {}", DAYS.join(", "))
-                })? = true;
+            for range in word.split(',') {
+                let (first, last) = range.split_once('-').unwrap_or((range, range));
+                let (first, last) = day(first).zip(day(last)).ok_or_else(|| {
+                    let days = DAYS.join(", ");
+                    format!("{ALLOWED_VALUES}; the days are {days}, or ranges such as Mon-Fri")
+                })?;
+                // A range such as `Fri-Mon` continues after Sunday.
+                let after_first = |day: usize| (day + 7 - first) % 7;
+                for (day, is_on) in days.iter_mut().enumerate() {
+                    *is_on |= after_first(day) <= after_first(last);
+                }
             }
         }
         let times = words
@@ -179,6 +182,11 @@ fn time(text: &str) -> Option<Time> {
         is_number.then(|| text.parse::<i8>().ok()).flatten()
     };
     Time::new(number(hours)?, number(minutes)?, 0, 0).ok()
+}
+
+/// Returns the number of a day, from Monday.
+fn day(text: &str) -> Option<usize> {
+    DAYS.iter().position(|day| day.eq_ignore_ascii_case(text))
 }
 
 #[cfg(test)]
@@ -289,6 +297,20 @@ mod tests {
     }
 
     #[test]
+    fn a_range_of_days_is_the_list_of_its_days() {
+        let parse = |days| MaintenanceWindow::parse(&format!("{days} 22:00-04:00")).unwrap();
+        for (range, list) in [
+            ("Mon-Fri", "Mon,Tue,Wed,Thu,Fri"),
+            ("fri-MON", "Fri,Sat,Sun,Mon"),
+            ("Tue-Tue", "Tue"),
+            ("Tue-Mon", ""),
+            ("Mon-Tue,Thu,Sat-Sun", "Mon,Tue,Thu,Sat,Sun"),
+        ] {
+            assert_eq!(parse(range), parse(list), "{range}");
+        }
+    }
+
+    #[test]
     fn an_invalid_window_is_denied_with_the_reason() {
         for (window, reason) in [
             ("", "the times are"),
@@ -298,6 +320,8 @@ mod tests {
             ("22:00-4:00", "the times are"),
             ("Saturday 22:00-04:00", "the days are Mon, Tue"),
             ("Sat, Sun 22:00-04:00", "the days are"),
+            ("Mon- 22:00-04:00", "such as Mon-Fri"),
+            ("Mon-Wed-Fri 22:00-04:00", "such as Mon-Fri"),
             ("22:00-04:00 Berlin", "the time zone must"),
             ("22:00-04:00 UTC please", "separated by ';'"),
             ("22:00-04:00;", "the times are"),
