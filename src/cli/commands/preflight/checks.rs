@@ -46,6 +46,13 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
     if let Some(finding) = other_injector(facts) {
         checks.push(("otherInjector", "Other injector", finding));
     }
+    if !facts.terminating.is_empty() {
+        let objects: ShortList = facts.terminating.iter().collect();
+        let finding = Failed
+            .because(format!("objects are being deleted: {}", objects.join(", ")))
+            .with_fix("If they stay, remove their finalizers with: kubectl sriov cleanup");
+        checks.push(("terminating", "Terminating", finding));
+    }
     if let Some(kept) = &facts.kept_states {
         let finding = Warning
             .because(kept.problem())
@@ -356,7 +363,15 @@ fn other_operator(facts: &ClusterFacts) -> Finding {
                         webhook.to_lowercase()
                     ));
             }
-            other_device_plugin(facts)
+            let mut finding = other_device_plugin(facts);
+            if operators.is_empty() && !webhooks.is_empty() {
+                let names: ShortList = webhooks.iter().map(|(name, _)| name).collect();
+                finding.add_warning(
+                    &format!("No operator answers the {}", names.join(", ")),
+                    "They can deny pods and policies. To remove them: kubectl sriov cleanup",
+                );
+            }
+            finding
         })
     })
 }

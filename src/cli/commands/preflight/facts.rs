@@ -8,11 +8,13 @@ use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
     core::v1::{ConfigMap, Namespace, Node, PodSpec},
 };
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::ResourceExt;
 use serde_json::Value;
 
 use super::{injectors, permissions};
 use crate::{
+    api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
     certs::published::WebhookConfiguration,
     cli::{
         reports::kept_states::KeptStates,
@@ -24,7 +26,7 @@ use crate::{
             reader::FactReader,
         },
     },
-    k8s::{call::call, collection::Collection},
+    k8s::{call::call, collection::Collection, object::RawObject},
     rules::model::{NodeSummary, Nodes},
 };
 
@@ -54,6 +56,8 @@ pub(super) struct ClusterFacts {
     pub(super) kept_states: Option<KeptStates>,
     /// The Jobs that can uninstall the operator. Empty if the user may not list them.
     pub(super) cleanup_jobs: Vec<CleanupJob>,
+    /// The kind and the name of each needed object that is being deleted.
+    pub(super) terminating: Vec<String>,
 }
 
 /// The DaemonSets that the operator needs, or that compete with it.
@@ -157,6 +161,7 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
     }
     Ok(ClusterFacts {
         kept_states,
+        terminating: read_terminating(cluster).await,
         cleanup_jobs: CleanupJob::list_hooks(cluster).await,
         namespace: cluster.namespace.clone(),
         version,
@@ -176,6 +181,41 @@ pub(super) async fn read(cluster: &ConnectedCluster) -> Result<ClusterFacts> {
         webhooks,
         missing_permissions,
     })
+}
+
+/// Returns the needed objects that are being deleted. The check of the permissions reports a user
+/// who may not read them.
+async fn read_terminating(cluster: &ConnectedCluster) -> Vec<String> {
+    let reader = FactReader::new(cluster);
+    let is_crd = |name: &str| name.ends_with(GROUP) || name.ends_with(".k8s.cni.cncf.io");
+    let mut found = Vec::new();
+    for (kind, all, is_needed) in [
+        (
+            "Namespace",
+            Collection::of::<Namespace>(None).named(&cluster.namespace),
+            (|_| true) as fn(&str) -> bool,
+        ),
+        (
+            "CRD",
+            Collection::of::<CustomResourceDefinition>(None),
+            is_crd,
+        ),
+        (
+            "SriovOperatorConfig",
+            cluster.collection::<SriovOperatorConfig>(),
+            |name| name == DEFAULT_CONFIG_NAME,
+        ),
+    ] {
+        let add = |object: &RawObject, fields: Value| {
+            if fields["metadata"]["deletionTimestamp"].is_string() {
+                found.push(format!("{kind} {}", object.key.name));
+            }
+        };
+        reader
+            .scan(&all.metadata_only(), |it| is_needed(&it.key.name), add)
+            .await;
+    }
+    found
 }
 
 fn add_node(nodes: &mut Nodes, name: &str, node: NodeSummary) {

@@ -72,6 +72,7 @@ fn ready_cluster() -> ClusterFacts {
         listed_webhooks: Readable::Read(()),
         kept_states: None,
         cleanup_jobs: Vec::new(),
+        terminating: Vec::new(),
     }
 }
 
@@ -115,6 +116,19 @@ fn the_version_and_the_nodes_are_checked() {
     });
     finds("nodes", Unknown, "no permission to list nodes", |it| {
         it.nodes = Readable::from_failure("you have no permission to list nodes");
+    });
+}
+
+#[test]
+fn the_remains_of_an_installation_are_named() {
+    finds("terminating", Failed, "Namespace sriov", |it| {
+        it.terminating = vec!["Namespace sriov".into()];
+    });
+    finds("otherOperator", Warning, "No operator answers", |it| {
+        it.webhooks = Readable::Read(vec![(
+            "MutatingWebhookConfiguration a".into(),
+            "sriov".into(),
+        )]);
     });
 }
 
