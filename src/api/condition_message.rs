@@ -185,6 +185,18 @@ impl<'a> Pause<'a> {
     }
 }
 
+const BEFORE_LIMIT: &str = ", and the node changes unless it returns within ";
+
+/// Returns the message of a wait for something missing that a time ends.
+pub(crate) fn missing_until(text: &str, limit: &str) -> String {
+    format!("{text}{BEFORE_LIMIT}{limit}, which can evict its pods")
+}
+
+/// Returns the limit in a message of [`missing_until`].
+pub(crate) fn find_wait_limit(message: &str) -> Option<&str> {
+    Some(message.split_once(BEFORE_LIMIT)?.1.split_once(',')?.0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -280,6 +280,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
                     cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
                     cluster.set_succeeded(name, has_succeeded);
                     cluster.set_host(name, &state.details.host);
+                    cluster.set_kept_spec(name, state.kept_spec());
                     cluster.set_externally_drained(name, state.view().external);
                 });
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {

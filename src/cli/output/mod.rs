@@ -10,6 +10,7 @@ mod table;
 mod text;
 mod wrap;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{
     env,
     io::{self, ErrorKind, IsTerminal, Write},
@@ -169,8 +170,19 @@ pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
 }
 
 pub(crate) fn print_warning(text: impl std::fmt::Display) {
+    HAS_WARNED.store(true, Ordering::Relaxed);
     print_to_stderr(format_args!("warning: {text}"));
 }
+
+/// Returns true if the process has printed a warning to standard error.
+pub(crate) fn has_warned() -> bool {
+    HAS_WARNED.load(Ordering::Relaxed)
+}
+
+/// Each step of a command can print a warning, and `--fail-on warning` must miss none.
+static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+/// The exit code for a finding that `--fail-on` names.
+pub(crate) const FOUND: u8 = 3;
 
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());

@@ -114,12 +114,6 @@ pub(crate) fn fits(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
     let tolerations = pod.tolerations.as_deref().unwrap_or_default();
     let mut lasting = node.taints.iter().filter(|taint| !taint.is_temporary());
     let affinity = pod.affinity.as_ref();
-    let nodes = affinity
-        .and_then(|it| it.node_affinity.as_ref())
-        .and_then(|it| {
-            it.required_during_scheduling_ignored_during_execution
-                .as_ref()
-        });
     let neighbors = affinity
         .and_then(|it| it.pod_affinity.as_ref())
         .and_then(|it| {
@@ -133,12 +127,20 @@ pub(crate) fn fits(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
             .iter()
             .flatten()
             .all(|(key, value)| node.labels.get(key) == Some(value))
-        && nodes.is_none_or(|it| {
-            it.node_selector_terms
-                .iter()
-                .any(|term| selects(term, name, node))
-        })
+        && has_node_affinity(pod, name, node)
         && neighbors.is_none_or(Vec::is_empty)
+}
+
+/// Returns true if a node meets the required node affinity of a pod.
+pub(crate) fn has_node_affinity(pod: &PodSpec, name: &str, node: &NodeSummary) -> bool {
+    let affinity = pod.affinity.iter().flat_map(|it| &it.node_affinity);
+    let mut required =
+        affinity.flat_map(|it| &it.required_during_scheduling_ignored_during_execution);
+    required.all(|it| {
+        it.node_selector_terms
+            .iter()
+            .any(|term| selects(term, name, node))
+    })
 }
 
 fn selects(term: &NodeSelectorTerm, name: &str, node: &NodeSummary) -> bool {
@@ -160,8 +162,15 @@ fn is_met(requirement: &NodeSelectorRequirement, value: Option<&str>) -> bool {
         "NotIn" => !is_listed,
         "Exists" => value.is_some(),
         "DoesNotExist" => value.is_none(),
-        // A replica that stays does less harm than one that finds no node.
-        _ => false,
+        operator => {
+            let number = |text: &str| text.parse::<i64>().ok();
+            let bound = requirement.values.iter().flatten().next();
+            let numbers = value.and_then(number).zip(bound.and_then(|it| number(it)));
+            numbers.is_some_and(|(value, bound)| match operator {
+                "Gt" => value > bound,
+                _ => operator == "Lt" && value < bound,
+            })
+        }
     }
 }
 

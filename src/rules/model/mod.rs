@@ -96,6 +96,13 @@ impl ReportedState {
     }
 }
 
+/// The spec that a node has applied, and keeps during a wait.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct KeptSpec {
+    pub(crate) hash: u64,
+    pub(crate) rdma_mode: Option<Box<str>>,
+}
+
 /// The parts of the cluster that admission and the controllers need.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
@@ -110,6 +117,8 @@ pub struct Cluster {
     without_nics: BTreeSet<Box<str>>,
     /// The nodes whose node state names an external drainer.
     externally_drained: Arc<BTreeSet<Box<str>>>,
+    /// The specs of the nodes that wait, and so can have other settings than their policies.
+    kept_specs: Arc<BTreeMap<Box<str>, KeptSpec>>,
     has_config_canaries: bool,
     policies: Policies,
     invalid_policies: BTreeMap<Box<str>, FieldError>,
@@ -232,6 +241,21 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn set_kept_spec(&mut self, name: &str, spec: Option<KeptSpec>) {
+        if self.kept_specs.get(name) == spec.as_ref() {
+            return;
+        }
+        let specs = Arc::make_mut(&mut self.kept_specs);
+        match spec {
+            Some(spec) => specs.insert(name.into(), spec),
+            None => specs.remove(name),
+        };
+    }
+
+    pub(crate) fn kept_specs(&self) -> &BTreeMap<Box<str>, KeptSpec> {
+        &self.kept_specs
+    }
+
     pub(crate) fn drainer(&self) -> Drainer {
         self.drainer_with(self.daemon_settings)
     }
@@ -249,6 +273,7 @@ impl Cluster {
 
     pub(crate) fn remove_state(&mut self, name: &str) {
         self.set_externally_drained(name, false);
+        self.set_kept_spec(name, None);
         self.set_host(name, &HostReport::default());
         self.states.remove(name);
         self.update_searches(name);

@@ -27,6 +27,10 @@ impl NodeTaint {
         }
     }
 
+    pub(crate) fn key(&self) -> &str {
+        &self.key
+    }
+
     /// Returns true if Kubernetes sets the taint for a state of the Node, such as a cordon or an
     /// outage, and removes it afterwards.
     pub(crate) fn is_temporary(&self) -> bool {

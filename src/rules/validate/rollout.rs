@@ -3,7 +3,11 @@
 //!
 //! Only one node of each group is compared.
 
-use std::{cmp::Reverse, collections::HashSet};
+use std::{
+    borrow::Cow,
+    cmp::Reverse,
+    collections::{HashMap, HashSet},
+};
 
 use super::{
     node_groups::{NodeGroup, NodeGroups},
@@ -14,10 +18,11 @@ use super::{
 use crate::{
     api::{
         SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec, node_policy::DEFAULT_POLICY_NAME,
+        node_state::System,
     },
     rules::{
         model::{
-            Cluster, ClusterView, Node, ParsedPolicy, daemon_settings::DaemonSettings,
+            Cluster, ClusterView, KeptSpec, Node, ParsedPolicy, daemon_settings::DaemonSettings,
             pool::common_drain_limit,
         },
         node::config_daemon::{
@@ -77,8 +82,7 @@ impl<'a> Rollout<'a> {
         }
     }
 
-    /// Admission assumes that all nodes have the stored policy. A preview knows which nodes already
-    /// have the edited one, as after the revert of a held change.
+    /// A preview knows which nodes already have the edited policy, also without their conditions.
     pub(super) fn set_preview(&mut self, preview: PreviewFacts<'a>) {
         self.former = Some(preview.former);
         // An externally managed NIC changes later, when its VFs exist.
@@ -172,6 +176,36 @@ impl<'a> Rollout<'a> {
         changes
     }
 
+    /// Returns the nodes of a group, without those that already have this spec, as after the revert
+    /// of a held change. The controller and `plan` compare the same hashes.
+    fn changing_nodes<'g>(
+        &self,
+        group: &'g NodeGroup<'a>,
+        spec: &SriovNetworkNodeStateSpec,
+    ) -> Cow<'g, [&'a Node]> {
+        let kept = self.cluster.kept_specs();
+        // An externally managed NIC changes later, when its VFs exist.
+        let changes_later = self.new.is_some_and(ParsedPolicy::is_externally_managed);
+        if kept.is_empty() || changes_later || self.settings != self.settings_before {
+            return Cow::Borrowed(&group.nodes);
+        }
+        let mut hashes = HashMap::new();
+        let mut has_spec = |kept: &'a KeptSpec| {
+            let hash = hashes.entry(&kept.rdma_mode).or_insert_with(|| {
+                let rdma_mode = kept.rdma_mode.as_deref().map(str::to_owned);
+                node_state::hash_spec(&SriovNetworkNodeStateSpec {
+                    system: Some(System { rdma_mode }),
+                    ..spec.clone()
+                })
+            });
+            *hash == kept.hash
+        };
+        let nodes = group.nodes.iter().copied();
+        nodes
+            .filter(|it| !kept.get(it.name()).is_some_and(&mut has_spec))
+            .collect()
+    }
+
     /// Adds a warning if a node drains or restarts, or if its pods are harmed without a drain.
     pub(crate) fn report(&self, validation: &mut Validation) {
         let mut affected = AffectedNodes::default();
@@ -189,13 +223,13 @@ impl<'a> Rollout<'a> {
         };
         for change in compared {
             let specs = change.specs(self.former, self.settings_before, self.settings);
+            let nodes = self.changing_nodes(&change.group, &specs.1);
             // A change that leaves the nodes alone adds no risk.
             if specs.0 != specs.1 || self.settings.replaces_daemon(self.settings_before) {
-                risks.add(self.cluster, &change.group.nodes, &specs.1, self.settings);
+                risks.add(self.cluster, &nodes, &specs.1, self.settings);
             }
-            let nodes = change.group.nodes.iter();
             let (busy, idle): (Vec<&Node>, _) =
-                nodes.partition(|it| in_progress.contains(it.name()));
+                nodes.iter().partition(|it| in_progress.contains(it.name()));
             for (nodes, is_in_progress) in [(idle, false), (busy, true)] {
                 if nodes.is_empty() {
                     continue;

@@ -16,7 +16,7 @@ use crate::{
     simulation::{
         actors::server::Server,
         intent::NodeGroup,
-        objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESOURCE_PREFIX},
+        objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESOURCE_PREFIX, is_workload},
         world::World,
     },
 };
@@ -34,6 +34,8 @@ const POSSIBLE_CAUSES: [(&str, &str); 4] = [
 struct Harm {
     drained: BTreeSet<String>,
     rebooted: BTreeSet<String>,
+    /// The names of the evicted pods.
+    evicted: BTreeSet<String>,
 }
 
 /// Makes a change with `perform`, waits until the cluster has settled, and checks the plan.
@@ -42,6 +44,7 @@ pub(crate) async fn check(world: &World, plan: &Value, perform: impl FnOnce()) {
         .members()
         .map(|it| it.truth().offered.clone())
         .collect();
+    let pods: Vec<_> = world.members().map(|it| world.pods_on(&it.name)).collect();
     let mut harm = Harm::default();
     let mut changes = world.api.observe();
     perform();
@@ -61,6 +64,31 @@ pub(crate) async fn check(world: &World, plan: &Value, perform: impl FnOnce()) {
         check_effects(world, plan, server, &harm);
         check_offers(world, plan, server, offered);
     }
+    for pod in pods.iter().flatten().filter(|pod| is_workload(pod)) {
+        check_eviction(world, plan, pod, &harm);
+    }
+    for planned in plan["evictedPods"].items() {
+        let mut all = pods.iter().flatten();
+        if !all.any(|pod| pod.name() == planned["name"].text() && is_workload(pod)) {
+            let rule = "the plan names a pod that no drain evicts";
+            world.journal.fail(Check::Plans, rule, planned);
+        }
+    }
+}
+
+/// Compares the plan with the fate of a pod that has existed before the change.
+fn check_eviction(world: &World, plan: &Value, pod: &Value, harm: &Harm) {
+    let planned = find(&plan["evictedPods"], "name", pod.name());
+    let rule = if harm.evicted.contains(pod.name()) {
+        world.journal.count("plan: evicted pods");
+        planned.is_null().then_some("the plan omits an evicted pod")
+    } else {
+        let must_go = planned["certain"] == true && !is_held(world, planned["node"].text());
+        must_go.then_some("the plan names a pod that stays")
+    };
+    if let Some(rule) = rule {
+        world.journal.fail(Check::Plans, rule, pod.name());
+    }
 }
 
 impl Harm {
@@ -68,6 +96,9 @@ impl Harm {
         let Some(node) = node_of(change) else {
             return;
         };
+        if is_eviction(change) {
+            self.evicted.insert(change.before.name().to_owned());
+        }
         // A node that somebody else has cordoned gets no further cordon.
         let is_drained = change.after.annotation(CURRENT_STATE) == DRAIN_COMPLETE;
         if is_drained || is_cordon_by_operator(change) || is_eviction(change) {

@@ -50,8 +50,8 @@ use crate::{
 /// ConfigMaps in the files count as part of the cluster. The command names each file that it cannot
 /// use, and checks the others.
 ///
-/// The exit code is 0 if all objects are valid, 1 if an object is denied, and 2 if the input is not
-/// usable.
+/// The exit code is 0 if all objects are valid, 1 if an object is denied, 2 if the input is not
+/// usable, and 3 for a warning with --fail-on.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator check policy.yaml
@@ -67,6 +67,9 @@ pub(crate) struct CheckCommand {
     /// Check only what needs no cluster. This is the default without a kubeconfig.
     #[arg(long, conflicts_with = "cluster_state")]
     offline: bool,
+    /// Print the report, and then exit with 3 if there is a warning.
+    #[arg(long, value_enum, value_name = "FINDING")]
+    fail_on: Option<CheckFinding>,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -77,14 +80,24 @@ pub(crate) struct CheckCommand {
     source: Box<SourceArgs>,
 }
 
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum CheckFinding {
+    Warning,
+}
+
 impl CheckCommand {
     /// Runs the command. Prints an error about the input.
     pub(crate) fn run(&self) -> ExitCode {
-        output::exit_code(self.check())
+        match self.check() {
+            Ok(report) if report.allowed && self.fail_on.is_some() && report.has_warnings() => {
+                ExitCode::from(output::FOUND)
+            }
+            report => output::exit_code(report.map(|it| it.allowed)),
+        }
     }
 
-    /// Prints the report. Returns whether all objects are valid.
-    fn check(&self) -> Result<bool> {
+    /// Prints and returns the report.
+    fn check(&self) -> Result<CheckReport> {
         let mut input = self
             .directories
             .read(&[&*self.files, &self.filename].concat())?;
@@ -105,7 +118,7 @@ impl CheckCommand {
                     "the files contain no SR-IOV custom resource, no pod and no workload with networks"
                 )
             }
-            _ => Ok(report.allowed),
+            _ => Ok(report),
         }
     }
 

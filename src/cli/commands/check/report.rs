@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
+use crate::cli::output;
 use crate::cli::snapshot::{
     api_server::{
         checked_object::CheckedObject, checker::Checker, lost_networks, network_warnings,
@@ -69,6 +70,14 @@ impl CheckReport {
             has_kustomization: false,
             objects,
         }
+    }
+
+    /// Returns true if the report or standard error has a warning.
+    pub(super) fn has_warnings(&self) -> bool {
+        let mut objects = self.objects.iter();
+        objects.any(|it| !it.warnings.is_empty())
+            || !self.warnings.is_empty()
+            || output::has_warned()
     }
 
     /// Adds the files that were ignored.

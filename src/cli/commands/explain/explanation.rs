@@ -12,7 +12,7 @@ const MAX_TEXT_BYTES: usize = 1024;
 /// before the cause.
 pub(super) const MAX_MESSAGE: usize = 16 << 10;
 /// The most fields that an answer names.
-const MAX_EVIDENCE: usize = 10;
+pub(super) const MAX_EVIDENCE: usize = 10;
 
 /// The answer to a question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -15,6 +15,7 @@ mod pod;
 mod pod_vfs;
 mod report;
 mod target;
+mod workload;
 
 use std::process::ExitCode;
 
@@ -39,12 +40,13 @@ use crate::{
 };
 
 /// The help of `--namespace`, which has a second meaning in this command.
-const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise, the namespace \
+const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwise, the namespace \
     of the operator, which the command finds by default";
 
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///
-/// Each answer names the fields on which it is based, and the next command. The command reads the
+/// Each answer names the fields on which it is based, and the next command. For a workload, the
+/// command explains a pod with a problem, or why the API server denies its pods. It reads the
 /// cluster with your permissions and changes nothing. It names the permissions that you lack.
 ///
 /// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot
@@ -53,14 +55,15 @@ const NAMESPACE_HELP: &str = "With pod/NAME, the namespace of the pod. Otherwise
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator explain node/worker-1
-  sriov-operator explain pod/default/example")]
+  sriov-operator explain pod/default/example
+  sriov-operator explain deployment/default/example")]
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
-    /// node/NAME, pod/NAMESPACE/NAME, or pod/NAME for a pod in the namespace that --namespace or
-    /// the kubeconfig names.
+    /// node/NAME, KIND/NAMESPACE/NAME, or KIND/NAME in the namespace that --namespace or the
+    /// kubeconfig names. KIND is pod, deployment, statefulset, daemonset or job.
     #[arg(value_name = "OBJECT")]
     target: String,
-    /// The name, if OBJECT is only node or pod.
+    /// The name, if OBJECT is only a kind.
     name: Option<String>,
     #[command(flatten)]
     report: ReportArgs,
@@ -80,32 +83,43 @@ impl ExplainCommand {
     }
 
     async fn report(&self) -> Result<ExplainReport> {
-        let (cluster, target) = match ExplainTarget::from_words(&self.target, self.name.as_deref())?
-        {
-            ExplainTarget::Pod {
-                namespace: None,
-                name,
+        let mut target = ExplainTarget::from_words(&self.target, self.name.as_deref())?;
+        let cluster = match &mut target {
+            ExplainTarget::Namespaced {
+                namespace: namespace @ None,
+                ..
             } => {
-                // Here, --namespace is the namespace of the pod.
+                // Here, --namespace is the namespace of the pods.
                 let cluster = self.cluster.connect_to(None).await?;
-                let namespace = self
-                    .cluster
-                    .namespace
-                    .as_deref()
-                    .unwrap_or(cluster.client.default_namespace());
-                let target = ExplainTarget::Pod {
-                    namespace: Some(namespace.to_owned()),
-                    name,
-                };
-                (cluster, target)
+                let given = self.cluster.namespace.as_deref();
+                *namespace = Some(
+                    given
+                        .unwrap_or(cluster.client.default_namespace())
+                        .to_owned(),
+                );
+                cluster
             }
-            target => (self.cluster.connect().await?, target),
+            _ => self.cluster.connect().await?,
         };
         misplaced::warn(&cluster).await;
         match &target {
             ExplainTarget::Node(name) => node_report(&cluster, name).await,
-            ExplainTarget::Pod { namespace, name } => {
-                pod_report(&cluster, namespace.as_deref().unwrap_or_default(), name).await
+            ExplainTarget::Namespaced {
+                workload,
+                namespace,
+                name,
+            } => {
+                let namespace = namespace.as_deref().unwrap_or_default();
+                let Some(kind) = workload else {
+                    return pod_report(&cluster, namespace, name).await;
+                };
+                let reader = FactReader::new(&cluster);
+                let answers = Box::pin(workload::explain(&reader, *kind, namespace, name)).await?;
+                Ok(ExplainReport::new(
+                    target.to_string(),
+                    answers,
+                    reader.unreadable(),
+                ))
             }
         }
     }

@@ -30,8 +30,8 @@ use crate::{
     cli::{
         output::{self, ObjectFormat, print_error, print_warning},
         snapshot::cluster::{
-            client::ClusterArgs, misplaced, operator_namespace::DEFAULT_NAMESPACE,
-            operator_settings,
+            client::ClusterArgs, installation::advise_about_namespace, misplaced,
+            operator_namespace::DEFAULT_NAMESPACE, operator_settings,
         },
     },
     process,
@@ -117,7 +117,9 @@ impl GenerateCommand {
             )?));
         }
         let read = async {
-            let cluster = self.cluster.connect_to_installation().await?;
+            let cluster = self.cluster.connect_to_installation().await;
+            let advice = "For the namespace of the pods, use --network-namespace instead";
+            let cluster = cluster.map_err(|error| advise_about_namespace(error, advice))?;
             misplaced::warn(&cluster).await;
             Box::pin(KnownCluster::read(&cluster, &given, &self.request)).await
         };

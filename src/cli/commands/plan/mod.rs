@@ -7,8 +7,11 @@
 
 mod alternatives;
 mod daemon_set_pods;
+mod evicted_pods;
+mod fail_on;
 mod machine_configs;
 mod moved_vf_pods;
+mod node_pods;
 mod nodes;
 mod other_outcome;
 mod pace;
@@ -26,7 +29,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result, ensure};
 
-use self::{nodes::Baseline, report::PlanReport};
+use self::{fail_on::PlanFinding, nodes::Baseline, report::PlanReport};
 use crate::{
     cli::{
         output::{self, ReportArgs},
@@ -65,8 +68,9 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
 ///
 /// `maybe` marks an effect that depends on something that the cluster does not show.
 ///
-/// The exit code is 0 with a plan, 2 if a file is not usable, and 1 after other errors, such as an
-/// invalid object. If no webhook denies that object, the command also prints the plan.
+/// The exit code is 0 with a plan, 3 for a finding that --fail-on names, 2 if a file is not usable,
+/// and 1 after other errors, such as an invalid object. If no webhook denies that object, the
+/// command also prints the plan.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   sriov-operator plan
@@ -89,6 +93,10 @@ pub(crate) struct PlanCommand {
     /// files have one of them.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
+    /// Print the plan, and then exit with 3 if it has this finding. A reboot is also a drain, and
+    /// `maybe` counts. You can repeat the flag or use commas.
+    #[arg(long, value_enum, value_name = "FINDING", value_delimiter = ',')]
+    fail_on: Vec<PlanFinding>,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -104,7 +112,10 @@ impl PlanCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let (error, code) = match self.read_files() {
             Ok((mut documents, dump)) => match self.print_plan(&mut documents, dump) {
-                Ok(()) => return ExitCode::SUCCESS,
+                Ok(report) if self.fail_on.iter().any(|it| it.is_in(&report)) => {
+                    return ExitCode::from(output::FOUND);
+                }
+                Ok(_) => return ExitCode::SUCCESS,
                 Err(error) => (error, ExitCode::FAILURE),
             },
             Err(error) => (error, ExitCode::from(UNUSABLE)),
@@ -127,14 +138,19 @@ impl PlanCommand {
         Ok((documents, dump))
     }
 
-    fn print_plan(&self, documents: &mut [Document], dump: Option<ClusterState>) -> Result<()> {
+    fn print_plan(
+        &self,
+        documents: &mut [Document],
+        dump: Option<ClusterState>,
+    ) -> Result<PlanReport> {
         let report = match dump {
             Some(state) => self.plan(state, documents)?,
             None => process::runtime()?.block_on(self.live_report(documents))?,
         };
         report.findings.print_warnings();
         self.report.print(&report)?;
-        report.findings.require_valid()
+        report.findings.require_valid()?;
+        Ok(report)
     }
 
     async fn live_report(&self, documents: &mut [Document]) -> Result<PlanReport> {
@@ -176,7 +192,7 @@ impl PlanCommand {
         let reader = FactReader::new(cluster);
         report.protected_pods =
             protected_pods::find(&reader, &report.evictions(), &resources).await;
-        report.add_daemon_set_pods(&reader, resources).await;
+        report.add_pods(&reader, resources).await;
         report.moved_vf_pods =
             moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
         let unknown = reader.unreadable().into_iter();

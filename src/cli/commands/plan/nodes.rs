@@ -145,6 +145,9 @@ pub(super) struct PlannedNode {
     /// The pods that a drain evicts.
     #[serde(skip)]
     pub(super) eviction: Option<DrainRequest>,
+    /// The pods that the possible effect evicts.
+    #[serde(skip)]
+    pub(super) possible_eviction: Option<DrainRequest>,
 }
 
 impl PlannedNode {
@@ -155,10 +158,16 @@ impl PlannedNode {
         }
     }
 
+    pub(super) fn can_evict(&self) -> bool {
+        self.eviction.or(self.possible_eviction).is_some()
+    }
+
     /// Adds a reboot by OpenShift, which drains the node also with `disableDrain`.
     pub(super) fn add_machine_reboot(&mut self, reboot: NodeChange) {
         if reboot.is_certain {
             self.eviction = Some(DrainRequest::Reboot);
+        } else {
+            self.possible_eviction = Some(DrainRequest::Reboot);
         }
         self.changes.insert(0, reboot);
         self.effect = certain_effect(&self.changes);
@@ -427,18 +436,20 @@ impl<'a> NodeEffects<'a> {
             other.merge(name, &mut changes);
         }
         let effect = certain_effect(&changes);
-        let eviction = match effect {
+        let possible_effect = possible_effect(&changes);
+        let eviction_of = |effect| match effect {
             NodeEffect::Drain => Some(DrainRequest::Drain),
             NodeEffect::Restart if !settings.disables_drain => Some(DrainRequest::Reboot),
             _ => None,
         };
         PlannedNode {
             effect,
-            possible_effect: possible_effect(&changes),
+            possible_effect,
             changes,
             device_plugin,
             disturbs_pods,
-            eviction,
+            eviction: eviction_of(effect),
+            possible_eviction: possible_effect.and_then(eviction_of),
             ..PlannedNode::unchanged(name)
         }
     }

@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::{
-    daemon_set_pods::{self, DaemonSetPod},
+    daemon_set_pods::DaemonSetPod,
+    evicted_pods::EvictedPod,
     machine_configs::{MachineConfigChange, WantedMachineConfigs},
     moved_vf_pods::MovedVfPod,
+    node_pods,
     nodes::{Baseline, NodeEffects, PlannedNode},
     pace::{self, PlannedDrains},
     protected_pods::ProtectedPod,
@@ -20,18 +22,21 @@ use crate::{
         api_server::{
             cluster_state::ClusterState, deletions::PrunedObject, file_findings::FileFindings,
         },
-        cluster::reader::FactReader,
+        cluster::{claims::drop_pods_without_vfs, reader::FactReader},
         preview::{
             cluster_preview::{ClusterPreview, NodeOutcome},
             held_nodes::HeldGroup,
             lost_resources,
         },
     },
+    k8s::object::ObjectKey,
     rules::{
-        drain::{DrainRequest, VfResources, protocol::is_draining_or_drained},
+        drain::{
+            DrainRequest, VfResources, drained_pod::DrainedPod, protocol::is_draining_or_drained,
+        },
         model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
-        rollout::firmware_risks::FirmwareRisks,
+        rollout::{change::timed_wait::TimedWait, firmware_risks::FirmwareRisks},
         validate::node_policy::find_wait,
     },
 };
@@ -59,6 +64,8 @@ pub(crate) struct PlanReport {
     pub(super) drains: Vec<PlannedDrains>,
     /// The nodes whose changes wait.
     pub(super) held: Vec<HeldGroup>,
+    /// The pods that drains evict, sorted by namespace. `None` if they are unknown.
+    pub(super) evicted_pods: Option<Vec<EvictedPod>>,
     /// The pods that drains evict and that a `PodDisruptionBudget` protects. Empty without a
     /// running cluster.
     pub(crate) protected_pods: Vec<ProtectedPod>,
@@ -159,7 +166,15 @@ impl PlanReport {
         }
         let summary = EffectCounts::of(&nodes);
         nodes.retain(|node| !node.changes.is_empty());
+        let evicts = nodes.iter().any(PlannedNode::can_evict);
+        warnings.extend(describe_timed_waits(
+            state,
+            &preview,
+            &nodes,
+            &shrinking_resources,
+        ));
         Self {
+            evicted_pods: (!evicts).then(Vec::new),
             pruned: Vec::new(),
             summary,
             warnings,
@@ -194,14 +209,15 @@ impl PlanReport {
         nodes.map(|it| (&*it.name, &it.moved_resources)).collect()
     }
 
-    /// Returns the nodes whose pods can lose their VFs.
+    /// Returns the nodes whose pods can lose their VFs, or be evicted.
     pub(crate) fn disturbed_nodes(&self) -> BTreeSet<&str> {
-        let nodes = self.nodes.iter().filter(|node| node.disturbs_pods);
-        nodes.map(|node| node.name.as_str()).collect()
+        let nodes = self.nodes.iter();
+        let disturbed = nodes.filter(|node| node.disturbs_pods || node.can_evict());
+        disturbed.map(|node| node.name.as_str()).collect()
     }
 
-    /// Adds the pods that stay on the disturbed nodes.
-    pub(super) async fn add_daemon_set_pods(
+    /// Adds the pods that leave the disturbed nodes, and those that stay.
+    pub(super) async fn add_pods(
         &mut self,
         reader: &FactReader<'_>,
         mut resources: BTreeMap<String, VfResources>,
@@ -212,8 +228,23 @@ impl PlanReport {
             }
         }
         let (nodes, restarting) = (self.disturbed_nodes(), self.restarting_nodes());
-        self.daemon_set_pods =
-            daemon_set_pods::find(reader, &nodes, &resources, &restarting, &self.nodes).await;
+        let (mut evicted, mut staying) = (Vec::new(), Vec::new());
+        let add = |pod: &DrainedPod| {
+            if let Ok(index) = self.nodes.binary_search_by(|it| (*it.name).cmp(&pod.node)) {
+                let node = &self.nodes[index];
+                evicted.extend(EvictedPod::new(pod, node));
+                staying.extend(DaemonSetPod::new(
+                    pod,
+                    node,
+                    restarting.contains(&*pod.node),
+                ));
+            }
+        };
+        let is_complete = node_pods::scan(reader, &nodes, &resources, add).await;
+        if is_complete {
+            self.evicted_pods = Some(keep_vf_users(reader, evicted).await);
+        }
+        self.daemon_set_pods = keep_vf_users(reader, staying).await;
     }
 
     /// Returns the nodes on which the operator restarts pods. A move to DRA or back waits until
@@ -223,6 +254,43 @@ impl PlanReport {
         let nodes = self.nodes.iter().filter(restarts);
         nodes.map(|node| node.name.as_str()).collect()
     }
+}
+
+/// Returns the sorted pods, without those whose claims have no VF.
+async fn keep_vf_users<T: Ord>(
+    reader: &FactReader<'_>,
+    mut pods: Vec<(T, Vec<ObjectKey>)>,
+) -> Vec<T> {
+    drop_pods_without_vfs(reader, &mut pods).await;
+    let mut pods: Vec<T> = pods.into_iter().map(|(pod, _)| pod).collect();
+    pods.sort_unstable();
+    pods
+}
+
+/// Returns a warning about the nodes whose pods or VFs go when a wait ends.
+fn describe_timed_waits(
+    state: &ClusterState,
+    preview: &ClusterPreview,
+    nodes: &[PlannedNode],
+    shrinking: &[ShrinkingResource],
+) -> Vec<String> {
+    let disturbed = nodes
+        .iter()
+        .filter(|it| it.disturbs_pods)
+        .map(|it| &*it.name);
+    let losing = shrinking
+        .iter()
+        .flat_map(|it| &it.nodes)
+        .map(|it| &*it.name);
+    let harmed: BTreeSet<&str> = disturbed.chain(losing).collect();
+    let is_free = |name: &&str| preview.nodes.get(*name).is_some_and(|it| it.hold.is_none());
+    let waits = harmed.into_iter().filter(is_free).filter_map(|name| {
+        let wait = TimedWait::find(state.nodes.get(name)?, state.node_state(name)?)?;
+        Some((name, wait))
+    });
+    TimedWait::describe_all(waits)
+        .map(|(_, text)| text)
+        .collect()
 }
 
 /// Adds the reboots for a MachineConfig to the sorted nodes, with or without a config daemon.

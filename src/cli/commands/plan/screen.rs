@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::{
     daemon_set_pods::{DaemonSetPod, blocking_advice, restart_advice},
+    evicted_pods::count_by_namespace,
     moved_vf_pods::MovedVfPod,
     nodes::PlannedNode,
     pace::PlannedDrains,
@@ -33,6 +34,9 @@ struct PlanScreen<'a> {
     /// The reasons why pools drain no node.
     blocked: Vec<&'a str>,
     waits: Vec<String>,
+    /// The number of evicted pods of each namespace.
+    evictions: Shortened<(&'a str, String)>,
+    is_wide: bool,
     protected_pods: Shortened<&'a ProtectedPod>,
     daemon_set_pods: Shortened<&'a DaemonSetPod>,
     blocking_advice: Option<&'static str>,
@@ -105,6 +109,12 @@ impl Report for PlanReport {
                 .iter()
                 .map(|group| format!("{}: {}", join_names(&group.nodes, is_wide), group.text))
                 .collect(),
+            evictions: Shortened::new(
+                count_by_namespace(self.evicted_pods.as_deref().unwrap_or_default()),
+                MAX_ITEMS,
+                is_wide,
+            ),
+            is_wide,
             protected_pods: Shortened::new(&self.protected_pods, MAX_ITEMS, is_wide),
             daemon_set_pods: Shortened::new(&self.daemon_set_pods, MAX_ITEMS, is_wide),
             blocking_advice: blocking_advice(&self.daemon_set_pods),

@@ -23,6 +23,7 @@ use crate::{
         output::{ReportArgs, ReportFormat},
         snapshot::cluster::{
             client::{ClusterArgs, ConnectedCluster},
+            installation::advise_about_namespace,
             misplaced,
             node::NodeFilterArgs,
             operator_settings,
@@ -82,7 +83,9 @@ struct WantedState {
 impl VfsCommand {
     pub(crate) fn run(&self) -> ExitCode {
         let report = async {
-            let cluster = self.cluster.connect_to_installation().await?;
+            let cluster = self.cluster.connect_to_installation().await;
+            let advice = "Without it, --output wide lists the pods of all namespaces";
+            let cluster = cluster.map_err(|error| advise_about_namespace(error, advice))?;
             misplaced::warn(&cluster).await;
             Box::pin(self.query.read(&cluster, self.report.output)).await
         };

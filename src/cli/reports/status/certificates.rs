@@ -13,6 +13,7 @@ use crate::{
         key::{CertificateWithKey, cas_of_secret},
         names::{TlsEndpoint, endpoints},
         published::WebhookConfiguration,
+        rotation::state::NEXT_CRT,
         serving_certificate::{CA_CRT, TLS_CRT},
     },
     cli::snapshot::cluster::readable::{Readable, find},
@@ -44,6 +45,9 @@ pub(crate) struct CertificateDetails {
     /// The issuer of cert-manager, if it also signs for other namespaces.
     #[serde(skip)]
     pub(crate) shared_issuer: Option<String>,
+    /// True for a new CA that signs nothing until each `caBundle` has contained it for some time.
+    #[serde(rename = "waiting", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_waiting: bool,
 }
 
 /// Returns the certificate mode, which follows from the annotations of the webhook configurations,
@@ -126,7 +130,8 @@ fn serving(
 }
 
 fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
-    let pem = secret.data.as_ref()?.get(CA_CRT)?;
+    let data = secret.data.as_ref()?;
+    let pem = data.get(CA_CRT).or_else(|| data.get(NEXT_CRT))?;
     let bundle = Bundle::from_live(&pem.0);
     let ca = bundle.certificates().first()?;
     let validity = ca.validity();
@@ -134,6 +139,7 @@ fn ca_details(secret: &Secret, now: Timestamp) -> Option<CertificateDetails> {
     Some(CertificateDetails {
         issuer: common_name(ca.common_name()),
         expires: Some(validity.not_after),
+        is_waiting: !data.contains_key(CA_CRT),
         expiring_ca: None,
         renewal: Some(validity.renew_at()),
         error: is_expired.then(|| "the CA certificate is out of date".to_owned()),
@@ -172,6 +178,7 @@ fn details(
         renewal: Some(last.validity().renew_at()),
         error: verified.err().map(|error| error.to_string()),
         shared_issuer: find_shared_issuer(secret),
+        is_waiting: false,
     }
 }
 

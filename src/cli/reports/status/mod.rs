@@ -19,6 +19,7 @@ mod gather;
 mod machine_pools;
 mod networks;
 mod node_findings;
+mod node_warnings;
 mod nodes;
 mod pools;
 mod problems;

@@ -65,6 +65,9 @@ pub(crate) struct NodeStatus {
     /// `None` if the node uses the device plugin and does not move.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) allocation: Option<AllocationStatus>,
+    /// True if the node state has outlasted its Node.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) deleted: bool,
 }
 
 /// The phase of a node.
@@ -156,6 +159,8 @@ impl NodesStatus {
             let read = NodeWithVerdict::of_listed(summary.cloned(), state, context, gathered.now);
             let mut node = node(state, read.as_ref());
             if let Some(read) = &read {
+                let is_missing = gathered.nodes.read().is_some() && summary.is_none();
+                node.deleted = is_missing && read.state.written.keep_until.is_some();
                 node.offered = summary.and_then(|_| offered(read, prefix));
                 nodes.findings.add(name, read, new_plugins.contains(name));
             }
@@ -198,6 +203,7 @@ fn node(state: &ListedNodeState, read: Option<&NodeWithVerdict>) -> NodeStatus {
             current: read.is_current,
         }),
         offered: None,
+        deleted: false,
         drain: read.and_then(drain),
         allocation: read
             .map(|read| read.node.allocation())

@@ -15,6 +15,7 @@ use super::{
     gather::StatusObjects,
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
+    node_warnings,
     nodes::NodesStatus,
     pools::PoolStatus,
     protections, replicas, unlisted_nics,
@@ -163,8 +164,11 @@ impl StatusReport {
             }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
-            warnings: unlisted_nics::warnings(gathered)
+            warnings: node_warnings::timed_waits(gathered)
                 .into_iter()
+                .chain(unlisted_nics::warnings(gathered))
+                .chain(node_warnings::unused_nics(gathered))
+                .chain(node_warnings::deleted_nodes(gathered))
                 .chain(gathered.cleanup_jobs.iter().map(|job| {
                     let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);
                     (what, job.delete_command())

@@ -223,7 +223,11 @@ fn wait_text(group: &HeldGroup) -> String {
 }
 
 fn phase_name(node: &NodeStatus) -> &'static str {
-    node.phase.as_ref().map_or("Unknown", |phase| phase.name)
+    match &node.phase {
+        _ if node.deleted => "deleted",
+        Some(phase) => phase.name,
+        None => "Unknown",
+    }
 }
 
 /// Returns the failed nodes, then those that are down, those that change, and those that only wait.
@@ -233,6 +237,7 @@ fn unfinished_nodes(report: &StatusReport) -> Vec<&NodeStatus> {
         .read()
         .into_iter()
         .flat_map(|nodes| &nodes.states)
+        .filter(|node| !node.deleted)
         .filter(|node| phase_name(node) != NodePhase::Ready.name() || node.drain.is_some())
         .collect();
     nodes.sort_by_cached_key(|node| match NodePhase::parse(phase_name(node)) {

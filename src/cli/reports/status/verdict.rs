@@ -2,6 +2,7 @@
 
 use super::{
     gather::StatusObjects,
+    node_warnings,
     report::{StatusReport, StatusVerdict},
 };
 use crate::{
@@ -56,6 +57,11 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         .filter_map(|it| it.workload.read()?.as_ref());
     let updating =
         workloads.find(|it| it.is_updating && (it.ready < it.desired || it.outdated > 0));
+    if rollout.state == RolloutPhase::Complete
+        && let Some((wait, _)) = node_warnings::timed_waits(gathered).first()
+    {
+        return (StatusVerdict::Progressing, short(wait));
+    }
     match rollout.state {
         RolloutPhase::Complete => match updating {
             Some(workload) => (

@@ -10,6 +10,7 @@ mod empty_selectors;
 mod field_path;
 pub(crate) mod file_findings;
 mod final_warnings;
+mod interface_names;
 pub(crate) mod kept_fields;
 pub(crate) mod kubectl_apply;
 pub(crate) mod lost_networks;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{
     annotation_keys::{POD_ANNOTATIONS, addresses_multus, find_meant, is_close},
+    interface_names,
     schema::child,
 };
 use crate::{
@@ -63,6 +64,8 @@ pub(super) fn warnings(templates: &[PodTemplate<'_>]) -> Vec<String> {
             &template.value["metadata"]["annotations"],
             &target,
         ));
+        let annotations = &template.value["metadata"]["annotations"];
+        warnings.extend(interface_names::warnings(annotations, &target));
         let own = EffectiveAnnotations::of(std::slice::from_ref(template));
         let search = |effective, is_outside| KeySearch {
             template: &template.path,

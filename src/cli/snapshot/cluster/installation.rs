@@ -30,6 +30,22 @@ use crate::{
 /// The finding about an operator that has stopped.
 pub(crate) const STOPPED: &str = "no replica of the operator runs, so no change reaches the nodes";
 
+/// The user has named another namespace than that of the operator.
+#[derive(Debug, thiserror::Error)]
+#[error("{fact}. {advice}")]
+struct OtherNamespace {
+    fact: String,
+    advice: String,
+}
+
+/// Replaces the advice about a wrong namespace, in a command whose user can mean that of the pods.
+pub(crate) fn advise_about_namespace(mut error: anyhow::Error, advice: &str) -> anyhow::Error {
+    if let Some(other) = error.downcast_mut::<OtherNamespace>() {
+        advice.clone_into(&mut other.advice);
+    }
+    error
+}
+
 /// Returns the namespace of the operator, or the default namespace if the search finds none.
 pub(super) async fn find_namespace(cluster: &ConnectedCluster) -> Result<String> {
     let found = search(&FactReader::new(cluster)).await;
@@ -77,10 +93,10 @@ pub(super) async fn check_namespace(reader: &FactReader<'_>, source: &str) -> Re
 pub(super) fn check_among(found: &BTreeSet<String>, given: &str, source: &str) -> Result<()> {
     if !found.is_empty() && !found.contains(given) {
         let found = found.iter().collect::<ShortList>().join(" or ");
-        bail!(
-            "the operator is in namespace {found}, but {source} names {given}. Omit {source}, or \
-             use --namespace {found}"
-        );
+        bail!(OtherNamespace {
+            fact: format!("the operator is in namespace {found}, but {source} names {given}"),
+            advice: format!("Omit {source}, or use --namespace {found}"),
+        });
     }
     Ok(())
 }

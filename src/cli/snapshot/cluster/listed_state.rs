@@ -17,7 +17,7 @@ use crate::{
 #[serde(from = "SriovNetworkNodeState")]
 pub(crate) struct ListedNodeState {
     /// The summary of the whole object. `None` if the node state is malformed.
-    pub(super) summary: Option<NodeStateSummary>,
+    pub(crate) summary: Option<NodeStateSummary>,
     /// Has only the name, the generation, the spec, and the status without its NICs.
     pub(crate) object: SriovNetworkNodeState,
     /// The report of the config daemon for each NIC of the spec, without its VFs.

@@ -23,3 +23,4 @@ pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;
 pub(crate) mod source;
+pub(crate) mod unused_nics;

@@ -104,7 +104,7 @@ impl Part {
     }
 
     /// Returns the collection that contains the objects of the part.
-    pub(super) fn collection(self, namespace: &str) -> Collection {
+    pub(crate) fn collection(self, namespace: &str) -> Collection {
         let own = |plural: &str| format!("/apis/{API_VERSION}/namespaces/{namespace}/{plural}");
         let config_maps = || Collection::new(Kind::CONFIG_MAP.path(namespace));
         match self {

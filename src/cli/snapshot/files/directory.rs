@@ -1,7 +1,10 @@
 //! Reads the files and directories that a user names. A repository also has files of other
 //! programs, which must not hide ours.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use anyhow::{Result, bail, ensure};
 use serde::Serialize;
@@ -10,7 +13,11 @@ use super::{
     file::{self, FileLimit},
     input::{Document, add_documents},
 };
-use crate::{api::GROUP, base::text::error_chain, cli::output::print_warning};
+use crate::{
+    api::GROUP,
+    base::text::{ShortList, error_chain},
+    cli::output::print_warning,
+};
 
 /// A file with one of these texts is about SR-IOV, even if it is invalid.
 const OWN_TEXTS: [&str; 3] = [GROUP, "k8s.v1.cni.cncf.io", "kind: Sriov"];
@@ -64,6 +71,9 @@ impl DirectoryArgs {
             for file in &files {
                 input.add(file, file == path)?;
             }
+            if !self.recursive {
+                warn_about_subdirectories(path);
+            }
         }
         Ok(input)
     }
@@ -87,6 +97,36 @@ impl DirectoryArgs {
     }
 }
 
+/// Names the subdirectories with SR-IOV objects, which Flux applies although kubectl skips them.
+fn warn_about_subdirectories(path: &Path) {
+    let has_own_file = |directory: &PathBuf| {
+        let mut files = Vec::new();
+        // A directory that the user has not asked for must not fail the command.
+        let _ = file::find(directory, true, &mut files);
+        let mut texts = files
+            .iter()
+            .flat_map(|it| file::read(it, FileLimit::Objects));
+        texts.any(|text| has_own_text(&text))
+    };
+    let entries = path.read_dir().into_iter().flatten().flatten();
+    let directories = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()));
+    let skipped: BTreeSet<PathBuf> = directories
+        .map(|it| it.path())
+        .filter(has_own_file)
+        .collect();
+    let skipped: ShortList = skipped.iter().map(|it| it.display()).collect();
+    if !skipped.is_empty() {
+        print_warning(format_args!(
+            "ignoring the SR-IOV objects in {}; add -R to read subdirectories",
+            skipped.join(", ")
+        ));
+    }
+}
+
+fn has_own_text(text: &str) -> bool {
+    OWN_TEXTS.iter().any(|own| text.contains(own))
+}
+
 impl InputFiles {
     /// Adds a file that the user has named, or that is in a directory.
     fn add(&mut self, path: &Path, is_named: bool) -> Result<()> {
@@ -96,7 +136,7 @@ impl InputFiles {
         let (result, is_own) = match file::read(path, FileLimit::Objects) {
             Ok(text) => (
                 add_documents(&text, &source, FileLimit::Objects, &mut self.documents),
-                is_named || OWN_TEXTS.iter().any(|own| text.contains(own)),
+                is_named || has_own_text(&text),
             ),
             Err(error) if is_named => return Err(error),
             Err(error) => (Err(error), true),

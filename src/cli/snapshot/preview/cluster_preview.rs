@@ -259,7 +259,9 @@ impl<'a> Predictor<'a> {
     }
 
     fn draft(&self, name: &'a str, selected: Box<SelectedNode>) -> NodeDraft<'a> {
-        let plan = selected.plan(self.state.node_state_spec(name));
+        // The stored spec completes a report with gaps only until the operator believes it.
+        let stored = self.state.node_state_spec(name);
+        let plan = selected.plan(stored.filter(|_| !self.node_state(name).will_lose_nic()));
         let plugin_edit = plan.resources.as_ref().and_then(|resources| {
             PluginEdit::of_resources(name, resources, self.plugins.get(name), false)
         });

@@ -23,6 +23,8 @@ pub struct SelectedNetwork {
     pub namespace: Option<String>,
     /// The name of the NAD.
     pub name: String,
+    /// The name of the interface in the pod, if the element contains one.
+    pub(crate) interface: Option<String>,
 }
 
 /// The networks that an annotation selects.
@@ -102,7 +104,7 @@ fn text_element(element: &str) -> Result<SelectedNetwork, String> {
     check_name("namespace", namespace, check_dns_label)?;
     // Multus accepts dots only in the JSON format.
     check_name("name", name, check_dns_label)?;
-    selected(namespace, name)
+    selected(namespace, name, interface)
 }
 
 /// Parses an object of the JSON format. As in Go, field names match in any letter case, null means
@@ -118,11 +120,15 @@ fn json_element(element: &str) -> Result<SelectedNetwork, String> {
         .ok_or("not a JSON object")?;
     let mut name = Cow::Borrowed("");
     let mut namespace = Cow::Borrowed("");
+    let mut interface = Cow::Borrowed("");
     for (key, value) in fields.iter().filter(|(_, value)| *value != "null") {
         match key.to_ascii_lowercase().as_str() {
             "name" => name = string("name", value)?,
             "namespace" => namespace = string("namespace", value)?,
-            "interface" => check_interface(&string("interface", value)?)?,
+            "interface" => {
+                interface = string("interface", value)?;
+                check_interface(&interface)?;
+            }
             "interfacerequest" => check_interface(&string("interfaceRequest", value)?)?,
             "mac" => check("mac", value, "a MAC address", |mac| {
                 is_string(mac, |mac| mac.is_empty() || is_mac(mac))
@@ -145,7 +151,7 @@ fn json_element(element: &str) -> Result<SelectedNetwork, String> {
             _ => {}
         }
     }
-    selected(&namespace, &name)
+    selected(&namespace, &name, &interface)
 }
 
 fn is_string(json: &str, is_valid: impl FnOnce(&str) -> bool) -> bool {
@@ -171,7 +177,7 @@ fn has_right_types(json: &str) -> bool {
     })
 }
 
-fn selected(namespace: &str, name: &str) -> Result<SelectedNetwork, String> {
+fn selected(namespace: &str, name: &str, interface: &str) -> Result<SelectedNetwork, String> {
     if name.is_empty() {
         return Err("the name is missing".to_owned());
     }
@@ -180,6 +186,7 @@ fn selected(namespace: &str, name: &str) -> Result<SelectedNetwork, String> {
     Ok(SelectedNetwork {
         namespace: (!namespace.is_empty()).then(|| namespace.to_owned()),
         name: name.to_owned(),
+        interface: (!interface.is_empty()).then(|| interface.to_owned()),
     })
 }
 

@@ -16,5 +16,6 @@ pub(crate) mod origin;
 pub(crate) mod shrunk;
 #[cfg(test)]
 mod tests;
+pub(crate) mod timed_wait;
 pub(crate) mod versions;
 pub(crate) mod waits;

@@ -23,6 +23,7 @@ use std::{
 
 use super::origin::SelectedBy;
 use crate::{
+    api::condition_message::missing_until,
     rules::{
         model::{Cluster, LabelList, pool::Pool},
         rollout::hold::{NodeWait, WaitReason},
@@ -55,9 +56,7 @@ pub(crate) struct Absence {
 impl Absence {
     pub(super) fn new(reason: WaitReason, text: String, limit: Option<Duration>) -> Self {
         let text = match limit.map(format_duration) {
-            Some(limit) => format!(
-                "{text}, and the node changes unless it returns within {limit}, which can evict its pods"
-            ),
+            Some(limit) => missing_until(&text, &limit),
             None => text,
         };
         let wait = NodeWait {

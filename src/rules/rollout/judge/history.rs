@@ -75,12 +75,6 @@ fn count_vfs(state: &NodeStateSummary) -> i64 {
     counts.fold(0, i64::saturating_add)
 }
 
-/// Returns true if the report lacks a NIC, so that the operator will remove that NIC from the spec.
-/// The operator keeps the spec if the report is empty, or if the node is a canary.
-fn needs_other_spec(state: &NodeStateSummary) -> bool {
-    !state.nics.is_empty() && state.written.canary.is_none() && state.has_report_gaps()
-}
-
 /// Returns true if the report is empty, except on a canary, where the change can be the cause.
 fn has_lost_all_nics(state: &NodeStateSummary) -> bool {
     state.nics.is_empty() && state.written.canary.is_none()
@@ -317,7 +311,7 @@ impl NodeHistory {
             {
                 NodePhase::Moving
             }
-            NodePhase::Differing if needs_other_spec(state) => NodePhase::Incomplete,
+            NodePhase::Differing if state.will_lose_nic() => NodePhase::Incomplete,
             NodePhase::Ready if short.iter().any(|it| self.is_missing(it, now)) => {
                 NodePhase::Offering
             }

@@ -1,6 +1,6 @@
 //! The conditions that an object has in the cluster, small enough to keep for thousands of nodes.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
@@ -11,6 +11,7 @@ use super::{
 use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
+        condition_message::find_wait_limit,
         condition_reason::{
             CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, NOT_PROGRESSING, PARTIALLY_APPLIED,
             REBOOT_LOOP, SPEC_NOT_READ,
@@ -18,6 +19,7 @@ use crate::{
     },
     base::fingerprint::fingerprint,
     rules::rollout::hold::WaitReason,
+    settings::duration,
 };
 
 /// The conditions of an object in the cluster.
@@ -50,6 +52,8 @@ pub(crate) struct StoredVerdict {
     pub(crate) has_pending_drain: bool,
     /// The reason why the node keeps its settings.
     pub(crate) wait: Option<WaitReason>,
+    /// The length of that wait, if a time ends it.
+    pub(crate) wait_limit: Option<Duration>,
     pub(crate) offers: Option<Arc<OfferRecord>>,
 }
 
@@ -74,6 +78,8 @@ impl StoredVerdict {
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
             reason if condition.type_ == ConditionKind::Progressing.name() => {
                 self.wait = WaitReason::parse(reason);
+                let limit = self.wait.and_then(|_| find_wait_limit(&condition.message));
+                self.wait_limit = limit.and_then(|it| duration(it).ok());
             }
             _ => {}
         }

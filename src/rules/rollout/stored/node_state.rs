@@ -17,7 +17,7 @@ use crate::{
             protocol::{has_drain_request, is_draining_or_drained},
             reboots::is_partial_drain,
         },
-        model::{NodeSummary, nic_selector::Nic},
+        model::{KeptSpec, NodeSummary, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
         rollout::{
             change::origin::SpecOrigin,
@@ -300,6 +300,22 @@ impl NodeStateSummary {
     /// Returns true if the report lacks a NIC of the spec, its name or its externally managed VFs.
     pub(crate) fn has_report_gaps(&self) -> bool {
         self.written.nics.has_gaps(&self.nics)
+    }
+
+    /// Returns the spec if the node has applied it, and its next change waits.
+    pub(crate) fn kept_spec(&self) -> Option<KeptSpec> {
+        let is_kept =
+            self.conditions.verdict.wait.is_some() && self.report == DaemonReport::Applied;
+        is_kept.then(|| KeptSpec {
+            hash: self.written.spec_hash,
+            rdma_mode: self.written.rdma_mode.clone(),
+        })
+    }
+
+    /// Returns true if the report lacks a NIC, so that the operator will remove that NIC from the
+    /// spec. The operator keeps the spec if the report is empty, or if the node is a canary.
+    pub(crate) fn will_lose_nic(&self) -> bool {
+        !self.nics.is_empty() && self.written.canary.is_none() && self.has_report_gaps()
     }
 
     /// Returns the old and the new name of each renamed NIC that the spec still expects, or has

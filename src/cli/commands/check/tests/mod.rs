@@ -80,7 +80,7 @@ fn run(documents: &[Value], arguments: &[&str]) -> Result<bool> {
     let file = file.display().to_string();
     let mut line = vec!["check", &seed, &file];
     line.extend(arguments);
-    command(&line).check()
+    command(&line).check().map(|report| report.allowed)
 }
 
 fn command(line: &[&str]) -> CheckCommand {

@@ -15,7 +15,7 @@ fn a_file_of_another_program_hides_no_verdict() {
     write("chart.yaml", "{{- if .Values.a }}\nb: [");
     write("values.json", "[1]");
     write("z.yaml", &policy("a", "ens1f0").to_string());
-    assert!(command.check().unwrap());
+    assert!(command.check().unwrap().allowed);
 
     let input = command.directories.read(&command.files).unwrap();
     let report = CheckReport::new(&mut checker(), &input.documents).with_files(&input);
@@ -31,7 +31,10 @@ fn a_file_of_another_program_hides_no_verdict() {
         "z.yaml",
         &format!("a: b\n---\n{}", policy("a", "ens1f0#1-0")),
     );
-    assert!(!command.check().unwrap(), "a denial decides the exit code");
+    assert!(
+        !command.check().unwrap().allowed,
+        "a denial decides the exit code"
+    );
 }
 
 /// Returns the report about these documents with the seed as a dump.

@@ -20,6 +20,7 @@ use crate::{
             judged_node::{NodeContext, NodeWithVerdict},
             node::{is_pod_new, resource_prefix},
             readable::Readable,
+            unused_nics::UsedModels,
         },
     },
     k8s::pod::find_pod,
@@ -59,6 +60,8 @@ pub(crate) struct NodeFacts {
     pub(super) pod_problems: Vec<Explanation>,
     /// The pods that can block the current change with an open VF.
     pub(super) vfio_pods: Vec<DrainedPod>,
+    /// Empty unless a policy selects the node, but none of its NICs.
+    pub(super) used_models: UsedModels,
 }
 
 impl NodeFacts {

@@ -6,6 +6,7 @@ mod applied;
 mod config;
 mod crashes;
 mod daemon;
+mod deleted;
 mod drain;
 mod facts;
 mod guids;
@@ -50,6 +51,9 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
 
 /// Answers all questions.
 pub(crate) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
+    if let Some(answer) = deleted::explain(facts) {
+        return vec![answer];
+    }
     QUESTIONS
         .iter()
         .flat_map(|explain| explain(facts))

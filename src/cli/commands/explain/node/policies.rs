@@ -9,10 +9,10 @@ use crate::{
         SriovNetworkNodePolicy, SriovNetworkNodeState, condition::READY,
         node_policy::DEFAULT_POLICY_NAME, node_state::VfGroup,
     },
-    base::time::span,
+    base::{text::ShortList, time::span},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::judged_node::NodeWithVerdict,
+        snapshot::cluster::{judged_node::NodeWithVerdict, unused_nics},
     },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
@@ -92,6 +92,18 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         explanations.extend(unmatched.map(|policy| explain_unmatched(facts, policy, &nics)));
     }
     explanations
+}
+
+/// Returns true if the node has an unused NIC, and a policy selects the node, but none of its NICs.
+pub(super) fn can_overlook_nic(facts: &NodeFacts) -> bool {
+    let Some(NodeWithVerdict { state, .. }) = facts.judged() else {
+        return false;
+    };
+    let policies = facts.policies.read().into_iter().flatten();
+    let mut policies = policies.filter_map(|it| ParsedPolicy::new(it).ok());
+    let nics = || state.nics.iter();
+    nics().any(|nic| !state.written.nics.contains(nic))
+        && policies.any(|it| is_selected(facts, &it) && !nics().any(|nic| it.nics().is_match(nic)))
 }
 
 fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
@@ -306,20 +318,35 @@ fn explain_unmatched(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> 
     } else {
         nics.join(", ")
     };
+    let evidence = vec![
+        Evidence::new(
+            &format!("SriovNetworkNodePolicy {name}"),
+            "spec.nicSelector",
+            selector,
+        ),
+        Evidence::new(&facts.state_name(), "status.interfaces", nics),
+    ];
+    if let Some(NodeWithVerdict { state, .. }) = facts.judged()
+        && let unused @ [_, ..] = &facts.used_models.find_unused(policy, state)[..]
+    {
+        let unused: ShortList = unused.iter().map(|it| it.label()).collect();
+        let text = format!(
+            "The policy {name} selects none of the NICs of the node, although it uses the model of \
+             {} on other nodes. To give the node these VFs, {}.",
+            unused.join(", "),
+            unused_nics::advice(policy)
+        );
+        let next = facts.kubectl(&format!("edit sriovnetworknodepolicy {name}"));
+        // A node with the VFs of other policies can lack these on purpose.
+        return Explanation::new(!state.written.configures, &text, evidence, next);
+    }
     Explanation::information(
         &format!(
             "The policy {name} selects the node, but none of its NICs. The config daemon reports \
              only the NICs whose ids are in the \
              ConfigMap {CONFIG_MAP}."
         ),
-        vec![
-            Evidence::new(
-                &format!("SriovNetworkNodePolicy {name}"),
-                "spec.nicSelector",
-                selector,
-            ),
-            Evidence::new(&facts.state_name(), "status.interfaces", nics),
-        ],
+        evidence,
         facts.kubectl(&format!("get configmap {CONFIG_MAP} -o yaml")),
     )
 }
@@ -432,5 +459,23 @@ mod tests {
             "status.interfaces[ens1f0].numVfs",
         ];
         problem(&explain(&facts), &said);
+    }
+
+    #[test]
+    fn an_unused_nic_of_the_model_of_the_policy_is_named() {
+        let mut facts = facts();
+        facts
+            .used_models
+            .add(&facts.state().unwrap().clone().into());
+        assert!(!can_overlook_nic(&facts));
+        change_state(&mut facts, |state| {
+            state["spec"] = json!({});
+            state["status"]["interfaces"][0]["name"] = "ens4f0".into();
+        });
+        assert!(can_overlook_nic(&facts));
+        problem(
+            &explain(&facts),
+            &["the model of ens4f0", "pfNames of the policy fast"],
+        );
     }
 }

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{Event, Node, Pod};
 
 use super::{
     facts::{NodeFacts, name_of},
-    vfio_pods,
+    policies, vfio_pods,
 };
 use crate::{
     base::time,
@@ -14,7 +14,7 @@ use crate::{
         snapshot::{
             cluster::{
                 daemon_log::DaemonLog, installation, part::Part, readable::Readable,
-                reader::FactReader,
+                reader::FactReader, unused_nics::UsedModels,
             },
             preview::held_nodes,
         },
@@ -24,7 +24,7 @@ use crate::{
 };
 
 impl NodeFacts {
-    /// Reads the facts. Fails if the node does not exist.
+    /// Reads the facts. Fails if neither the Node nor its node state exists.
     pub(crate) async fn read(reader: &FactReader<'_>, name: &str) -> Result<Self> {
         let cluster = reader.cluster;
         let nodes = Collection::of::<Node>(None);
@@ -50,7 +50,7 @@ impl NodeFacts {
                 cluster.collection::<Event>().with_fields(event_selector)
             ),
         );
-        if let Readable::Read(None) = node {
+        if matches!(node, Readable::Read(None)) && !matches!(state, Readable::Read(Some(_))) {
             bail!("there is no node {name}. To see all nodes: kubectl get nodes");
         }
         let mut facts = Self {
@@ -77,12 +77,19 @@ impl NodeFacts {
             is_operator_stopped,
             pod_problems: Vec::new(),
             vfio_pods: Vec::new(),
+            used_models: UsedModels::default(),
         };
         facts.judge();
         if let Some(state) = facts.state() {
             facts.pod_problems = pod_vfs::read(reader, state, facts.now).await;
         }
         facts.vfio_pods = vfio_pods::read(reader, &facts).await;
+        if policies::can_overlook_nic(&facts) {
+            // The models only improve an answer, so a missing permission is not reported.
+            let states = Part::NodeStates.collection(&cluster.namespace);
+            let add = |_: &_, state| facts.used_models.add(&state);
+            FactReader::new(cluster).scan(&states, |_| true, add).await;
+        }
         facts.held = match facts.judged() {
             Some(node) if node.shows_hold() => node.hold.clone(),
             // Ignore an error, because the reader has recorded its reason for the report.

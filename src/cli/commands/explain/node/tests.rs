@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::cli::snapshot::cluster::unused_nics::UsedModels;
 use crate::{
     api::{
         DEVICE_PLUGIN_LABEL,
@@ -48,6 +49,7 @@ pub(super) fn facts() -> NodeFacts {
         pools: Readable::Read(Vec::new()),
         pod_problems: Vec::new(),
         vfio_pods: Vec::new(),
+        used_models: UsedModels::default(),
         now,
         name: "worker-1".to_owned(),
         namespace: "sriov".to_owned(),

@@ -19,6 +19,7 @@ use crate::{
         },
     },
     rules::{
+        drain::replicas::{has_node_affinity, tolerates_cordon},
         inject::Nad,
         model::{NodeSummary, pod_claims::PodClaims, vf_use::DeviceCounts},
         node::{
@@ -84,6 +85,9 @@ pub(crate) struct OfferingNode {
     pub(super) offered: DeviceCounts,
     /// The devices that pods use. `None` if the pods of the node were not read.
     pub(super) used: Option<DeviceCounts>,
+    /// The number of VFs that the NICs of each resource can still get, by its name without the
+    /// prefix. `None` if the node state was not read.
+    pub(super) spare: Option<DeviceCounts>,
 }
 
 impl PodFacts {
@@ -181,30 +185,42 @@ impl OfferingNode {
             summary,
             offered,
             used: None,
+            spare: None,
         })
     }
 
-    /// Returns why the scheduler cannot place the pod on the node.
-    pub(super) fn obstacle(&self, pod: &Pod) -> Option<&'static str> {
-        let is_selected = pod
-            .spec
-            .iter()
-            .flat_map(|spec| spec.node_selector.iter().flatten())
-            .all(|(key, value)| self.summary.labels.get(key) == Some(value.as_str()));
-        if self.summary.is_down {
-            // The status still has the devices that the kubelet reported last.
-            Some("the node is NotReady")
-        } else if self.summary.is_cordoned() {
-            Some("the node is cordoned")
-        } else if is_selected {
-            None
+    /// Returns why the scheduler cannot place the pod on the node, however many devices are free.
+    pub(super) fn obstacle(&self, pod: &Pod) -> Option<String> {
+        let (spec, node) = (pod.spec.as_ref()?, &self.summary);
+        let tolerations = spec.tolerations.as_deref().unwrap_or_default();
+        let mut selector = spec.node_selector.iter().flatten();
+        // The status of a node that is down still has the devices that the kubelet reported last.
+        Some(if node.is_down {
+            "the node is NotReady".to_owned()
+        } else if node.is_cordoned() && !tolerates_cordon(spec) {
+            "the node is cordoned".to_owned()
+        } else if let Some(taint) = node.taints.iter().find(|it| !it.allows(tolerations)) {
+            format!("the pod does not tolerate the taint {}", taint.key())
+        } else if !selector.all(|(key, value)| node.labels.get(key) == Some(value.as_str())) {
+            "spec.nodeSelector of the pod excludes the node".to_owned()
+        } else if !has_node_affinity(spec, &self.name, node) {
+            "the node affinity of the pod excludes the node".to_owned()
         } else {
-            Some("spec.nodeSelector of the pod excludes the node")
-        }
+            return None;
+        })
     }
 
-    pub(super) fn can_run(&self, pod: &Pod) -> bool {
-        self.obstacle(pod).is_none()
+    /// Returns the requested resources that the node does not offer.
+    pub(super) fn lacking<'a>(&self, requested: &'a DeviceCounts) -> Vec<&'a str> {
+        let lacking = requested
+            .keys()
+            .filter(|it| !self.offered.contains_key(*it));
+        lacking.map(String::as_str).collect()
+    }
+
+    /// Returns true if the node fits the pod once enough of its devices are free.
+    pub(super) fn can_run(&self, pod: &Pod, requested: &DeviceCounts) -> bool {
+        self.obstacle(pod).is_none() && self.lacking(requested).is_empty()
     }
 }
 

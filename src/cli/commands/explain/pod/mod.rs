@@ -4,6 +4,7 @@ mod claims;
 mod containers;
 mod crash_log;
 mod facts;
+mod fit;
 mod injection;
 mod interfaces;
 mod link;

@@ -21,8 +21,8 @@ use crate::{
             pod_vfs,
         },
         snapshot::cluster::{
-            node::NameAndNode, operator_settings, pod_networks::selected_networks,
-            readable::Readable, reader::FactReader,
+            listed_state::ListedNodeState, node::NameAndNode, operator_settings,
+            pod_networks::selected_networks, readable::Readable, reader::FactReader,
         },
     },
     k8s::{apply::Kind, claims, collection::Collection, pod::node_of},
@@ -31,6 +31,7 @@ use crate::{
         model::{
             pod_claims::{ClaimSource, PodClaims},
             pod_fields::PodFields,
+            vf_range::VfRange,
             vf_use::{self, DeviceCounts, HOLDING_PODS, requested_devices},
         },
         node::{
@@ -193,9 +194,12 @@ async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<Offering
     let mut found: Vec<OfferingNode> = Vec::new();
     let add = |node: NameAndNode| found.extend(OfferingNode::new(node, &requested));
     let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
-    let examined = found.iter_mut().filter(|node| node.can_run(pod));
+    let examined = found
+        .iter_mut()
+        .filter(|node| node.can_run(pod, &requested));
     let examined = examined.take(MAX_EXAMINED).map(|node| async move {
         node.used = used_devices(reader, &node.name).await;
+        node.spare = spare_vfs(reader, &node.name).await;
     });
     join_all(examined).await;
     listed.map(|()| found)
@@ -242,6 +246,26 @@ async fn read_node_state(
     }
     let node = node_of(pod)?;
     reader.get_own(node).await.read().cloned()?
+}
+
+/// Returns the number of VFs that the NICs of each resource can still get. The result only improves
+/// an advice, so a missing permission is not reported.
+async fn spare_vfs(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
+    let state = FactReader::new(reader.cluster)
+        .get_own::<SriovNetworkNodeState>(node)
+        .await;
+    let state = ListedNodeState::from(state.required().ok()??);
+    let mut spare = DeviceCounts::new();
+    for (wanted, nic) in state.nics() {
+        let size = |group| VfRange::of_group(group).map_or(0, |it| it.end() - it.start() + 1);
+        let assigned: i64 = wanted.groups().map(size).map(i64::from).sum();
+        let left = nic.map_or(0, |it| it.max_vfs().saturating_sub(assigned).max(0));
+        for resource in wanted.groups().filter_map(|it| it.resource_name.clone()) {
+            let count = spare.entry(resource).or_default();
+            *count = count.saturating_add(left);
+        }
+    }
+    Some(spare)
 }
 
 /// Returns the devices that the pods of a node use.

@@ -2,9 +2,12 @@
 
 use k8s_openapi::api::core::v1::PodCondition;
 
-use super::facts::{OfferingNode, PodFacts, without_prefix};
+use super::{
+    facts::{OfferingNode, PodFacts, without_prefix},
+    fit,
+};
 use crate::{
-    cli::commands::explain::explanation::{Evidence, Explanation},
+    cli::commands::explain::explanation::{Evidence, Explanation, MAX_EVIDENCE},
     k8s::pod::node_of,
     rules::{model::vf_use::requested_devices, node::dra::CLASS_PREFIX},
 };
@@ -16,11 +19,22 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let message = condition.message.as_deref().unwrap_or_default();
     let scheduler = Evidence::message(&facts.object(), "status.conditions[PodScheduled]", message);
     let requested = requested_devices(&facts.pod);
-    let missing = requested.iter().filter_map(|(resource, count)| {
-        let (text, mut evidence, next) =
-            explain_resource(facts, facts.nodes.read()?, resource, *count)?;
+    let mut answers = Vec::new();
+    if let Some(nodes) = facts.nodes.read() {
+        answers.extend(
+            requested
+                .keys()
+                .filter_map(|it| explain_resource(facts, nodes, it)),
+        );
+        if answers.is_empty() && !requested.is_empty() {
+            answers.extend(fit::explain(facts, nodes, &requested, message));
+        }
+    }
+    let missing = answers.into_iter().map(|(text, mut evidence, next)| {
+        // The message of the scheduler must not be cut off after many nodes.
+        evidence.truncate(MAX_EVIDENCE - 1);
         evidence.push(scheduler.clone());
-        Some(Explanation::problem(&text, evidence, next))
+        Explanation::problem(&text, evidence, next)
     });
     let missing: Vec<Explanation> = missing.collect();
     if !missing.is_empty() {
@@ -54,13 +68,11 @@ fn unscheduled(facts: &PodFacts) -> Option<&PodCondition> {
         .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
 }
 
-/// Explains why no node has enough devices of a resource: the reason, the fields and the next
-/// command.
+/// Explains why no node offers a resource: the reason, the fields and the next command.
 fn explain_resource(
     facts: &PodFacts,
     nodes: &[OfferingNode],
     resource: &str,
-    count: i64,
 ) -> Option<(String, Vec<Evidence>, String)> {
     // The devices of a DRA driver are not in `status.allocatable`. Only those of DRA pools are
     // known.
@@ -84,66 +96,10 @@ fn explain_resource(
             "kubectl get resourceslices".to_owned(),
         ));
     }
-    let offering: Vec<&OfferingNode> = nodes
-        .iter()
-        .filter(|node| node.offered.contains_key(resource))
-        .collect();
-    if offering.is_empty() {
-        return explain_prefix(facts, nodes, resource)
-            .or_else(|| Some(explain_missing(facts, resource)));
-    }
-    let field = format!("status.allocatable[{resource}]");
-    let show = |node: &OfferingNode, value: String| {
-        Evidence::new(&format!("Node {}", node.name), &field, value)
-    };
-    let usable: Vec<&OfferingNode> = offering
-        .iter()
-        .filter(|node| node.can_run(&facts.pod))
-        .copied()
-        .collect();
-    if usable.is_empty() {
-        let evidence = offering.iter().map(|node| {
-            let reason = node.obstacle(&facts.pod).unwrap_or_default();
-            show(node, format!("{}, but {reason}", node.offered[resource]))
-        });
-        return Some((
-            format!("The pod cannot run on the nodes that offer {resource}."),
-            evidence.collect(),
-            "kubectl get nodes --show-labels".to_owned(),
-        ));
-    }
-    // Without the permission to list pods, nobody knows which devices are free.
-    let examined: Vec<(&OfferingNode, i64, i64)> = usable
-        .iter()
-        .filter_map(|node| {
-            let used = node.used.as_ref()?.get(resource).copied();
-            Some((*node, node.offered[resource], used.unwrap_or_default()))
-        })
-        .collect();
-    let (first, ..) = examined.first()?;
-    let has_free = |(_, offered, used): &(&OfferingNode, i64, i64)| offered - used >= count;
-    if examined.iter().any(has_free) {
+    if nodes.iter().any(|node| node.offered.contains_key(resource)) {
         return None;
     }
-    let nodes = if examined.len() == usable.len() {
-        "no node has".to_owned()
-    } else {
-        format!("none of the first {} nodes has", examined.len())
-    };
-    let evidence = examined
-        .iter()
-        .map(|(node, offered, used)| show(node, format!("{offered}, of which pods use {used}")));
-    Some((
-        format!(
-            "The pod needs {count} of {resource}, and {nodes} so many free. Increase numVfs in \
-             the policy, and extend its range in pfNames if it has one. Or stop other pods."
-        ),
-        evidence.collect(),
-        format!(
-            "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
-            first.name
-        ),
-    ))
+    explain_prefix(facts, nodes, resource).or_else(|| Some(explain_missing(facts, resource)))
 }
 
 /// Names the resource that the nodes offer with another prefix.
@@ -229,7 +185,9 @@ fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, 
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use std::collections::BTreeMap;
+
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::{
@@ -287,6 +245,89 @@ mod tests {
             &explain(&facts),
             &["cannot run on the nodes", "spec.nodeSelector"],
         );
+    }
+
+    /// Returns the answer for a pod of which each node uses all 4 devices of its resources.
+    fn answer(pod: &Value, nodes: &[(&[&str], Value)], spare: i64) -> String {
+        let mut facts = pending(0);
+        change_pod(&mut facts, |it| json_patch::merge(it, pod));
+        let node = |(resources, spec): &(&[&str], Value)| {
+            let all: BTreeMap<&str, &str> = resources.iter().map(|it| (*it, "4")).collect();
+            let node = json!({"metadata": {"name": "a", "labels": {"size": "8"}}, "spec": spec, "status": {"allocatable": all}});
+            let mut node = OfferingNode::new(object(node), &requested_devices(&facts.pod))?;
+            node.used = Some(node.offered.clone());
+            node.spare = Some([("fast".into(), spare), ("slow".into(), spare)].into());
+            Some(node)
+        };
+        facts.nodes = Readable::Read(nodes.iter().filter_map(node).collect());
+        json!(explain(&facts)).to_string()
+    }
+
+    #[test]
+    fn more_vfs_are_advised_only_if_they_let_the_whole_pod_start() {
+        const SLOW: &str = "openshift.io/slow";
+        const GPU: &str = "nvidia.com/gpu";
+        let also = |other: &str| json!({"spec": {"containers": [{"name": "a", "resources": {"requests": {RESOURCE: "1", other: "1"}}}]}});
+        let affinity = |operator: &str| {
+            let term = json!({"matchExpressions": [{"key": "size", "operator": operator, "values": ["4"]}]});
+            let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}});
+            json!({"spec": {"affinity": {"nodeAffinity": required}}})
+        };
+        let scheduler = |message: &str| json!({"status": {"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]}});
+        let plain = || vec![(&[RESOURCE][..], json!({}))];
+        let tainted = || {
+            vec![(
+                &[RESOURCE][..],
+                json!({"taints": [{"key": "ran", "effect": "NoSchedule"}]}),
+            )]
+        };
+        let cordoned = || vec![(&[RESOURCE][..], json!({"unschedulable": true}))];
+        let tolerating = || json!({"spec": {"tolerations": [{"operator": "Exists"}]}});
+        let apart = vec![(&[RESOURCE][..], json!({})), (&[SLOW][..], json!({}))];
+        let advice = "Increase numVfs";
+        for (pod, nodes, spare, said) in [
+            (json!({}), plain(), 1, advice),
+            (json!({}), plain(), 0, "support no more VFs"),
+            (also(SLOW), apart, 9, "it does not offer openshift.io/slow"),
+            (
+                also(SLOW),
+                vec![(&[RESOURCE, SLOW][..], json!({}))],
+                9,
+                advice,
+            ),
+            (
+                also(GPU),
+                vec![(&[RESOURCE, GPU][..], json!({}))],
+                9,
+                "also lack nvidia.com/gpu",
+            ),
+            (json!({}), tainted(), 9, "the taint ran"),
+            (tolerating(), tainted(), 9, advice),
+            (json!({}), cordoned(), 9, "cordoned"),
+            (tolerating(), cordoned(), 9, advice),
+            (affinity("Lt"), plain(), 9, "node affinity"),
+            (affinity("Gt"), plain(), 9, advice),
+            (
+                scheduler(
+                    "0/1 nodes are available: 1 Insufficient cpu, 1 Insufficient openshift.io/fast. preemption: x",
+                ),
+                plain(),
+                9,
+                "also lack cpu",
+            ),
+            (
+                scheduler(
+                    "0/1 nodes are available: 1 Insufficient openshift.io/fast, 1 Too many pods.",
+                ),
+                plain(),
+                9,
+                "also lack room for pods",
+            ),
+        ] {
+            let answer = answer(&pod, &nodes, spare);
+            assert!(answer.contains(said), "{said} in {answer}");
+            assert_eq!(answer.contains(advice), said == advice, "{answer}");
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The plan for the recorded cluster in `tests/data/rollout.yaml`, and the pods that delay drains.
 
 mod budgets;
+mod evictions;
 mod firmware;
 mod harm;
 mod kept_fields;
@@ -11,6 +12,7 @@ mod pools;
 mod pruning;
 mod recordings;
 mod settings;
+mod timed_waits;
 mod version;
 mod waiting;
 mod warnings;
@@ -377,9 +379,13 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
             .chain(["drained"])
             .collect();
         let cluster = ConnectedCluster::fake(&api);
-        let found =
-            daemon_set_pods::find(&FactReader::new(&cluster), &nodes, &resources, &nodes, &[])
-                .await;
+        let mut found = Vec::new();
+        let mut node = nodes::PlannedNode::unchanged("drained");
+        node.disturbs_pods = true;
+        let add = |pod: &_| {
+            found.extend(daemon_set_pods::DaemonSetPod::new(pod, &node, true).map(|it| it.0));
+        };
+        assert!(node_pods::scan(&FactReader::new(&cluster), &nodes, &resources, add).await);
         let found: Vec<_> = found
             .iter()
             .map(|it| (&*it.name, it.daemon_set.as_deref()))

@@ -29,6 +29,7 @@ use crate::{
 mod annotations;
 mod causes;
 mod drain_warning;
+mod node_warnings;
 mod nodes;
 mod pools;
 mod problems;

@@ -143,6 +143,9 @@ impl<'a> CertificateRow<'a> {
             state: match &status.certificate {
                 Readable::Read(Some(certificate)) => match &certificate.error {
                     Some(error) => ColoredText::bad(error),
+                    None if certificate.is_waiting => {
+                        ColoredText::warn("waits until each API server trusts it")
+                    }
                     None => ColoredText::good("good"),
                 },
                 Readable::Read(None) => ColoredText::plain("missing"),

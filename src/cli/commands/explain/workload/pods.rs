@@ -1,0 +1,120 @@
+//! Groups the pods of a workload. The answers about a pod need many requests, so one pod stands for
+//! all pods in the same state.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+
+use crate::{
+    api::annotations::NETWORK_STATUS,
+    base::{fingerprint::fingerprint, time},
+    cli::{
+        commands::explain::pod_vfs,
+        snapshot::cluster::{part::Part, reader::FactReader},
+    },
+    k8s::{
+        collection::Collection,
+        object::RawObject,
+        pod::{is_ready, node_of, waiting_cause},
+    },
+    rules::{model::vf_use::requested_devices, node::multus::Attachment},
+};
+
+/// The most groups that are explained. Up to this number of pods, each one is a group.
+const MAX_GROUPS: usize = 20;
+
+/// Pods in the same state.
+pub(super) struct PodGroup {
+    /// The name of the pod that has had the most time to start.
+    pub(super) oldest: String,
+    pub(super) size: usize,
+}
+
+/// The parts of a pod that decide about its group. The order puts the unready pods first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PodState {
+    is_ready: bool,
+    has_intact_vfs: bool,
+    /// The fingerprint of the other facts.
+    details: u64,
+}
+
+struct ListedPod {
+    name: String,
+    created_at: Option<Timestamp>,
+    state: PodState,
+}
+
+/// Returns the groups of the pods that do not stop, or `None` if the list has failed.
+pub(super) async fn read_groups(
+    reader: &FactReader<'_>,
+    all: &Collection,
+) -> Option<Vec<PodGroup>> {
+    let mut listed: Vec<ListedPod> = Vec::new();
+    // The index and the needed parts of each pod with a VF, by node.
+    let mut with_vfs: BTreeMap<String, Vec<(usize, Pod)>> = BTreeMap::new();
+    let add = |_: &_, mut pod: Pod| {
+        if pod.metadata.deletion_timestamp.is_some() {
+            return;
+        }
+        let networks = pod.annotations().get(NETWORK_STATUS);
+        let attached = networks.map(|it| Attachment::all(it)).unwrap_or_default();
+        let status = pod.status.as_ref();
+        let details = fingerprint((
+            status.map(|it| (&it.phase, waiting_cause(it).map(|(reason, _)| reason))),
+            node_of(&pod).is_some(),
+            requested_devices(&pod),
+            attached.len(),
+        ));
+        listed.push(ListedPod {
+            name: pod.name_any(),
+            created_at: pod.creation_timestamp().map(|it| it.0),
+            state: PodState {
+                is_ready: is_ready(&pod),
+                has_intact_vfs: true,
+                details,
+            },
+        });
+        if let Some(node) = node_of(&pod).map(str::to_owned)
+            && attached.iter().any(|it| it.pci_address().is_some())
+        {
+            pod.metadata.managed_fields = None;
+            with_vfs
+                .entry(node)
+                .or_default()
+                .push((listed.len() - 1, pod));
+        }
+    };
+    reader.scan(all, |_| true, add).await.read()?;
+    let is_small = listed.len() <= MAX_GROUPS;
+    if !is_small && !with_vfs.is_empty() {
+        let (states, now) = (
+            Part::NodeStates.collection(&reader.cluster.namespace),
+            time::now(),
+        );
+        let has_pods = |it: &RawObject| with_vfs.contains_key(&*it.key.name);
+        let compare = |it: &RawObject, state| {
+            for (index, pod) in &with_vfs[&*it.key.name] {
+                listed[*index].state.has_intact_vfs = pod_vfs::explain(pod, &state, now).is_none();
+            }
+        };
+        reader.scan(&states, has_pods, compare).await;
+    }
+    listed.sort_by_key(|pod| (pod.state, pod.created_at));
+    let mut groups: Vec<PodGroup> = listed
+        .chunk_by(|a, b| a.state == b.state && !is_small)
+        .map(|pods| PodGroup {
+            oldest: pods[0].name.clone(),
+            size: pods.len(),
+        })
+        .collect();
+    if groups.len() > MAX_GROUPS {
+        let left: usize = groups.drain(MAX_GROUPS..).map(|it| it.size).sum();
+        reader.record(format!(
+            "{left} pods, because the pods have too many different states"
+        ));
+    }
+    Some(groups)
+}
