@@ -5,6 +5,7 @@ mod foreign_plugin_config;
 mod kept_pause;
 mod new_config;
 mod second_installation;
+mod week_of_work;
 
 use std::process::Output;
 
