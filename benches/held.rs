@@ -43,7 +43,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize) -> Result<()> {
 }
 
 /// Returns a settled cluster that has only the policy of every node.
-async fn settled_scene(nodes: usize) -> Result<(Scene, Written)> {
+pub(crate) async fn settled_scene(nodes: usize) -> Result<(Scene, Written)> {
     let mut scene = fleet::scene(nodes).await?;
     let admin = scene.admin().clone();
     // The conditions of the other policies would take most of the time.

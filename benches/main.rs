@@ -15,6 +15,7 @@
 //! gpu_fleet    measures the same for nodes with eight NICs and eight resources
 //! write_ratio  compares the time to write all specs with that of a plain client
 //! held         measures a policy that holds all nodes
+//! live_commands measures the commands in a small and a large cluster with pods
 //! released     compares the CPU time for a changed node with that of a release
 //! written      counts the writes of the operator
 //! fill         creates the generated objects
@@ -26,9 +27,9 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
-//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- held`, `-- endpoints` and
-//! `-- instructions` run only these parts, and `-- offline` the parts without an API server. Only
-//! `-- released PROGRAM` compares with a release.
+//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- held`, `-- commands`, `-- endpoints`
+//! and `-- instructions` run only these parts, and `-- offline` the parts without an API server.
+//! Only `-- released PROGRAM` compares with a release.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -51,6 +52,7 @@ mod gpu_fleet;
 mod held;
 mod instructions;
 mod leases;
+mod live_commands;
 mod load;
 mod operator;
 mod plot;
@@ -87,6 +89,7 @@ fn main() -> ExitCode {
         )),
         ["released", program, ..] => bench(&Part::Released(program.into())),
         ["held", ..] => bench(&Part::Held),
+        ["commands", ..] => bench(&Part::Commands),
         ["endpoints", ..] => bench(&Part::Endpoints),
         ["instructions", ..] => bench(&Part::Instructions),
         ["offline", ..] => bench(&Part::Offline),
@@ -111,6 +114,8 @@ enum Part {
     GpuFleet(Option<usize>),
     /// A policy that cannot work, in two clusters of different size.
     Held,
+    /// The commands that read a cluster, in two clusters of different size.
+    Commands,
     /// The comparison with the program of a release.
     Released(PathBuf),
     /// The endpoints whose cost does not depend on the cluster.
@@ -147,6 +152,7 @@ fn bench(part: &Part) -> Result<bool> {
                 sizes::measure(&mut report, extent).await?;
                 fleet::measure(&mut report, extent.fleet, extent.idle).await?;
                 held::measure(&mut report, extent.fleet).await?;
+                live_commands::measure(&mut report, extent.fleet).await?;
                 gpu_fleet::measure(&mut report, extent.fleet).await
             }
             Part::Offline | Part::Instructions => Ok(()),
@@ -157,6 +163,7 @@ fn bench(part: &Part) -> Result<bool> {
                 gpu_fleet::measure(&mut report, nodes.unwrap_or(extent.fleet)).await
             }
             Part::Held => held::measure(&mut report, extent.fleet).await,
+            Part::Commands => live_commands::measure(&mut report, extent.fleet).await,
             Part::Released(program) => released::measure(&mut report, program).await,
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;
