@@ -47,7 +47,7 @@ async fn measure_cluster(report: &mut Report, nodes: usize) -> Result<Vec<f64>> 
         match number / nodes {
             0 => pod["metadata"]["labels"] = labels.clone(),
             1 | 2 => {
-                pod["spec"]["containers"][0]["resources"] = json!({ "limits": { &resource: 1 } })
+                pod["spec"]["containers"][0]["resources"] = json!({ "limits": { &resource: 1 } });
             }
             _ => {}
         }

@@ -23,6 +23,10 @@ use crate::{
 /// A pod with VFs that stays on its node during a drain.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a field of the JSON output"
+)]
 pub(crate) struct DaemonSetPod {
     pub(crate) node: String,
     pub(crate) namespace: String,

@@ -9,9 +9,12 @@ use crate::rules::{
     rollout::stored::NodeStateSummary,
 };
 
-/// The vendor and the device ID of the NICs that each policy uses.
+/// The vendor and the device ID of a NIC.
+type Model = (Box<str>, Box<str>);
+
+/// The models of the NICs that each policy uses.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UsedModels(BTreeMap<String, BTreeSet<(Box<str>, Box<str>)>>);
+pub(crate) struct UsedModels(BTreeMap<String, BTreeSet<Model>>);
 
 impl UsedModels {
     pub(crate) fn add(&mut self, state: &ListedNodeState) {

@@ -49,7 +49,7 @@ fn warns(report: &StatusReport, said: &[&str]) {
 fn each_timed_wait_has_its_deadline() {
     assert_eq!(report(true, |_| {}).warnings, []);
     let renamed = report(true, |it| {
-        it["status"]["interfaces"][0]["name"] = "ens4f0".into()
+        it["status"]["interfaces"][0]["name"] = "ens4f0".into();
     });
     warns(
         &renamed,
@@ -60,7 +60,7 @@ fn each_timed_wait_has_its_deadline() {
         ],
     );
     let missing = report(true, |it| {
-        it["status"]["interfaces"][0]["pciAddress"] = "0000:20:00.0".into()
+        it["status"]["interfaces"][0]["pciAddress"] = "0000:20:00.0".into();
     });
     warns(&missing, &["bm-1: a NIC", "2027-01-15T08:04:00Z"]);
     let message =
@@ -84,7 +84,7 @@ fn an_unused_nic_is_named_only_if_it_has_the_model_of_the_policy() {
     let with_nic = |device: &str| {
         let nic = reported_nic(&json!({"name": "ens4f0", "deviceID": device}));
         report(true, |it| {
-            (it["spec"], it["status"]["interfaces"]) = (json!({}), json!([nic]))
+            (it["spec"], it["status"]["interfaces"]) = (json!({}), json!([nic]));
         })
     };
     warns(
@@ -98,7 +98,7 @@ fn an_unused_nic_is_named_only_if_it_has_the_model_of_the_policy() {
 fn a_deleted_node_is_named_with_the_end_of_its_state() {
     let until = "2027-01-15T08:30:00Z";
     let report = report(false, |it| {
-        it["metadata"]["annotations"][KEEP_STATE_UNTIL] = until.into()
+        it["metadata"]["annotations"][KEEP_STATE_UNTIL] = until.into();
     });
     warns(
         &report,
