@@ -29,12 +29,12 @@ rules:
     resources: [pods/log]
     verbs: [get]
   - apiGroups: [apps]
-    resources: [daemonsets, deployments]
+    resources: [daemonsets, deployments, statefulsets]
     verbs: [get, list]
-  # status and preflight name a Job that an uninstallation has left.
+  # status and preflight name a Job that an uninstallation has left, and explain takes a Job.
   - apiGroups: [batch]
     resources: [jobs]
-    verbs: [list]
+    verbs: [get, list]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]

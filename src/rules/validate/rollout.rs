@@ -230,13 +230,21 @@ impl<'a> Rollout<'a> {
             }
             let (busy, idle): (Vec<&Node>, _) =
                 nodes.iter().partition(|it| in_progress.contains(it.name()));
-            for (nodes, is_in_progress) in [(idle, false), (busy, true)] {
+            let (held, idle): (Vec<&Node>, _) = idle
+                .into_iter()
+                .partition(|it| self.cluster.kept_specs().contains_key(it.name()));
+            let can_cancel = allows_cancellation(self.settings);
+            for (nodes, is_in_progress, can_lag) in [
+                (idle, false, false),
+                (held, false, true),
+                (busy, true, can_cancel),
+            ] {
                 if nodes.is_empty() {
                     continue;
                 }
                 let mut changes =
                     change.changes(&specs, self.settings_before, with_drains, is_in_progress);
-                if is_in_progress && allows_cancellation(self.settings) {
+                if can_lag {
                     change.doubt_drains(&specs.1, self.settings, &mut changes);
                 }
                 if change.has_vfs() {
@@ -343,8 +351,8 @@ impl<'a> GroupChange<'a> {
         nics.iter().any(|nic| nic.num_vfs > 0)
     }
 
-    /// Marks the drains that come only if the nodes have applied their stored spec. A node in
-    /// progress can still wait for its drain, and the operator then cancels that request.
+    /// Marks the drains that come only if the nodes have applied the last change. A held node has
+    /// not. A node in progress can still wait for its drain, and the operator then cancels that.
     fn doubt_drains(
         &self,
         after: &SriovNetworkNodeStateSpec,

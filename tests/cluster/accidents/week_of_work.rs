@@ -52,7 +52,13 @@ async fn the_revert_of_a_held_change_announces_no_drain() -> Result<()> {
         ensure!(!revert.contains("drain"), "{revert}");
         Ok(())
     })
-    .await
+    .await?;
+    let mut renamed = admin.must_get(POLICY, "fast").await?;
+    renamed["spec"]["numVfs"] = 4.into();
+    renamed["spec"]["resourceName"] = "other".into();
+    let warnings = admin.ask_update(&renamed).await?.warnings.join("; ");
+    ensure!(!warnings.contains("will be drained"), "{warnings}");
+    Ok(())
 }
 
 #[tokio::test]

@@ -6,12 +6,18 @@ use serde::Serialize;
 
 use super::nodes::PlannedNode;
 use crate::{
-    cli::snapshot::cluster::claims::claims_of,
+    cli::snapshot::cluster::{
+        claims::{claims_of, read_vfs},
+        reader::FactReader,
+    },
     k8s::object::ObjectKey,
-    rules::drain::{
-        DrainRequest,
-        drained_pod::{DrainedPod, PodDeletion},
-        pods::should_evict,
+    rules::{
+        drain::{
+            DrainRequest,
+            drained_pod::{DrainedPod, PodDeletion},
+            pods::should_evict,
+        },
+        model::drainer::Drainer,
     },
 };
 
@@ -20,13 +26,17 @@ pub(super) struct EvictedPod {
     namespace: String,
     name: String,
     node: String,
-    /// False if only a drain or a reboot with `maybe` evicts the pod.
+    /// False if the drain itself is not certain, or its choice of this pod.
     certain: bool,
 }
 
 impl EvictedPod {
     /// Returns the pod if a drain of its node can evict it, with the claims on which that depends.
-    pub(super) fn new(pod: &DrainedPod, node: &PlannedNode) -> Option<(Self, Vec<ObjectKey>)> {
+    pub(super) fn new(
+        pod: &DrainedPod,
+        node: &PlannedNode,
+        drainer: Drainer,
+    ) -> Option<(Self, Vec<ObjectKey>)> {
         let has_daemon_set = pod.daemon_set.is_some();
         let with_claims = pod.view_with_claims(has_daemon_set);
         let evicts = |request: &DrainRequest| should_evict(with_claims, *request);
@@ -41,10 +51,31 @@ impl EvictedPod {
             namespace: pod.namespace.to_string(),
             name: pod.name.to_string(),
             node: pod.node.to_string(),
-            certain: certain.is_some(),
+            // Another drainer has its own rules, and the last replica of the operator can stay.
+            certain: certain.is_some() && drainer == Drainer::Operator && !pod.has_operator_label,
         };
         (pod.deletion == PodDeletion::None).then_some((evicted, claims))
     }
+}
+
+/// Returns the sorted pods, without those whose claims are known to have no VF.
+pub(super) async fn with_claims(
+    reader: &FactReader<'_>,
+    pods: Vec<(EvictedPod, Vec<ObjectKey>)>,
+) -> Vec<EvictedPod> {
+    let wanted = pods.iter().flat_map(|(_, claims)| claims.iter().cloned());
+    let vfs = read_vfs(reader, &wanted.collect()).await;
+    let judge = |(pod, claims): (EvictedPod, Vec<ObjectKey>)| match vfs.read() {
+        _ if claims.is_empty() => Some(pod),
+        Some(vfs) => claims.iter().any(|it| vfs.contains_key(it)).then_some(pod),
+        None => Some(EvictedPod {
+            certain: false,
+            ..pod
+        }),
+    };
+    let mut pods: Vec<EvictedPod> = pods.into_iter().filter_map(judge).collect();
+    pods.sort_unstable();
+    pods
 }
 
 /// Returns each namespace with the number of its pods, such as `3, and maybe 1 more`. The namespace

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{
     daemon_set_pods::DaemonSetPod,
-    evicted_pods::EvictedPod,
+    evicted_pods::{self, EvictedPod},
     machine_configs::{MachineConfigChange, WantedMachineConfigs},
     moved_vf_pods::MovedVfPod,
     node_pods,
@@ -29,7 +29,6 @@ use crate::{
             lost_resources,
         },
     },
-    k8s::object::ObjectKey,
     rules::{
         drain::{
             DrainRequest, VfResources, drained_pod::DrainedPod, protocol::is_draining_or_drained,
@@ -232,7 +231,7 @@ impl PlanReport {
         let add = |pod: &DrainedPod| {
             if let Ok(index) = self.nodes.binary_search_by(|it| (*it.name).cmp(&pod.node)) {
                 let node = &self.nodes[index];
-                evicted.extend(EvictedPod::new(pod, node));
+                evicted.extend(EvictedPod::new(pod, node, self.drainer));
                 staying.extend(DaemonSetPod::new(
                     pod,
                     node,
@@ -242,9 +241,11 @@ impl PlanReport {
         };
         let is_complete = node_pods::scan(reader, &nodes, &resources, add).await;
         if is_complete {
-            self.evicted_pods = Some(keep_vf_users(reader, evicted).await);
+            self.evicted_pods = Some(evicted_pods::with_claims(reader, evicted).await);
         }
-        self.daemon_set_pods = keep_vf_users(reader, staying).await;
+        drop_pods_without_vfs(reader, &mut staying).await;
+        self.daemon_set_pods = staying.into_iter().map(|(pod, _)| pod).collect();
+        self.daemon_set_pods.sort_unstable();
     }
 
     /// Returns the nodes on which the operator restarts pods. A move to DRA or back waits until
@@ -254,17 +255,6 @@ impl PlanReport {
         let nodes = self.nodes.iter().filter(restarts);
         nodes.map(|node| node.name.as_str()).collect()
     }
-}
-
-/// Returns the sorted pods, without those whose claims have no VF.
-async fn keep_vf_users<T: Ord>(
-    reader: &FactReader<'_>,
-    mut pods: Vec<(T, Vec<ObjectKey>)>,
-) -> Vec<T> {
-    drop_pods_without_vfs(reader, &mut pods).await;
-    let mut pods: Vec<T> = pods.into_iter().map(|(pod, _)| pod).collect();
-    pods.sort_unstable();
-    pods
 }
 
 /// Returns a warning about the nodes whose pods or VFs go when a wait ends.

@@ -48,9 +48,14 @@ pub(super) fn run(facts: &ClusterFacts) -> PreflightReport {
     }
     if !facts.terminating.is_empty() {
         let objects: ShortList = facts.terminating.iter().collect();
+        let fix = if is_installed(facts) {
+            "If they stay, look for the cause with: kubectl sriov status"
+        } else {
+            "If they stay, finish the uninstallation with: kubectl sriov cleanup"
+        };
         let finding = Failed
             .because(format!("objects are being deleted: {}", objects.join(", ")))
-            .with_fix("If they stay, remove their finalizers with: kubectl sriov cleanup");
+            .with_fix(fix);
         checks.push(("terminating", "Terminating", finding));
     }
     if let Some(kept) = &facts.kept_states {

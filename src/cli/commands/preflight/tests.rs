@@ -124,6 +124,11 @@ fn the_remains_of_an_installation_are_named() {
     finds("terminating", Failed, "Namespace sriov", |it| {
         it.terminating = vec!["Namespace sriov".into()];
     });
+    // `cleanup` would remove an installation that works.
+    finds("terminating", Failed, "kubectl sriov status", |it| {
+        it.terminating = vec!["CRD network-attachment-definitions.k8s.cni.cncf.io".into()];
+        it.operators = operator(&it.namespace, "sriov-operator");
+    });
     finds("otherOperator", Warning, "No operator answers", |it| {
         it.webhooks = Readable::Read(vec![(
             "MutatingWebhookConfiguration a".into(),

@@ -1,11 +1,17 @@
 //! Warns about nodes that look fine, but need a step.
 
+use std::collections::{HashMap, HashSet};
+
 use super::{gather::StatusObjects, node_findings::explain_command};
 use crate::{
+    api::node_state::Interface,
     base::text::ShortList,
-    cli::snapshot::cluster::unused_nics::{UsedModels, advice},
+    cli::snapshot::cluster::{
+        listed_state::ListedNodeState,
+        unused_nics::{UsedModels, advice},
+    },
     rules::{
-        model::{NodeSummary, ParsedPolicy},
+        model::{NodeSummary, ParsedPolicy, nic_selector::Nic},
         rollout::{change::timed_wait::TimedWait, stored::NodeStateSummary},
     },
 };
@@ -25,12 +31,41 @@ fn states(
 /// Returns a warning and its remedy for the nodes that change when a wait ends.
 pub(super) fn timed_waits(gathered: &StatusObjects) -> Vec<(String, String)> {
     let present = states(gathered).filter(|(.., state)| state.written.keep_until.is_none());
-    let waits =
-        present.filter_map(|(name, node, state)| Some((name, TimedWait::find(node?, state)?)));
+    let nameless = find_lost_names(gathered);
+    let waits = present.filter_map(|(name, node, state)| {
+        let of_name = || TimedWait::of_lost_name(node?, state).filter(|_| nameless.contains(name));
+        Some((name, TimedWait::find(node?, state).or_else(of_name)?))
+    });
     let described = TimedWait::describe_all(waits);
     described
         .map(|(node, text)| (text, explain_command(node)))
         .collect()
+}
+
+/// Returns the nodes on which a NIC has VFs by an alternative name that it no longer reports.
+fn find_lost_names(gathered: &StatusObjects) -> HashSet<&str> {
+    let policies = gathered.policies.read().into_iter().flatten();
+    let listed: HashMap<&str, &Vec<String>> = policies
+        .filter_map(|it| {
+            Some((
+                it.metadata.name.as_deref()?,
+                it.spec.as_ref()?.nic_selector.pf_names.as_ref()?,
+            ))
+        })
+        .filter(|(_, names)| !names.is_empty())
+        .collect();
+    let has_lost_name = |(wanted, nic): (&Interface, Option<&Nic>)| {
+        nic.is_some_and(|nic| {
+            let is_own = |entry: &String| entry.split('#').next() == Some(&*nic.name);
+            let mut lists = wanted
+                .groups()
+                .filter_map(|it| listed.get(it.policy_name.as_deref()?));
+            nic.alt_names.is_empty() && !nic.is_virtual() && lists.any(|it| !it.iter().any(is_own))
+        })
+    };
+    let states = gathered.node_states.read().into_iter().flatten();
+    let found = states.filter(|state| state.nics().any(has_lost_name));
+    found.map(ListedNodeState::name).collect()
 }
 
 /// Returns the warning about the node states that have outlasted their Nodes.

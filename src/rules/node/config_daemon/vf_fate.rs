@@ -5,7 +5,7 @@
 use super::{
     applied::has_difference,
     nics::{is_external, vf_difference},
-    reported::{ReportedNode, ReportedPf, ReportedVf},
+    reported::{ReportedNode, ReportedPf, ReportedVfs},
 };
 use crate::{
     api::{
@@ -55,7 +55,7 @@ impl VfFate {
         let is_configured = is_external(settings) || has_difference(pf, settings);
         if is_rebound || recreates_vfs(pf, settings) {
             Self::Destroyed
-        } else if is_configured && !vf.is_some_and(ReportedVf::can_be_open) {
+        } else if is_configured && !vf.is_some_and(ReportedVfs::can_be_open) {
             Self::Unknown
         } else {
             Self::Kept

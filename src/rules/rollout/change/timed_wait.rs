@@ -23,8 +23,23 @@ use crate::{
 pub(crate) struct TimedWait {
     /// The thing that is missing, and the way to end the wait without harm.
     cause: String,
-    /// `None` if the time has not begun, or is unknown.
-    ends_at: Option<Timestamp>,
+    end: WaitEnd,
+}
+
+/// The end of a wait. The earliest one is the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum WaitEnd {
+    /// Each failed attempt of a config daemon renews its report, so the beginning is unknown.
+    AnyMoment,
+    At(Timestamp),
+    /// The time has not begun.
+    Later,
+}
+
+impl WaitEnd {
+    fn new(since: Option<Timestamp>, limit: Duration) -> Self {
+        since.map_or(Self::Later, |since| Self::At(after(since, limit)))
+    }
 }
 
 impl TimedWait {
@@ -37,7 +52,7 @@ impl TimedWait {
             };
             return Some(Self {
                 cause: cause.to_owned(),
-                ends_at: state.times.conditions.map(|at| after(at, limit)),
+                end: WaitEnd::new(state.times.conditions, limit),
             });
         }
         if !state.will_lose_nic() {
@@ -55,31 +70,42 @@ impl TimedWait {
                 renamed.join(", ")
             )
         };
+        Self::of_report(node, state, cause)
+    }
+
+    /// Returns the wait of a node whose NIC has lost the alternative name that its policy lists.
+    pub(crate) fn of_lost_name(node: &NodeSummary, state: &NodeStateSummary) -> Option<Self> {
+        let cause = "a NIC has lost its alternative names. Unless you add its name to pfNames";
+        let can_change = state.written.canary.is_none() && state.conditions.verdict.wait.is_none();
+        Self::of_report(node, state, cause.to_owned()).filter(|_| can_change)
+    }
+
+    fn of_report(node: &NodeSummary, state: &NodeStateSummary, cause: String) -> Option<Self> {
         // The time counts only while the config daemon could correct its report.
         let is_counting = !node.is_down && !state.is_in_progress;
-        let since = state.times.report.filter(|_| is_counting);
-        Some(Self {
-            cause,
-            ends_at: since.map(|at| after(at, settle_time(Duration::MAX))),
-        })
+        let end = if state.error.is_some() && !node.is_down {
+            WaitEnd::AnyMoment
+        } else {
+            let since = state.times.report.filter(|_| is_counting);
+            WaitEnd::new(since, settle_time(Duration::MAX))
+        };
+        (!state.conditions.verdict.is_held()).then_some(Self { cause, end })
     }
 
     /// Returns the first node and a text for each cause, with the earliest deadline of its nodes.
     pub(crate) fn describe_all<'a>(
         waits: impl Iterator<Item = (&'a str, Self)>,
     ) -> impl Iterator<Item = (&'a str, String)> {
-        let mut groups: BTreeMap<String, Vec<(&str, Option<Timestamp>)>> = BTreeMap::new();
+        let mut groups: BTreeMap<String, Vec<(&str, WaitEnd)>> = BTreeMap::new();
         for (node, wait) in waits {
-            groups
-                .entry(wait.cause)
-                .or_default()
-                .push((node, wait.ends_at));
+            groups.entry(wait.cause).or_default().push((node, wait.end));
         }
         groups.into_iter().map(|(cause, nodes)| {
             let names: ShortList = nodes.iter().map(|(name, _)| name).collect();
-            let when = match nodes.iter().filter_map(|(_, ends_at)| *ends_at).min() {
-                Some(at) => format!("at about {}", annotation_text(at)),
-                None => "some minutes after the config daemon has finished".to_owned(),
+            let when = match nodes.iter().map(|(_, end)| *end).min() {
+                Some(WaitEnd::AnyMoment) => "at any moment".to_owned(),
+                Some(WaitEnd::At(at)) => format!("at about {}", annotation_text(at)),
+                _ => "some minutes after the config daemon has finished".to_owned(),
             };
             let names = names.join(", ");
             let text = format!("{names}: {cause}, the node can drain and lose VFs {when}");

@@ -9,6 +9,9 @@ use crate::{
     rules::model::vf_use::DeviceCounts,
 };
 
+/// The words of the scheduler for a lack of devices, from a device plugin and from a DRA driver.
+const DEVICE_SHORTAGES: [&str; 2] = ["Insufficient ", "cannot allocate all claims"];
+
 /// Returns the reason, the fields and the next command, or `None` if the devices are no obstacle.
 /// `message` is that of the scheduler.
 pub(super) fn explain(
@@ -23,6 +26,10 @@ pub(super) fn explain(
     let usable: Vec<&OfferingNode> = usable.collect();
     if usable.is_empty() {
         return Some(explain_obstacles(facts, nodes, requested));
+    }
+    // The scheduler counts no devices for a pod that waits for a volume or a scheduling gate.
+    if !DEVICE_SHORTAGES.iter().any(|it| message.contains(it)) {
+        return None;
     }
     // Without the permission to list pods, nobody knows which devices are free.
     let examined: Vec<(&OfferingNode, DeviceCounts)> = usable
@@ -127,6 +134,7 @@ fn find_other_shortages<'a>(
         let (count, reason) = reason.split_once(' ')?;
         let resource = match reason {
             "Too many pods" => "room for pods",
+            _ if reason.contains("free ports") => "free ports",
             _ => reason.strip_prefix("Insufficient ")?,
         };
         Some((count.parse::<u32>().ok()? as usize, resource))

@@ -207,7 +207,7 @@ mod tests {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
         change_pod(&mut facts, |pod| {
-            let condition = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"});
+            let condition = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available: 3 Insufficient openshift.io/fast."});
             pod["status"] = json!({"phase": "Pending", "conditions": [condition]});
         });
         let node = json!({
@@ -322,6 +322,28 @@ mod tests {
                 plain(),
                 9,
                 "also lack room for pods",
+            ),
+            (
+                scheduler(
+                    "0/2 nodes are available: 1 Insufficient openshift.io/fast, 1 node(s) didn't have free ports for the requested pod ports.",
+                ),
+                plain(),
+                9,
+                "also lack free ports",
+            ),
+            (
+                scheduler(
+                    "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims.",
+                ),
+                plain(),
+                9,
+                "The scheduler says",
+            ),
+            (
+                scheduler("Scheduling is blocked due to non-empty scheduling gates"),
+                plain(),
+                9,
+                "The scheduler says",
             ),
         ] {
             let answer = answer(&pod, &nodes, spare);

@@ -34,7 +34,7 @@ pub(super) async fn explain(
         ));
     }
     // An Event outlasts its cause.
-    if !workload.lacks_pods() {
+    if !workload.lacks_pods() && workload.true_condition("Failed").is_none() {
         return None;
     }
     let uid = workload.object["metadata"]["uid"].as_str()?;

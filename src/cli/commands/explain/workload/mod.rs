@@ -97,6 +97,22 @@ impl Workload<'_> {
         }
     }
 
+    /// Returns the answer about a Job that has ended.
+    fn explain_end(&self) -> Option<Explanation> {
+        let next = self.describe_command();
+        if self.true_condition("Complete").is_some() {
+            let evidence = self.evidence("status.conditions[Complete]", "True");
+            return Some(Explanation::information(
+                "The Job is complete.",
+                evidence,
+                next,
+            ));
+        }
+        let message = self.true_condition("Failed")?["message"].as_str();
+        let evidence = self.evidence("status.conditions[Failed]", message.unwrap_or("True"));
+        Some(Explanation::problem("The Job has failed.", evidence, next))
+    }
+
     fn true_condition(&self, type_: &str) -> Option<&Value> {
         let mut conditions = self.object["status"]["conditions"].as_array()?.iter();
         conditions.find(|it| it["type"] == type_ && it["status"] == "True")
@@ -127,7 +143,12 @@ pub(super) async fn explain(
         name,
         object,
     };
-    let mut answers = Vec::from_iter(denial::explain(reader, &workload).await);
+    let mut answers = Vec::from_iter(workload.explain_end());
+    // The failed attempts of a complete Job are no problem.
+    if answers.iter().any(|it| !it.is_problem) {
+        return Ok(answers);
+    }
+    answers.extend(denial::explain(reader, &workload).await);
     let all = Collection::of::<Pod>(Some(namespace)).selected_by(selector.clone());
     let Some(groups) = pods::read_groups(reader, &all).await else {
         return Ok(answers);

@@ -8,10 +8,11 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
 use crate::{
-    api::annotations::NETWORK_STATUS,
+    api::{SriovNetworkNodeState, annotations::NETWORK_STATUS},
     base::{fingerprint::fingerprint, time},
     cli::{
         commands::explain::pod_vfs,
+        reports::pod_nics::has_vf,
         snapshot::cluster::{part::Part, reader::FactReader},
     },
     k8s::{
@@ -19,10 +20,13 @@ use crate::{
         object::RawObject,
         pod::{is_ready, node_of, waiting_cause},
     },
-    rules::{model::vf_use::requested_devices, node::multus::Attachment},
+    rules::{
+        model::vf_use::requested_devices,
+        node::{config_daemon::link::nics_without_link, multus::Attachment},
+    },
 };
 
-/// The most groups that are explained. Up to this number of pods, each one is a group.
+/// The most groups that are explained. Up to this number of pods, each one on a node is a group.
 const MAX_GROUPS: usize = 20;
 
 /// Pods in the same state.
@@ -36,6 +40,8 @@ pub(super) struct PodGroup {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PodState {
     is_ready: bool,
+    is_placed: bool,
+    /// False if a VF of the pod is gone, or has no link.
     has_intact_vfs: bool,
     /// The fingerprint of the other facts.
     details: u64,
@@ -64,7 +70,6 @@ pub(super) async fn read_groups(
         let status = pod.status.as_ref();
         let details = fingerprint((
             status.map(|it| (&it.phase, waiting_cause(it).map(|(reason, _)| reason))),
-            node_of(&pod).is_some(),
             requested_devices(&pod),
             attached.len(),
         ));
@@ -73,6 +78,7 @@ pub(super) async fn read_groups(
             created_at: pod.creation_timestamp().map(|it| it.0),
             state: PodState {
                 is_ready: is_ready(&pod),
+                is_placed: node_of(&pod).is_some(),
                 has_intact_vfs: true,
                 details,
             },
@@ -95,16 +101,19 @@ pub(super) async fn read_groups(
             time::now(),
         );
         let has_pods = |it: &RawObject| with_vfs.contains_key(&*it.key.name);
-        let compare = |it: &RawObject, state| {
+        let compare = |it: &RawObject, state: SriovNetworkNodeState| {
             for (index, pod) in &with_vfs[&*it.key.name] {
-                listed[*index].state.has_intact_vfs = pod_vfs::explain(pod, &state, now).is_none();
+                listed[*index].state.has_intact_vfs =
+                    pod_vfs::explain(pod, &state, now).is_none() && !lacks_link(pod, &state);
             }
         };
-        reader.scan(&states, has_pods, compare).await;
+        // The answers about a pod tell a tenant that the node states are unknown.
+        let own = FactReader::new(reader.cluster);
+        own.scan(&states, has_pods, compare).await;
     }
     listed.sort_by_key(|pod| (pod.state, pod.created_at));
     let mut groups: Vec<PodGroup> = listed
-        .chunk_by(|a, b| a.state == b.state && !is_small)
+        .chunk_by(|a, b| a.state == b.state && !(is_small && a.state.is_placed))
         .map(|pods| PodGroup {
             oldest: pods[0].name.clone(),
             size: pods.len(),
@@ -117,4 +126,16 @@ pub(super) async fn read_groups(
         ));
     }
     Some(groups)
+}
+
+fn lacks_link(pod: &Pod, state: &SriovNetworkNodeState) -> bool {
+    let (Some(status), Some(networks)) = (&state.status, pod.annotations().get(NETWORK_STATUS))
+    else {
+        return false;
+    };
+    nics_without_link(&state.spec, status).any(|nic| {
+        let attached = Attachment::all(networks);
+        let mut addresses = attached.iter().filter_map(Attachment::pci_address);
+        addresses.any(|address| has_vf(nic, address))
+    })
 }

@@ -78,7 +78,7 @@ async fn a_denial_is_shown_only_while_pods_are_missing() {
         (Job, json!({}), true),
         (
             Job,
-            json!({"conditions": [{"type": "Complete", "status": "True"}]}),
+            json!({"conditions": [{"type": "Suspended", "status": "True"}]}),
             false,
         ),
     ] {
@@ -97,4 +97,53 @@ async fn a_denial_is_shown_only_while_pods_are_missing() {
         );
         assert_eq!(answers[0].is_problem, is_denied);
     }
+}
+
+#[tokio::test]
+async fn the_end_of_a_job_decides_about_its_pods() {
+    let api = FakeApi::default();
+    let event = json!({"metadata": {"name": "a"}, "involvedObject": {"uid": "1"}, "reason": "FailedCreate", "message": "pods is forbidden: quota"});
+    api.put("/api/v1/namespaces/ran/events", event);
+    let ended = |end: &str| json!({"status": {"conditions": [{"type": end, "status": "True"}]}});
+    let failed = answers(&api, WorkloadKind::Job, &ended("Failed")).await;
+    assert!(failed[0].is_problem && failed[0].text.contains("has failed"));
+    assert!(failed[1].text.contains("denies the pods: quota"));
+    let pod = json!({"metadata": {"name": "first", "labels": {"app": "a"}}, "spec": {"containers": []}, "status": {"phase": "Failed"}});
+    api.put("/api/v1/namespaces/ran/pods", pod);
+    let complete = answers(&api, WorkloadKind::Job, &ended("Complete")).await;
+    assert!(
+        complete.len() == 1 && !complete[0].is_problem,
+        "{complete:?}"
+    );
+}
+
+#[tokio::test]
+async fn a_pod_without_a_link_is_not_hidden_among_many() {
+    let api = FakeApi::default();
+    let cluster = ConnectedCluster::fake(&api);
+    let states = format!(
+        "/apis/sriovnetwork.openshift.io/v1/namespaces/{}/sriovnetworknodestates",
+        cluster.namespace
+    );
+    for number in 0..30 {
+        let name = format!("n-{number}");
+        let speed = if number == 17 { "-1 Mb/s" } else { "1000 Mb/s" };
+        let nic = json!({"name": "ens1", "pciAddress": "a", "linkSpeed": speed, "Vfs": [{"vfID": 0, "pciAddress": "0000:01:10.0"}]});
+        let wanted =
+            json!({"pciAddress": "a", "vfGroups": [{"resourceName": "fast", "vfRange": "0-0"}]});
+        api.put(&states, json!({"metadata": {"name": name}, "spec": {"interfaces": [wanted]}, "status": {"interfaces": [nic]}}));
+        let attached = r#"[{"device-info": {"pci": {"pci-address": "0000:01:10.0"}}}]"#;
+        let metadata = json!({"name": name, "annotations": {crate::api::annotations::NETWORK_STATUS: attached}});
+        api.put(
+            "/api/v1/namespaces/ran/pods",
+            json!({"metadata": metadata, "spec": {"nodeName": name, "containers": []}}),
+        );
+    }
+    let all = Collection::of::<Pod>(Some("ran"));
+    let reader = FactReader::new(&cluster);
+    let groups = pods::read_groups(&reader, &all).await.unwrap();
+    assert_eq!((&*groups[0].oldest, groups[0].size), ("n-17", 1));
+    api.fail("sriovnetworknodestates", Some(http::StatusCode::FORBIDDEN));
+    assert_eq!(pods::read_groups(&reader, &all).await.unwrap().len(), 1);
+    assert_eq!(reader.unreadable(), [""; 0], "a tenant gets an answer");
 }

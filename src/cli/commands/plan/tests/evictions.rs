@@ -52,6 +52,17 @@ async fn a_drain_evicts_the_pods_with_vfs_and_a_reboot_all_pods() {
         let wide: Vec<&str> = wide.split_whitespace().collect();
         assert!(wide.join(" ").contains(row), "{wide:?}");
     }
+    let mut external = report(|_| {}, &[], &[policy(&json!({"numVfs": 16}))]);
+    external.drainer = crate::rules::model::drainer::Drainer::External;
+    let resources = dump_with(|_| {}).unwrap().1.vf_resources();
+    external
+        .add_pods(&FactReader::new(&cluster), resources)
+        .await;
+    assert!(
+        words(&external).contains("ran maybe 2"),
+        "{}",
+        words(&external)
+    );
     let quiet = report(|_| {}, &[], &[]);
     assert!(!words(&quiet).contains("evicted"));
 }

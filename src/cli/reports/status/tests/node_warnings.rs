@@ -63,6 +63,35 @@ fn each_timed_wait_has_its_deadline() {
         it["status"]["interfaces"][0]["pciAddress"] = "0000:20:00.0".into();
     });
     warns(&missing, &["bm-1: a NIC", "2027-01-15T08:04:00Z"]);
+    let failing = report(true, |it| {
+        it["status"]["interfaces"][0]["name"] = "ens4f0".into();
+        it["status"]["lastSyncError"] = "no such device".into();
+    });
+    assert!(
+        failing.warnings[0].what.contains("at any moment"),
+        "{:?}",
+        failing.warnings
+    );
+    let nameless = report(true, |it| {
+        it["spec"]["interfaces"][0]["name"] = "eth7".into();
+        it["status"]["interfaces"][0]["name"] = "eth7".into();
+    });
+    warns(&nameless, &["bm-1: a NIC has lost its alternative names"]);
+    let paused = report(true, |it| {
+        let wait = merged(
+            condition("Progressing", "False", ""),
+            &json!({"reason": "Paused"}),
+        );
+        it["metadata"]["generation"] = 3.into();
+        it["status"]["conditions"] = json!([wait]);
+        it["status"]["interfaces"][0]["name"] = "ens4f0".into();
+    });
+    assert!(
+        paused
+            .warnings
+            .iter()
+            .all(|it| !it.what.contains("can drain"))
+    );
     let message =
         crate::api::condition_message::missing_until("the label zone is missing", "2m 30s");
     let wait = merged(
