@@ -17,7 +17,11 @@ use crate::{
         object::{ObjectKey, RawObject},
         watch::{self, AnyCache},
     },
-    rules::model::{pod_fields::PodFields, vf_totals::PodIndex, vf_use::HOLDING_PODS},
+    rules::model::{
+        pod_fields::PodFields,
+        vf_totals::{PodIndex, may_hold_vfs},
+        vf_use::HOLDING_PODS,
+    },
 };
 
 /// The watch of the pods. It ends when this is dropped.
@@ -73,8 +77,7 @@ struct PodStore<I> {
 impl<I: PodIndex> PodStore<I> {
     /// Returns `None` for a pod that cannot hold VFs.
     fn decode(&self, pod: &RawObject) -> Option<PodFields> {
-        // Most pods do not contain the prefix, and the search is much faster than the decoding.
-        if !pod.text.contains(&self.prefix) {
+        if !may_hold_vfs(&pod.text, &self.prefix) {
             return None;
         }
         serde_json::from_str(&pod.text)

@@ -11,7 +11,10 @@ use crate::{
     api::event_reason::Reason,
     base::{object::Cached, text::ShortList},
     rules::{
-        drain::{drained_pod::DrainedPod, node_vfs::NodeVfs, vfio::can_restart_early},
+        drain::{
+            DRAIN_COMPLETE, IDLE, drained_pod::DrainedPod, node_vfs::NodeVfs,
+            vfio::can_restart_early,
+        },
         model::NodeSummary,
         rollout::{
             pod_restart::is_plugin_stopped, restarted_pods::RestartedPods, status::DaemonReport,
@@ -34,6 +37,8 @@ pub(super) struct Restarts {
     pods: RestartedPods,
     /// The time and the boot in which the config daemon has ended its request.
     ended: Option<(Instant, Option<u64>)>,
+    /// The pods with VFs that stay on a node that is drained for a reboot.
+    before_reboot: Option<Vec<DrainedPod>>,
 }
 
 /// The node of a step.
@@ -52,16 +57,25 @@ impl DrainController {
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
     ) {
-        let is_due = self.records.with(name, |it| it.seen.record(node, state));
-        if !is_due || !self.may_restart_pods(node, state) {
-            return;
-        }
-        let mut restarts = self.open_restarts(name);
+        let (is_due, before_reboot) = self.records.with(name, |it| {
+            let is_due = it.seen.record(node, state);
+            let ended = it.restarts.as_mut().filter(|_| !it.seen.has_request());
+            (is_due, ended.and_then(|it| it.before_reboot.take()))
+        });
+        let is_due = is_due && self.may_restart_pods(node, state);
+        let mut restarts = match before_reboot {
+            _ if is_due => self.open_restarts(name),
+            Some(pods) if !pods.is_empty() && node.drain_request() == Some(IDLE) => Restarts {
+                pods: RestartedPods::after_reboot(pods),
+                ..Restarts::default()
+            },
+            _ => return,
+        };
         restarts.ended = Some((Instant::now(), node.boot));
         self.store_restarts(name, Some(restarts.clone()));
         self.caches.set_awaits_pods(name, true);
         let drained = DrainedNode { name, node, state };
-        self.continue_after_change(drained, restarts, true).await;
+        self.continue_after_change(drained, restarts, is_due).await;
     }
 
     /// Takes the next step of the restarts of a node. Returns the time until the next check.
@@ -76,6 +90,9 @@ impl DrainController {
         let (seen, restarts) = self.records.with(name, |it| (it.seen, it.restarts.clone()));
         if seen.allows_change(node, state) {
             return self.continue_during_change(drained).await;
+        }
+        if seen.has_request() && state.drain_progress() == Some(DRAIN_COMPLETE) {
+            return self.remember_before_reboot(drained).await;
         }
         // The caches can show the end of the request before `restart_pods_if_due` has seen it.
         if seen.has_request() && restarts.as_ref().is_some_and(|it| it.ended.is_none()) {
@@ -108,6 +125,21 @@ impl DrainController {
         self.continue_after_change(drained, restarts, false)
             .await
             .then(|| left.min(CHECK_AGAIN))
+    }
+
+    /// Lists the pods once. After the reboot, a DaemonSet can be between two pods.
+    async fn remember_before_reboot(&self, drained: DrainedNode<'_>) -> Option<Duration> {
+        let mut restarts = self.open_restarts(drained.name);
+        if restarts.before_reboot.is_none() {
+            let listed = timeout(TIME_LIMIT, self.list_vf_users(drained)).await;
+            restarts.before_reboot = listed.ok().and_then(Result::ok).map(|(mut pods, _)| {
+                pods.retain(DrainedPod::is_running);
+                pods
+            });
+        }
+        let again = restarts.before_reboot.is_none().then_some(CHECK_AGAIN);
+        self.store_restarts(drained.name, Some(restarts));
+        again
     }
 
     /// Remembers the old VFs, and restarts the pods for which the config daemon would wait without
@@ -158,7 +190,11 @@ impl DrainController {
         mut restarts: Restarts,
         is_first: bool,
     ) -> bool {
-        let step = self.restart_after_change(drained, &mut restarts.pods, is_first);
+        let elapsed = restarts
+            .ended
+            .map(|(at, _)| at.elapsed())
+            .unwrap_or_default();
+        let step = self.restart_after_change(drained, &mut restarts.pods, is_first, elapsed);
         let goes_on = self.attempt(drained, step).await.unwrap_or(true);
         self.store_restarts(drained.name, goes_on.then_some(restarts));
         goes_on
@@ -169,6 +205,7 @@ impl DrainController {
         drained: DrainedNode<'_>,
         restarts: &mut RestartedPods,
         is_first: bool,
+        elapsed: Duration,
     ) -> Result<bool, String> {
         let DrainedNode { name, state, .. } = drained;
         let (mut pods, _) = self.list_vf_users(drained).await?;
@@ -179,6 +216,7 @@ impl DrainController {
             annotated = self.delete_pods(drained, restarts, chosen).await;
             pods.retain(|pod| annotated.is_err() || !uids.contains(&pod.uid));
         }
+        restarts.record_list(&pods);
         // No cache has the single VFs.
         if restarts.needs_report(&pods)
             && let Some(read) = self.writer.read_state(name).await.map_err(text)?
@@ -196,7 +234,7 @@ impl DrainController {
         annotated?;
         let chosen = restarts.choose_lost(&pods);
         self.delete_pods(drained, restarts, chosen).await?;
-        let is_unavailable = restarts.keeps_node_unavailable(&pods, state);
+        let is_unavailable = restarts.keeps_node_unavailable(&pods, state, elapsed);
         if !is_unavailable {
             self.caches.set_awaits_pods(name, false);
         }

@@ -91,7 +91,8 @@ impl NodeVfs {
     }
 
     /// Returns true if `test` is true for a VF of the pod. A pod without a network names no VF.
-    /// Then `test` must be true for each VF that the pod can have.
+    /// Then `test` must be true for each VF of its resource. If that resource has left the spec,
+    /// one VF without a resource is enough.
     fn has_vf_of(&self, pod: &DrainedPod, test: impl Fn(&str, &NodeVf) -> bool) -> bool {
         let known = |address: &str| self.0.get_key_value(address);
         let mut named = pod.addresses.iter().filter_map(|it| known(it));
@@ -100,12 +101,12 @@ impl NodeVfs {
         }
         pod.resource_names().any(|name| {
             let has_name = |vf: &NodeVf| vf.resource.as_deref() == Some(name);
-            let resource = self.0.values().any(has_name).then_some(name);
-            let vfs = self.0.iter();
-            let mut vfs = vfs
-                .filter(|(_, vf)| vf.resource.as_deref() == resource)
-                .peekable();
-            vfs.peek().is_some() && vfs.all(|(address, vf)| test(address, vf))
+            if self.0.values().any(has_name) {
+                let mut own = self.0.iter().filter(|(_, vf)| has_name(vf));
+                return own.all(|(address, vf)| test(address, vf));
+            }
+            let mut unassigned = self.0.iter().filter(|(_, vf)| vf.resource.is_none());
+            unassigned.any(|(address, vf)| test(address, vf))
         })
     }
 }

@@ -51,6 +51,11 @@ pub(crate) trait PodIndex: Default + Send + 'static {
     fn len(&self) -> usize;
 }
 
+/// Returns false for the JSON text of most pods without VFs, which is much faster than decoding.
+pub(crate) fn may_hold_vfs(pod: &str, prefix: &str) -> bool {
+    pod.contains(prefix) || pod.contains(r#""resourceClaims""#)
+}
+
 /// Returns the fingerprint of each resource that a pod holds, with its number of VFs. All resources
 /// with the prefix count, because a policy can define one later.
 pub(super) fn held_vfs(pod: &PodFields, prefix: &str) -> impl Iterator<Item = (u64, u32)> {

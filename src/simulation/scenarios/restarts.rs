@@ -162,7 +162,9 @@ fn an_mtu_restarts_a_pod_without_the_annotation_only_if_its_vf_returns_to_the_ho
 
 #[test]
 fn one_pod_of_a_pair_works_at_each_moment() {
-    for is_vfio in [false, true] {
+    let more_vfs: fn(&mut NicSettings) = |it| it.num_vfs = 8;
+    let reboot: fn(&mut NicSettings) = |it| it.is_vfio = true;
+    for (is_vfio, change) in [(false, more_vfs), (true, more_vfs), (false, reboot)] {
         in_virtual_time(async {
             let world = cluster_with_agents().await;
             edit_policy(&world, |settings| settings.is_vfio = is_vfio);
@@ -176,9 +178,9 @@ fn one_pod_of_a_pair_works_at_each_moment() {
                 };
                 world.servers.iter().filter(works).count()
             };
-            edit_policy(&world, |settings| settings.num_vfs = 8);
+            edit_policy(&world, change);
             let mut fewest = count_working();
-            for _ in 0..minutes(10).as_secs() {
+            for _ in 0..minutes(20).as_secs() {
                 sleep(Duration::from_secs(1)).await;
                 fewest = fewest.min(count_working());
             }

@@ -38,6 +38,10 @@ async fn a_foreign_config_map_stays_until_its_owner_deletes_it() -> Result<()> {
     scene.configure(&json!({})).await?;
     scene.operator.start()?;
     is_reported(&scene, FIRST).await?;
+    let plan = ["plan", "--fail-on", "warning"];
+    let plan = cli::run(&scene.cluster.admin_kubeconfig(), &plan).await?;
+    let said = format!("{}{}", plan.out, plan.err);
+    ensure!(said.contains("belongs to another"), "{said}");
     let mut daemons = ConfigDaemons::default();
     eventually(PATIENCE, "the reason of the node", async || {
         daemons.turn(admin).await?;

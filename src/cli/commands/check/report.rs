@@ -46,7 +46,7 @@ impl CheckReport {
     pub(crate) fn new(checker: &mut Checker, documents: &[Document]) -> Self {
         let former = network_warnings::find(&checker.state);
         let objects = checker.check_all(documents);
-        let mut warnings = checker.state.deployment_warnings.clone();
+        let mut warnings = checker.state.warnings.clone();
         warnings.extend(toggle_warning(&checker.after_toggle));
         let node_states = node_states(&checker.state, &objects, &mut warnings);
         if !node_states.is_empty() {

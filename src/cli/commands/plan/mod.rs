@@ -233,9 +233,7 @@ impl PlanCommand {
         report.warnings.splice(..0, missing_config);
         let gaps = protections::find(&checker.state, documents, &report.nodes);
         report.warnings.extend(gaps);
-        report
-            .warnings
-            .append(&mut checker.state.deployment_warnings);
+        report.warnings.append(&mut checker.state.warnings);
         report.notes.append(&mut checker.state.assumptions);
         report
             .warnings

@@ -12,7 +12,11 @@ use crate::{
     },
     k8s::{collection::Collection, object::RawObject},
     rules::{
-        model::{vf_totals::PodIndex, vf_use::HOLDING_PODS, vf_users::VfUsers},
+        model::{
+            vf_totals::{PodIndex, may_hold_vfs},
+            vf_use::HOLDING_PODS,
+            vf_users::VfUsers,
+        },
         rollout::change::in_use::orphaned_resources,
         validate::ResourceKind,
     },
@@ -47,9 +51,9 @@ pub(super) async fn read(
     let prefix = &state.settings.components.resource_prefix;
     let mut users = VfUsers::default();
     let all = Collection::of::<Pod>(None).with_fields(HOLDING_PODS.to_owned());
-    let has_prefix = |pod: &RawObject| pod.text.contains(prefix);
+    let is_wanted = |pod: &RawObject| may_hold_vfs(&pod.text, prefix);
     let listed = reader
-        .scan(&all, has_prefix, |_, pod| _ = users.add(&pod, prefix))
+        .scan(&all, is_wanted, |_, pod| _ = users.add(&pod, prefix))
         .await;
     state.vf_users = listed.read().map(|()| Arc::new(users));
 }

@@ -17,6 +17,7 @@ use crate::{
     },
     base::{field_error::decode_field, object::is_deleted_in_foreground},
     cli::snapshot::files::input::Document,
+    k8s::apply::is_managed,
     process::default_control_switches,
     rules::{
         drain::VfResources,
@@ -33,6 +34,7 @@ use crate::{
         },
         rollout::{
             hold::{TRIALS, Trials},
+            plugin_map::{has_only_plugin_configs, is_owned_by_config},
             stored::NodeStateSummary,
         },
         validate::ResourceKind,
@@ -82,8 +84,8 @@ pub(crate) struct ClusterState {
     pub(crate) ignored: Vec<String>,
     /// The parts that a dump lacks and a plan depends on, one line each.
     pub(crate) assumptions: Vec<String>,
-    /// The warnings about the Deployment of the operator in the files.
-    pub(crate) deployment_warnings: Vec<String>,
+    /// The warnings about objects that no webhook validates, such as the operator's Deployment.
+    pub(crate) warnings: Vec<String>,
 }
 
 /// The parts of a node state. A malformed part is `None`.
@@ -137,7 +139,7 @@ impl ClusterState {
             nodes: HashMap::new(),
             ignored: Vec::new(),
             assumptions: Vec::new(),
-            deployment_warnings: Vec::new(),
+            warnings: Vec::new(),
         }
     }
 
@@ -218,7 +220,7 @@ impl ClusterState {
                     .extend(loaded.ignored.iter().map(ToString::to_string));
             }
             "ConfigMap" if namespace == self.namespace && PLUGIN_MAPS.contains(&name) => {
-                self.plugins.extend(ConfigMap::deserialize(object).ok());
+                self.insert_plugin_map(name, object);
             }
             "ConfigMap" if namespace == self.namespace && name == TRIALS => {
                 self.trials = Trials::deserialize(object).unwrap_or_default();
@@ -271,6 +273,20 @@ impl ClusterState {
             spec: spec.unwrap_or_default(),
             reported,
             summary: NodeStateSummary::of(repaired.as_ref().unwrap_or(object)).ok(),
+        }
+    }
+
+    fn insert_plugin_map(&mut self, name: &str, object: &Value) {
+        let Ok(map) = ConfigMap::deserialize(object) else {
+            return;
+        };
+        if is_managed(&map.metadata) || is_owned_by_config(&map) || has_only_plugin_configs(&map) {
+            self.plugins.push(map);
+        } else if name == PLUGIN_MAPS[0] {
+            self.warnings.push(format!(
+                "the ConfigMap {name} belongs to another program, so no node gets new VFs until \
+                 you delete or rename it"
+            ));
         }
     }
 

@@ -107,9 +107,8 @@ impl FoundSettings {
             )),
             None => stored.and_then(describe_unread_variables),
         });
-        state.deployment_warnings = DeploymentChange::new(stored, documents)
-            .warnings()
-            .collect();
+        let change = DeploymentChange::new(stored, documents);
+        state.warnings.extend(change.warnings());
         state
     }
 }

@@ -6,6 +6,8 @@ use std::time::Duration;
 use super::waits::{Absence, REPLACED_WITHIN};
 use crate::rules::{
     model::Cluster,
+    node::device_plugin::{rdma_error, rejection},
+    node_state::refusal::refused_policies,
     rollout::{hold::WaitReason, stored::NodeStateSummary},
 };
 
@@ -16,10 +18,10 @@ pub(crate) fn orphaned_resources(
     state: &NodeStateSummary,
     cluster: &Cluster,
 ) -> Vec<String> {
-    let node = cluster.nodes().get(node);
+    let known = cluster.nodes().get(node);
     let is_gone = |name: &str| match cluster.policy(name) {
         Some(policy) => {
-            !node.is_some_and(|node| node.has_labels(policy.node_selector()))
+            !known.is_some_and(|node| node.has_labels(policy.node_selector()))
                 && !cluster.has_nic_for(name)
         }
         None => !cluster.has_policy(name),
@@ -28,9 +30,16 @@ pub(crate) fn orphaned_resources(
         return Vec::new();
     }
     let prefix = &cluster.installation().resource_prefix;
+    // A successor with a typo provides nothing. Without the webhook, it is stored.
+    let refused = refused_policies(cluster, node, &state.nics);
+    let works = |name: &str| {
+        let spec = cluster.policy(name).map(|it| it.spec());
+        spec.is_some_and(|it| rejection(it, prefix).or_else(|| rdma_error(it)).is_none())
+            && refused.iter().all(|it| *it.policy != *name)
+    };
     let resources = state.written.resources.iter();
     resources
-        .filter(|resource| cluster.providers(resource).next().is_none())
+        .filter(|resource| !cluster.providers(resource).any(works))
         .map(|resource| format!("{prefix}/{resource}"))
         .collect()
 }

@@ -460,7 +460,9 @@ fn a_resource_is_orphaned_if_each_of_its_policies_is_deleted_or_selects_no_node(
         change(&mut test);
         orphaned_resources("a", test.stored.as_ref().unwrap(), &test.cluster).join(",")
     };
-    let accidents: [fn(&mut TestNode); 6] = [
+    let accidents: [fn(&mut TestNode); 8] = [
+        |test| rename(test, &json!({"numVfs": 800})),
+        |test| rename(test, &json!({"isRdma": true, "deviceType": "vfio-pci"})),
         |test| test.cluster.remove_policy("fast"),
         |test| test.label(&json!({"nic": "no"})),
         |test| test.policy("fast", &json!({"nodeSelector": {"nic": "typo"}})),

@@ -4,7 +4,7 @@
 //! A pod counts only if it has got its VF before the end of the change. The report can be older
 //! than the VF of a later pod, and would then show that VF on the host.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use super::{pod_restart::is_resource_gone, stored::NodeStateSummary};
 use crate::{
@@ -18,6 +18,9 @@ use crate::{
         node::multus::is_report_newer,
     },
 };
+
+/// The time after a drain within which a successor that needs this node is bound to it.
+const PLACED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The pods of one drain. Each list of pods that a method gets has the pods with VFs of the node.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +39,20 @@ impl RestartedPods {
     pub(crate) fn for_next_drain(self) -> Self {
         Self {
             deleted: self.deleted,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the wait for the pods of DaemonSets that have worked before a reboot. A reboot gives
+    /// each pod new VFs, so none is deleted, and the same pod can be its own successor.
+    pub(crate) fn after_reboot(mut pods: Vec<DrainedPod>) -> Self {
+        pods.retain(|pod| pod.daemon_set.is_some());
+        for pod in &mut pods {
+            pod.uid = Box::default();
+        }
+        Self {
+            lost: Some(BTreeSet::new()),
+            deleted: pods,
             ..Self::default()
         }
     }
@@ -68,6 +85,13 @@ impl RestartedPods {
     /// Returns true if a pod may have lost its VF, and no report has decided that yet.
     pub(crate) fn needs_report(&self, pods: &[DrainedPod]) -> bool {
         self.lost.is_none() && pods.iter().any(|pod| self.is_older(pod))
+    }
+
+    /// Records a list of pods after the change. If it has no older pod, each later pod is new.
+    pub(crate) fn record_list(&mut self, pods: &[DrainedPod]) {
+        if !self.needs_report(pods) {
+            self.lost.get_or_insert_default();
+        }
     }
 
     /// Returns true if only the report of the config daemon is missing for the next step.
@@ -121,11 +145,12 @@ impl RestartedPods {
         }
     }
 
-    /// Returns true if the node still counts toward `maxUnavailable`.
+    /// Returns true if the node still counts toward `maxUnavailable`, `elapsed` after its drain.
     pub(crate) fn keeps_node_unavailable(
         &self,
         pods: &[DrainedPod],
         state: &NodeStateSummary,
+        elapsed: Duration,
     ) -> bool {
         let can_restart = |pod: &DrainedPod| pod.restart != RestartRule::Never;
         let is_open = |pod: &DrainedPod| self.lost.is_none() && self.is_older(pod);
@@ -133,7 +158,7 @@ impl RestartedPods {
             || self
                 .deleted
                 .iter()
-                .any(|it| lacks_successor(it, pods, state))
+                .any(|it| lacks_successor(it, pods, state, elapsed))
     }
 
     fn is_older(&self, pod: &DrainedPod) -> bool {
@@ -151,7 +176,12 @@ pub(crate) fn is_deleted_early(pod: &DrainedPod, vfs: &NodeVfs) -> bool {
     }
 }
 
-fn lacks_successor(deleted: &DrainedPod, pods: &[DrainedPod], state: &NodeStateSummary) -> bool {
+fn lacks_successor(
+    deleted: &DrainedPod,
+    pods: &[DrainedPod],
+    state: &NodeStateSummary,
+    elapsed: Duration,
+) -> bool {
     // The spec decides, because the report can still be that of the earlier VFs.
     let has_resource = |name: &str| state.vfs.iter().any(|(own, _)| **own == *name);
     if state.vfs.is_empty() || !deleted.resource_names().all(has_resource) {
@@ -159,7 +189,7 @@ fn lacks_successor(deleted: &DrainedPod, pods: &[DrainedPod], state: &NodeStateS
     }
     let mut siblings = pods.iter().filter(|it| it.controller == deleted.controller);
     let works = |pod: &DrainedPod| pod.is_ready && pod.is_running() && pod.uid != deleted.uid;
-    if deleted.daemon_set.is_some() {
+    if deleted.daemon_set.is_some() || (elapsed < PLACED_WITHIN && siblings.clone().count() == 0) {
         !siblings.any(works)
     } else {
         // The successor can be on another node.

@@ -142,7 +142,11 @@ fn a_pod_restarts_early_only_if_the_change_destroys_a_vf_that_it_can_have_open()
 fn a_node_is_unavailable_until_its_report_is_judged_and_the_successors_are_ready() {
     let report = |wanted| state("Succeeded", wanted, wanted, &json!({"name": "eth0"}));
     let waits = |drain: &RestartedPods, pods: &[DrainedPod], wanted| {
-        drain.keeps_node_unavailable(pods, &NodeStateSummary::of(&report(wanted)).unwrap())
+        drain.keeps_node_unavailable(
+            pods,
+            &NodeStateSummary::of(&report(wanted)).unwrap(),
+            PLACED_WITHIN,
+        )
     };
     let old = [pod("old", &json!({}))];
     let declining = [pod("a", &annotated(RESTART_AFTER_DRAIN, "false"))];
@@ -158,4 +162,36 @@ fn a_node_is_unavailable_until_its_report_is_judged_and_the_successors_are_ready
         assert!(!waits(&drain, pods, 0), "the resource is gone");
     }
     assert!(!waits(&drain, &[pod("new", &json!({}))], 4));
+}
+
+#[test]
+fn a_successor_of_another_controller_gets_time_to_arrive() {
+    let owner = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "a", "uid": "1", "controller": true});
+    let mut drain = RestartedPods::default();
+    drain.await_successor(&pod(
+        "old",
+        &json!({"metadata": {"ownerReferences": [owner]}}),
+    ));
+    let state = NodeStateSummary::of(&state("Succeeded", 4, 4, &json!({}))).unwrap();
+    let waits = |elapsed| drain.keeps_node_unavailable(&[], &state, elapsed);
+    assert_eq!([Duration::ZERO, PLACED_WITHIN].map(waits), [true, false]);
+}
+
+#[test]
+fn a_pod_that_appears_after_a_list_without_older_pods_stays() {
+    let mut drain = drained(&json!({}));
+    drain.record_list(&[]);
+    assert!(!drain.needs_report(&[pod("new", &json!({}))]));
+}
+
+#[test]
+fn vfs_without_a_group_on_another_nic_do_not_hide_a_blocking_pod() {
+    let mut state = json!(state("InProgress", 0, 2, &json!({"driver": "vfio-pci"})));
+    let vfs = json!([{"vfID": 0, "pciAddress": "0000:21:02.0", "driver": "iavf"}]);
+    let other = json!({"pciAddress": "0000:20:00.0", "numVfs": 1, "Vfs": vfs});
+    state["spec"]["interfaces"] = json!([{"pciAddress": "0000:20:00.0", "numVfs": 1}]);
+    let nics = state["status"]["interfaces"].as_array_mut().unwrap();
+    nics.push(other);
+    let pod = pod("old", &annotated(NETWORK_STATUS, Value::Null));
+    assert!(is_deleted_early(&pod, &NodeVfs::new(&object(state))));
 }
