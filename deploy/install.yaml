@@ -217,9 +217,9 @@ rules:
     resources: [nodes]
     verbs: [list, watch, patch]
   # Drains: the operator watches the pods of the node and evicts them. It ignores the pods of a DaemonSet that exists. It deletes
-  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods, or if a pod has the
-  # annotation sriovnetwork.openshift.io/restart-after-drain. With the feature gate resourceUseMetrics, it also watches all pods to
-  # count their VFs.
+  # pods only if a pool has the annotation sriovnetwork.openshift.io/drain-timeout-action: delete-pods, or if a pod that
+  # has stayed on a drained node needs a new VF. With the feature gate resourceUseMetrics, it also watches all pods to
+  # count their VFs. It watches them too while a network names a resource that has lost its last policy.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, delete]
@@ -384,12 +384,12 @@ rules:
     resources: [pods/log]
     verbs: [get]
   - apiGroups: [apps]
-    resources: [daemonsets, deployments]
+    resources: [daemonsets, deployments, statefulsets]
     verbs: [get, list]
-  # status and preflight name a Job that an uninstallation has left.
+  # status and preflight name a Job that an uninstallation has left, and explain takes a Job.
   - apiGroups: [batch]
     resources: [jobs]
-    verbs: [list]
+    verbs: [get, list]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list]

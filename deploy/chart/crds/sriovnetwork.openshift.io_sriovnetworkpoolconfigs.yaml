@@ -57,7 +57,7 @@ spec:
                 anyOf:
                 - type: integer
                 - type: string
-                description: 'Number of nodes that can drain at the same time: a number from 0, or a percentage from `1%` to `100%`. The default is 1.'
+                description: "Number of nodes that can drain at the same time: a number from 0, or a percentage from `1%` to `100%`. The default is 1."
                 x-kubernetes-int-or-string: true
               nodeSelector:
                 description: Selects the nodes of the pool. A missing or empty selector selects all nodes.
