@@ -301,7 +301,8 @@ mod tests {
             let writes = Arc::clone(&writes);
             move |_: Request<Body>| {
                 let version = writes.fetch_add(1, Ordering::Relaxed).to_string();
-                let metadata = json!({"name": PLUGIN_MAPS[0], "namespace": "ns", "uid": "u", "resourceVersion": version});
+                let owner = json!({"apiVersion": "sriovnetwork.openshift.io/v1", "kind": "SriovOperatorConfig", "name": "default", "uid": "o", "controller": true});
+                let metadata = json!({"name": PLUGIN_MAPS[0], "namespace": "ns", "uid": "u", "resourceVersion": version, "ownerReferences": [owner]});
                 let map = json!({ "metadata": metadata });
                 let answer = Response::new(Body::from(map.to_string().into_bytes()));
                 async { Ok::<_, Infallible>(answer) }

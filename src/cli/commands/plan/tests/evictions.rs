@@ -37,8 +37,8 @@ async fn a_drain_evicts_the_pods_with_vfs_and_a_reboot_all_pods() {
             "web/worker-0 worker-0 yes",
         ),
         (
-            json!({"deviceType": "vfio-pci"}),
-            "PODS ran 2, and maybe 1 more web maybe 3 pods",
+            json!({"deviceType": "vfio-pci", "numVfs": 16}),
+            "PODS ran 2, and maybe 1 more web 1, and maybe 2 more pods",
             "web/worker-1 worker-1 maybe",
         ),
     ] {
@@ -48,7 +48,7 @@ async fn a_drain_evicts_the_pods_with_vfs_and_a_reboot_all_pods() {
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
         report.add_pods(&FactReader::new(&cluster), resources).await;
         assert!(words(&report).contains(counts), "{}", words(&report));
-        let wide = report.text(true).unwrap();
+        let wide = report.wide_text(false).unwrap();
         let wide: Vec<&str> = wide.split_whitespace().collect();
         assert!(wide.join(" ").contains(row), "{wide:?}");
     }

@@ -555,6 +555,8 @@ drains:
   POOL     AT ONCE  NODES
   workers  1        a-0, a-1, a-2, and 17 more
 
+evicted pods: unknown, because the command cannot list the pods
+
 nodes: 10 reboot, 10 drain, 10 change without a drain, 0 stay
 ";
     assert_eq!(report.narrow_text().unwrap(), expected);

@@ -148,7 +148,7 @@ fn a_ca_that_waits_is_not_missing() {
     world
         .secrets
         .insert(CA_SECRET.to_owned(), Readable::Read(Some(secret)));
-    let text = StatusReport::new(&world).text(true).unwrap();
+    let text = StatusReport::new(&world).wide_text(false).unwrap();
     assert!(
         text.contains("waits until each API server trusts it"),
         "{text}"
