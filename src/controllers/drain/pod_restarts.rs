@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::{StreamExt, stream};
 use tokio::time::{Instant, timeout};
 
-use super::{DrainController, evictions::PARALLEL};
+use super::{DrainController, evictions::PARALLEL, record::Restarts};
 use crate::{
     api::event_reason::Reason,
     base::{object::Cached, text::ShortList},
@@ -30,16 +30,6 @@ const TIME_LIMIT: Duration = Duration::from_secs(30);
 const CHECK_AGAIN: Duration = Duration::from_secs(5);
 /// The longest time after its drain for which a node counts toward `maxUnavailable`.
 const SUCCESSOR_WAIT: Duration = Duration::from_secs(300);
-
-/// The restarts of one drain.
-#[derive(Clone, Default)]
-pub(super) struct Restarts {
-    pods: RestartedPods,
-    /// The time and the boot in which the config daemon has ended its request.
-    ended: Option<(Instant, Option<u64>)>,
-    /// The pods with VFs that stay on a node that is drained for a reboot.
-    before_reboot: Option<Vec<DrainedPod>>,
-}
 
 /// The node of a step.
 #[derive(Clone, Copy)]

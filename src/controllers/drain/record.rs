@@ -6,8 +6,22 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{evictions::Evictions, pod_restarts::Restarts};
-use crate::rules::{model::allocation::NodeAllocation, rollout::pod_restart::SeenDrain};
+use super::evictions::Evictions;
+use crate::rules::{
+    drain::drained_pod::DrainedPod,
+    model::allocation::NodeAllocation,
+    rollout::{pod_restart::SeenDrain, restarted_pods::RestartedPods},
+};
+
+/// The restarts of one drain.
+#[derive(Clone, Default)]
+pub(super) struct Restarts {
+    pub(super) pods: RestartedPods,
+    /// The time and the boot in which the config daemon has ended its request.
+    pub(super) ended: Option<(Instant, Option<u64>)>,
+    /// The pods with VFs that stay on a node that is drained for a reboot.
+    pub(super) before_reboot: Option<Vec<DrainedPod>>,
+}
 
 /// The record of one node, which ends at the latest with the Node or its node state.
 #[derive(Default)]

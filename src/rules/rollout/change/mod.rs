@@ -8,8 +8,6 @@
 //! stored spec, wanted spec, wanted mode, room -------+--> next_change --> hold::decide
 //! ```
 
-#[cfg(test)]
-mod field_tests;
 pub(crate) mod in_use;
 pub(crate) mod next;
 pub(crate) mod origin;

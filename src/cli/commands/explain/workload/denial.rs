@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Event;
 
-use super::{Workload, WorkloadKind};
+use super::object::{Workload, WorkloadKind};
 use crate::{
     cli::{
         commands::explain::{

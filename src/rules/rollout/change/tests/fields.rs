@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::versions::Versions;
+use super::super::versions::Versions;
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, crd, features::Feature},
     rules::{

@@ -1,5 +1,7 @@
 use std::time::{Duration, Instant};
 
+mod fields;
+
 use serde_json::{Value, json};
 
 use super::{
