@@ -37,7 +37,7 @@ async fn configured(config: &serde_json::Value) -> Result<Scene> {
 async fn the_revert_of_a_held_change_announces_no_drain() -> Result<()> {
     let scene = configured(&both_webhooks()).await?;
     let admin = scene.admin();
-    scene.is_called().await?;
+    scene.is_validating().await?;
     prints(&scene, "rollout pause", 0, &[]).await?;
     let with_vfs = |count: i64| json!({ "spec": { "numVfs": count } });
     admin.merge(POLICY, "fast", &with_vfs(8)).await?;

@@ -156,7 +156,10 @@ async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
         .succeeded()?;
     let of_bundle = plan(&scene, &["--cluster-state", &bundle])?;
     is_restarted(&of_bundle)?;
-    ensure!(of_bundle == plan(&scene, &[])?, "{of_bundle:#}");
+    // A bundle has no pods of users, so its plan does not know the evictions.
+    let mut of_cluster = plan(&scene, &[])?;
+    ensure!(of_cluster["evictedPods"].take() == json!([]));
+    ensure!(of_bundle == of_cluster, "{of_bundle:#}");
 
     // Both know the settings, so they name only a real change of the chart.
     let file = directory.path().join("chart.json").display().to_string();

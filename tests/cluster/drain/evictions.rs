@@ -64,9 +64,12 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
         json!({ "requests": { "openshift.iox/y": "1" }, "limits": { "openshift.iox/y": "1" } });
     let mut local = pod("local-storage", "one");
     local["spec"]["volumes"] = json!([{ "name": "scratch", "emptyDir": {} }]);
+    let mut silent = of_daemon_set(pod("silent", "one"), "agent", uid);
+    silent["metadata"]["annotations"] = json!({ pod_restarts::RESTART: "false" });
     for object in [
         pod("fast", "one"),
         local,
+        silent,
         sidecar,
         similar,
         plain_pod("plain", "one"),
@@ -84,18 +87,27 @@ async fn a_drain_evicts_pods_with_virtual_functions_and_a_reboot_all_except_thos
         "orphan",
         "plain",
         "sidecar",
+        "silent",
         "similar",
     ];
     set_drain_request(admin, "one", DRAIN).await?;
     wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
-    ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "plain", "similar"]);
-    has_event(admin, "one", "Warning", "PodsNotDrained", ": default/agent").await?;
+    ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "plain", "silent", "similar"]);
+    // The operator would restart the other pod of the DaemonSet.
+    has_event(
+        admin,
+        "one",
+        "Warning",
+        "PodsNotDrained",
+        ": default/silent. ",
+    )
+    .await?;
     set_drain_request(admin, "one", IDLE).await?;
     wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
 
     set_drain_request(admin, "one", REBOOT).await?;
     wait_for_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
-    ensure!(remaining(admin, &all).await? == ["agent", "elsewhere"]);
+    ensure!(remaining(admin, &all).await? == ["agent", "elsewhere", "silent"]);
     for (kind, reason) in [
         ("Normal", "DrainStarted"),
         ("Normal", "DrainCompleted"),

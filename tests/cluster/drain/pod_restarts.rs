@@ -3,7 +3,7 @@
 use super::evictions::{create_daemon_set, of_daemon_set, remaining};
 use super::*;
 
-const RESTART: &str = "sriovnetwork.openshift.io/restart-after-drain";
+pub(super) const RESTART: &str = "sriovnetwork.openshift.io/restart-after-drain";
 
 /// Makes the API server deny the deletion of this pod.
 async fn deny_deletion(admin: &User, pod: &Value) -> Result<()> {
@@ -124,10 +124,13 @@ async fn a_pod_with_a_vfio_vf_restarts_when_the_node_offers_no_vf_and_its_succes
     })
     .await?;
 
+    let plugin = configured::component_pod("plugin", "one", "sriov-device-plugin");
+    admin.create(&plugin).await?;
     offer("1").await?;
-    // The operator must have seen the offer, because this node has no pod of the device plugin.
     throughout(A_WHILE, "the rest", async || are_left(&["silent"]).await).await?;
     start("successor", "true").await?;
+    let stays = async || are_left(&["silent", "successor"]).await;
+    throughout(3 * A_WHILE, "the next list of the pods", stays).await?;
     set_drain_request(admin, "one", IDLE).await?;
     wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
     are_left(&["silent", "successor"]).await

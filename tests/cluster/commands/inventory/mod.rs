@@ -11,7 +11,7 @@ use crate::support::config_daemons::offer;
 use crate::support::kinds::{NETWORK, POLICY};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, assets, cli, world};
+use crate::support::{NAMESPACE, assets, cli, helm, world};
 
 /// Runs a command, and returns its report. Fails unless it has this exit code.
 async fn report(kubeconfig: &Path, arguments: &[&str], code: i32) -> Result<Value> {
@@ -72,6 +72,14 @@ async fn a_generated_network_is_admitted_and_its_vfs_are_listed() -> Result<()> 
     let scene = Scene::registered().await?;
     let (cluster, admin) = (&scene.cluster, scene.admin());
     let kubeconfig = cluster.admin_kubeconfig();
+    // The operator of a scene runs outside of the cluster.
+    let orphaned = report(&kubeconfig, &["preflight"], 0).await?;
+    let message = check(&orphaned, "otherOperator")?["message"].to_string();
+    ensure!(message.contains("No operator answers"), "{orphaned:#}");
+    let chart = helm::render(&json!({}))?;
+    admin
+        .create(chart.get("Deployment", helm::RELEASE)?)
+        .await?;
     let installed = report(&kubeconfig, &["preflight"], 0).await?;
     let other = check(&installed, "otherOperator")?;
     ensure!(other["result"] == "passed", "{installed:#}");
