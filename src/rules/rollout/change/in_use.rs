@@ -74,7 +74,7 @@ impl ResourceUse {
             return None;
         };
         let text = format!(
-            "the pod {pod} and the network {network} use it; the node keeps its settings until you \
+            "the pod {pod} and the network {network} use it; the change waits until you \
              restore the policy, delete the network or scale the workload down"
         );
         Some(self.absence(&text, None))
@@ -87,9 +87,7 @@ impl ResourceUse {
             (User::Found(_), User::Unknown) => "pods",
             _ => return None,
         };
-        let text = format!(
-            "the node keeps its settings until the {unknown} can be listed, which may use it"
-        );
+        let text = format!("the change waits until the {unknown} can be listed, which may use it");
         Some(self.absence(&text, None))
     }
 

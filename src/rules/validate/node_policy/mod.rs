@@ -107,8 +107,8 @@ pub(crate) fn warn_about_deletion(
             .all(|it| it == subject.name)
     {
         validation.add_warning(format!(
-            "no other policy provides the resource {resource}. While a network names it, each node \
-             on which a pod uses it keeps its settings"
+            "no other policy provides the resource {resource}. While a network names it, this \
+             change waits on each node on which a pod uses it"
         ));
     }
 }

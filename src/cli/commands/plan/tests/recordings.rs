@@ -269,7 +269,7 @@ fn the_deletion_of_one_of_two_policies_needs_no_drain() {
     assert_eq!(
         first.warnings,
         "VFs leave their resource on 1 node without a drain, so delete the pods of second after the change\n\
-         no other policy provides the resource second. While a network names it, each node on which a pod uses it keeps its settings"
+         no other policy provides the resource second. While a network names it, this change waits on each node on which a pod uses it"
     );
 }
 
