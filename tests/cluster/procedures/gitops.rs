@@ -12,8 +12,8 @@ use crate::offline::docs::pages::commands;
 use crate::support::account::Account;
 use crate::support::helm::{Helm, RELEASE};
 use crate::support::kinds::{
-    APPLICATION, CONFIG, DEPLOYMENT, EVENT, NAMESPACES, NETWORK, NODE_STATE, POD, POLICY, POOL,
-    text,
+    APPLICATION, CONFIG, CONFIG_MAP, DEPLOYMENT, EVENT, NAMESPACES, NETWORK, NODE_STATE, POD,
+    POLICY, POOL, text,
 };
 use crate::support::load::is_answered;
 use crate::support::rights::has_right;
@@ -155,12 +155,18 @@ impl GitCluster {
             commands("test:plan-pull-request")?
         );
         let renamed = objects("faster", 4);
-        for (files, drains) in [(&renamed[..], " 0 drain"), (&renamed[..2], " 2 drain")] {
+        // The pods keep their VFs until the network goes too.
+        for (files, drains, says) in [
+            (&renamed[..], " 0 drain", ""),
+            (&renamed[..2], " 0 drain", "the change waits until you"),
+            (&renamed[..1], " 2 drain", "because the files have none"),
+        ] {
             self.argocd.write(files)?;
             self.release.run(&script).await?;
             let plan = std::fs::read_to_string(self.release.shell.home().join("plan"))?;
             let pruned = plan.lines().nth(1).unwrap_or_default();
             ensure!(pruned.ends_with(" fast") && plan.contains(drains), "{plan}");
+            ensure!(plan.contains(says), "{plan}");
         }
         Ok(())
     }
@@ -290,7 +296,20 @@ async fn commits_take_no_vf_and_a_revert_arrives() -> Result<()> {
 #[tokio::test]
 #[ignore = "needs Argo CD: make long"]
 async fn a_new_application_of_the_chart_changes_no_spec() -> Result<()> {
+    reinstall("annotation").await
+}
+
+#[tokio::test]
+#[ignore = "needs Argo CD: make long"]
+async fn an_application_that_is_tracked_by_a_label_is_uninstalled_too() -> Result<()> {
+    reinstall("label").await
+}
+
+async fn reinstall(tracking: &str) -> Result<()> {
     let mut cluster = GitCluster::start(Release::missing(Helm::Three).await?).await?;
+    let data = json!({ "data": { "application.resourceTrackingMethod": tracking } });
+    let admin = cluster.release.admin();
+    admin.merge(CONFIG_MAP, "argocd/argocd-cm", &data).await?;
     let deploy = cluster.argocd.repository().join("deploy");
     let chart = manifests::root().join("deploy/chart");
     let (deploy, chart) = (deploy.display(), chart.display());
@@ -302,6 +321,9 @@ async fn a_new_application_of_the_chart_changes_no_spec() -> Result<()> {
     cluster.configure().await?;
     let admin = &cluster.release.admin().clone();
     let before = generations(admin).await?;
+    let deployment = admin.must_get(DEPLOYMENT, RELEASE).await?;
+    let id = &deployment["metadata"]["annotations"]["argocd.argoproj.io/tracking-id"];
+    ensure!(id.is_string() == (tracking == "annotation"), "{id}");
 
     cluster.uninstall_operator().await?;
     let namespace = admin.must_get(NAMESPACES, NAMESPACE).await?;

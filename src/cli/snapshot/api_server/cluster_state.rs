@@ -71,6 +71,8 @@ pub(crate) struct ClusterState {
     pub(crate) definitions: Definitions,
     /// The reason why the state lacks some NetworkAttachmentDefinitions.
     pub(crate) unread_definitions: Option<String>,
+    /// True if the change may delete the networks of the operator's namespace, which it keeps here.
+    pub(crate) may_lose_networks: bool,
     /// `None` if the pods were not read.
     pub(crate) vf_users: Option<Arc<VfUsers>>,
     pub(crate) claims: ClaimObjects,
@@ -125,6 +127,7 @@ impl ClusterState {
             nads: Nads::default(),
             definitions: Definitions::default(),
             unread_definitions: None,
+            may_lose_networks: false,
             vf_users: None,
             claims: ClaimObjects::default(),
             // The content of the ConfigMap that the operator creates.

@@ -62,6 +62,7 @@ pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<Pru
 fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
     let kept = lost_networks::in_files(state, documents);
     if kept.iter().all(|it| it.namespace != state.namespace) {
+        state.may_lose_networks = true;
         return Vec::new();
     }
     let of_definitions = state

@@ -7,6 +7,7 @@ use crate::{
     rules::{
         inject::Nad,
         model::vf_users::VfUsers,
+        network::NetworkRef,
         rollout::{
             change::in_use::{ResourceUse, User, orphaned_resources},
             hold::{NodeWait, WaitReason},
@@ -43,15 +44,21 @@ impl<'a> UsedResources<'a> {
 
     /// Returns a note if a node may wait although the preview shows its change.
     pub(super) fn describe_doubt(&self, node: &str) -> Option<String> {
-        let resource = self
-            .uses(node)
-            .into_iter()
-            .find(|it| it.doubt().is_some())?
-            .resource;
-        Some(format!(
-            "no policy provides the resource {resource}. While a network names it, each node on \
-             which a pod uses it keeps its settings. The plan assumes that no pod does"
-        ))
+        self.uses(node).into_iter().find_map(|it| {
+            let has_no_network = matches!((&it.network, &it.pod), (User::Absent, User::Found(_)));
+            let assumption = if it.doubt().is_some() {
+                "no pod does"
+            } else if has_no_network && self.state.may_lose_networks {
+                "no network does, because the files have none"
+            } else {
+                return None;
+            };
+            Some(format!(
+                "no policy provides the resource {}. While a network names it, each node on which \
+                 a pod uses it keeps its settings. The plan assumes that {assumption}",
+                it.resource
+            ))
+        })
     }
 
     fn uses(&self, node: &str) -> Vec<ResourceUse> {
@@ -76,8 +83,14 @@ impl<'a> UsedResources<'a> {
 
     fn find_networks(&self) -> BTreeMap<&'a str, String> {
         let mut networks = BTreeMap::new();
-        for (namespace, name, _) in self.state.definitions.iter().filter(|it| !it.2.is_lost) {
-            let nad = self.state.nads.get(namespace, name);
+        let state = self.state;
+        for (namespace, name, definition) in state.definitions.iter() {
+            let is_own = |it: &NetworkRef| it.namespace == state.namespace;
+            let may_go = state.may_lose_networks && definition.network.as_ref().is_some_and(is_own);
+            if definition.is_lost || may_go {
+                continue;
+            }
+            let nad = state.nads.get(namespace, name);
             for resource in nad.into_iter().flat_map(Nad::resources) {
                 networks
                     .entry(resource)
