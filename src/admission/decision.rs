@@ -10,8 +10,7 @@ pub enum Decision {
     Allow {
         /// The text of a JSON patch, which is not empty.
         patch: Option<Vec<u8>>,
-        /// The warnings for the user, within the limits of
-        /// [`limit_warnings`](crate::base::text::limit_warnings).
+        /// The warnings for the user, within the limits of `limit_warnings`.
         warnings: Vec<String>,
     },
     /// The API server must not store the object.

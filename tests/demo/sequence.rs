@@ -15,8 +15,7 @@ use crate::support::wait::{PATIENCE, eventually};
 use crate::support::{cli, manifests};
 use crate::transcript::Transcript;
 
-const GENERATE: &str =
-    "generate --nic ens1f0 --vfs 8 --subnet 198.51.100.0/24 --ipam host-local --name fast-nics";
+const GENERATE: &str = "generate --nic ens1f0 --vfs 8 --subnet 198.51.100.0/24 --name fast-nics";
 /// The time between two steps of the config daemons.
 const TURN: Duration = Duration::from_millis(100);
 
