@@ -76,13 +76,14 @@ impl Renderer {
         let name = |object: &Value| [object["kind"].clone(), object["metadata"]["name"].clone()];
         let mut rendered = Vec::new();
         let mut copied = Vec::new();
+        let context = Variable::from(Serde(input));
         for file in self.files.get(directory).into_iter().flatten() {
             let template = self
                 .environment
                 .get_template(file)
                 .map_err(|error| template_error(file, &error))?;
             let text = template
-                .render(Variable::from(Serde(input)))
+                .render(context.clone())
                 .map_err(|error| template_error(file, &error))?;
             let objects = objects::parse(file, &text)?;
             let is_copied = self.copied.contains(file);
