@@ -35,24 +35,35 @@ async fn configured(config: &serde_json::Value) -> Result<Scene> {
 
 #[tokio::test]
 async fn the_revert_of_a_held_change_announces_no_drain() -> Result<()> {
-    let scene = configured(&both_webhooks()).await?;
+    let mut scene = Scene::installed().await?;
+    let mut daemons = configure_nodes(&mut scene, &both_webhooks()).await?;
     let admin = scene.admin();
     scene.is_validating().await?;
-    prints(&scene, "rollout pause", 0, &[]).await?;
-    let with_vfs = |count: i64| json!({ "spec": { "numVfs": count } });
-    admin.merge(POLICY, "fast", &with_vfs(8)).await?;
-    let warnings = async |count: i64| {
-        let mut policy = admin.must_get(POLICY, "fast").await?;
-        policy["spec"]["numVfs"] = count.into();
-        Ok::<_, anyhow::Error>(admin.ask_update(&policy).await?.warnings.join("; "))
-    };
-    eventually(PATIENCE, "a revert without a warning", async || {
-        let (revert, other) = (warnings(4).await?, warnings(6).await?);
-        ensure!(other.contains("drained"), "{other}");
-        ensure!(!revert.contains("drain"), "{revert}");
-        Ok(())
+    let set = |field: &str, value: i64| json!({ "spec": { field: value } });
+    admin.merge(POLICY, "fast", &set("mtu", 9000)).await?;
+    eventually(PATIENCE, "the new MTU", async || {
+        daemons.turn(admin).await?;
+        prints(&scene, "rollout status --watch=false", 0, &[]).await
     })
     .await?;
+    prints(&scene, "rollout pause", 0, &[]).await?;
+    for (field, kept, held, other) in [("mtu", 9000, 9100, 9200), ("numVfs", 4, 8, 6)] {
+        admin.merge(POLICY, "fast", &set(field, held)).await?;
+        let warnings = async |value: i64| {
+            let mut policy = admin.must_get(POLICY, "fast").await?;
+            policy["spec"][field] = value.into();
+            Ok::<_, anyhow::Error>(admin.ask_update(&policy).await?.warnings.join("; "))
+        };
+        eventually(PATIENCE, "a revert without a warning", async || {
+            let (revert, other) = (warnings(kept).await?, warnings(other).await?);
+            ensure!(other.contains("drained"), "{field}: {other}");
+            ensure!(!revert.contains("drain"), "{field}: {revert}");
+            Ok(())
+        })
+        .await?;
+        admin.merge(POLICY, "fast", &set(field, kept)).await?;
+    }
+    admin.merge(POLICY, "fast", &set("numVfs", 8)).await?;
     let mut renamed = admin.must_get(POLICY, "fast").await?;
     renamed["spec"]["numVfs"] = 4.into();
     renamed["spec"]["resourceName"] = "other".into();
