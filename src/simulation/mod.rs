@@ -80,6 +80,13 @@ fn the_checks_accept_true_failures() {
     Summary::of_seeds(seeds.into_iter(), Duration::MAX).assert_passed();
 }
 
+/// In this seed, the canary of a deleted policy passes between two restores.
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_canary_proves_a_deletion_after_a_restore() {
+    Summary::of_seeds([2_701_050_906].into_iter(), Duration::MAX).assert_passed();
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {

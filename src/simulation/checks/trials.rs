@@ -103,9 +103,12 @@ impl TrialChecks {
         let is_restore = write.after.is_null() && world.api.read(CONFIGS, "default").is_none();
         for trial in &mut self.0 {
             let key = trial.group.key();
-            // A known limit: a restore during the trial of a deletion forgets its canaries.
+            // A restore during the trial of a deletion can free the places of its canaries. Their
+            // servers keep the change, and so can still prove it.
             if is_restore && matches!(trial.change, Change::Deletion(_)) {
-                trial.recipients.clear();
+                for recipient in trial.recipients.values_mut() {
+                    recipient.is_canary = false;
+                }
             }
             if write.path.name == TRIALS && write.before["data"][key] != write.after["data"][key] {
                 // A node on which the change works can still pass, and so prove the change.
