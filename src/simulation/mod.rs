@@ -87,6 +87,15 @@ fn a_canary_proves_a_deletion_after_a_restore() {
     Summary::of_seeds([2_701_050_906].into_iter(), Duration::MAX).assert_passed();
 }
 
+/// In these seeds, only the node state records the former resource of a pod, and an old config
+/// daemon requests a reboot while the same files disable its plugin.
+#[test]
+#[ignore = "slow: make test-all"]
+fn the_plan_names_the_pods_of_unusual_drains() {
+    let seeds = [2_701_051_084, 2_701_051_096];
+    Summary::of_seeds(seeds.into_iter(), Duration::MAX).assert_passed();
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {

@@ -22,7 +22,8 @@ use crate::{
 };
 
 /// The causes for which "maybe" counts: a part of the text in the plan, and one in the manual.
-const POSSIBLE_CAUSES: [(&str, &str); 4] = [
+const POSSIBLE_CAUSES: [(&str, &str); 5] = [
+    ("old config daemon", "The old config daemon"),
     ("first vfio-pci", "the first VF with `vfio-pci`"),
     ("unfinished attempt", "The unfinished attempt"),
     ("if the config daemon created", "The config daemon created"),

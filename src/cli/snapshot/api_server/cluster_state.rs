@@ -362,15 +362,12 @@ impl ClusterState {
     pub(crate) fn vf_resources(&self) -> BTreeMap<String, VfResources> {
         let prefix = &self.settings.components.resource_prefix;
         let of_node = |node: &str| {
-            let former = self
-                .nodes
-                .get(node)
-                .map_or("", NodeSummary::former_resources);
-            let stored: Vec<&str> = self
-                .node_state(node)
-                .into_iter()
-                .flat_map(|state| state.written.resources.with_former(former))
-                .collect();
+            let state = self.node_state(node);
+            let stored: Vec<&str> = match (state, self.nodes.get(node)) {
+                (Some(state), Some(node)) => state.resource_names(node).collect(),
+                (Some(state), None) => state.written.resources.iter().collect(),
+                (None, _) => Vec::new(),
+            };
             (
                 node.to_owned(),
                 VfResources::of_node(prefix, &self.cluster, node, &stored),

@@ -29,9 +29,21 @@ const BLUEFIELDS: [&str; 2] = ["a2d6", "a2dc"];
 /// Returns the changes of the firmware. All ports of a card have the same number of virtual
 /// functions.
 pub(super) fn changes(view: &RolloutView<'_>) -> Vec<NodeChange> {
-    if view.settings.disables_mellanox_plugin {
+    if !view.settings.disables_mellanox_plugin {
+        return changes_with_plugin(view);
+    }
+    if view.settings_before.disables_mellanox_plugin || !view.is_spec_changed {
         return Vec::new();
     }
+    let changes = changes_with_plugin(view).into_iter();
+    let reboots = changes.filter(|it| it.effect == Restart).map(|mut it| {
+        it.text.push_str(", if the old config daemon still runs");
+        it.uncertain()
+    });
+    reboots.collect()
+}
+
+fn changes_with_plugin(view: &RolloutView<'_>) -> Vec<NodeChange> {
     let mut cards: BTreeMap<&str, Vec<(&ReportedPf, &Interface)>> = BTreeMap::new();
     let pfs = view.reported.pfs.iter();
     for pf in pfs.filter(|pf| pf.is_mellanox && !pf.is_virtual) {
