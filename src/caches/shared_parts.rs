@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use crate::rules::{
     model::{nic_selector::Nic, nics::sorted},
-    rollout::change::origin::SpecOrigin,
+    rollout::terms::origin::SpecOrigin,
 };
 
 /// The number of new items after which unused values are removed. One node can report a new list of

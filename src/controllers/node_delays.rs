@@ -73,7 +73,10 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::rules::rollout::hold::{HoldDecision, NodeWait, WaitReason};
+    use crate::rules::rollout::{
+        hold::HoldDecision,
+        terms::{NodeWait, WaitReason},
+    };
 
     #[test]
     fn a_new_hold_is_reported_once_and_counted() {

@@ -34,8 +34,8 @@ use crate::{
         network::NetworkSettings,
         rollout::{
             hold::rollout_settings,
-            status::DaemonReport,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
+            terms::DaemonReport,
         },
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
     },

@@ -22,8 +22,8 @@ use crate::{
     rules::{
         network::NetworkKind,
         rollout::{
-            hold::WaitReason,
-            status::{NodePhase, ObjectHealth, ObjectProblem},
+            status::{ObjectHealth, ObjectProblem},
+            terms::{NodePhase, WaitReason},
         },
     },
 };

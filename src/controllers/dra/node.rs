@@ -16,7 +16,7 @@ use crate::{
             dra::{count_published, object_name, resource_policy},
             resources::resources_by_address,
         },
-        rollout::status::DaemonReport,
+        rollout::terms::DaemonReport,
     },
 };
 

@@ -22,9 +22,9 @@ use crate::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         rollout::{
-            hold::{CurrentHolds, NodeWait, rollout_settings},
-            status::NodePhase,
+            hold::{CurrentHolds, rollout_settings},
             stored::{NodeStateSummary, StoredPool},
+            terms::{NodePhase, NodeWait},
         },
     },
     settings::ClusterType,

@@ -38,7 +38,7 @@ use crate::{
         },
         model::{Cluster, NodeSummary},
         node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
-        rollout::{drain_request::has_any_request, status::DaemonReport, stored::NodeStateSummary},
+        rollout::{drain_request::has_any_request, stored::NodeStateSummary, terms::DaemonReport},
     },
 };
 

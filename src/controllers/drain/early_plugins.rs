@@ -10,7 +10,7 @@ use tracing::info;
 use super::DrainController;
 use crate::{
     k8s::call::{CallError as Error, found},
-    rules::rollout::status::DaemonReport,
+    rules::rollout::terms::DaemonReport,
 };
 
 impl DrainController {

@@ -14,8 +14,8 @@ use crate::{
         drain::DrainRequest,
         model::NodeSummary,
         rollout::{
-            hold::{NodeWait, WaitReason},
             stored::NodeStateSummary,
+            terms::{NodeWait, WaitReason},
         },
     },
 };

@@ -13,8 +13,8 @@ use crate::{
         model::{NodeSummary, allocation::MoveStep},
         rollout::{
             moves::{MoveFacts, MoveWait, allocation_patch, next_step},
-            status::DaemonReport,
             stored::NodeStateSummary,
+            terms::DaemonReport,
         },
     },
 };

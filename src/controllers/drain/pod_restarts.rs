@@ -17,8 +17,8 @@ use crate::{
         },
         model::NodeSummary,
         rollout::{
-            pod_restart::is_plugin_stopped, restarted_pods::RestartedPods, status::DaemonReport,
-            stored::NodeStateSummary,
+            pod_restart::is_plugin_stopped, restarted_pods::RestartedPods,
+            stored::NodeStateSummary, terms::DaemonReport,
         },
     },
 };

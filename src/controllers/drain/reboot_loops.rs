@@ -2,7 +2,7 @@
 
 use crate::{
     controllers::node_table::NodeTable,
-    rules::rollout::{status::NodePhase, stored::WrittenState},
+    rules::rollout::{stored::WrittenState, terms::NodePhase},
 };
 
 /// Returns another node that reboots in a loop with one of the policies or the RDMA mode of this

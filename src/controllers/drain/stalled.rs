@@ -32,7 +32,7 @@ use crate::{
     observe::metrics::Metrics,
     rules::{
         render::CONFIG_DAEMON,
-        rollout::{status::NodePhase, stored::NodeStateSummary},
+        rollout::{stored::NodeStateSummary, terms::NodePhase},
     },
 };
 

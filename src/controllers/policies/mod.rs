@@ -100,8 +100,8 @@ use crate::{
             placement::{daemon_selector, manages_bridges},
         },
         rollout::{
-            hold::WaitReason,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
+            terms::WaitReason,
             tracker::{ReconcileStep, RolloutEvent},
         },
     },

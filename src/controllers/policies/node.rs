@@ -17,13 +17,10 @@ use crate::{
         drain::protocol::has_drain_request,
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
         rollout::{
-            change::{
-                next::{ComparedNode, NextChange},
-                shrunk::ShrunkResources,
-            },
-            hold::NodeWait,
+            change::next::{ComparedNode, NextChange},
             plugin_map::PluginEdit,
             stored::NodeStateSummary,
+            terms::{NodeWait, shrunk::ShrunkResources},
             tracker::{ChangeRelease, RolloutEvent},
         },
     },

@@ -24,11 +24,10 @@ use crate::{
         drain::{IDLE, protocol::has_drain_request},
         node_state::{NodePlan, ResourceNames, hash_spec},
         rollout::{
-            change::{next::NextChange, origin::SpecOrigin},
-            hold::CanaryMark,
+            change::next::NextChange,
             plugin_map::PluginEdit,
-            status::DaemonReport,
             stored::{NodeStateSummary, WrittenState},
+            terms::{CanaryMark, DaemonReport, origin::SpecOrigin},
             tracker::{ChangeRelease, RolloutEvent},
         },
     },

@@ -14,8 +14,8 @@ use crate::{
     rules::{
         model::{LabelList, NodeSummary},
         rollout::{
-            hold::{NodeWait, WaitReason},
             stored::NodeStateSummary,
+            terms::{NodeWait, WaitReason},
             tracker::RolloutEvent,
         },
     },

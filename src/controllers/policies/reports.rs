@@ -9,8 +9,8 @@ use crate::rules::{
     node::config_daemon::settle_time,
     node_state::UnconfirmedReport,
     rollout::{
-        status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
+        terms::{DrainPhase, NodePhase},
     },
 };
 

@@ -24,7 +24,7 @@ use crate::{
                 in_use::{ResourceUse, User, find_wait},
                 waits::AbsenceTimers,
             },
-            hold::NodeWait,
+            terms::NodeWait,
         },
     },
 };

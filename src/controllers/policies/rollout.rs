@@ -28,13 +28,14 @@ use crate::{
         node::config_daemon::ReportedNode,
         node_state::hash_spec,
         rollout::{
-            change::{next::SpecEffect, origin::SpecOrigin},
+            change::next::SpecEffect,
             hold::{
-                CanaryMark, HoldDecision, MarkChange, NodeWait, RolloutDecisions, RolloutInput,
-                RolloutMember, Trials, WaitReason, decide, hold_new_canaries, rollout_settings,
+                HoldDecision, RolloutDecisions, RolloutInput, RolloutMember, Trials, decide,
+                hold_new_canaries, rollout_settings,
             },
             judge::{JudgeSettings, NodeHistory},
             stored::{NodeStateSummary, WrittenState},
+            terms::{CanaryMark, MarkChange, NodeWait, WaitReason, origin::SpecOrigin},
             tracker::{RolloutEvent, RolloutTracker},
         },
     },

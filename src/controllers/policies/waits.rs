@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use crate::rules::rollout::{
     change::waits::{Absence, AbsenceTimers, edits_end_at},
-    hold::NodeWait,
+    terms::NodeWait,
 };
 
 fn now() -> Instant {

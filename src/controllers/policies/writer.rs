@@ -34,9 +34,9 @@ use crate::{
         drain::DOUBTFUL,
         render::DEVICE_PLUGIN,
         rollout::{
-            change::origin::SpecOrigin,
             state_object::{new_state, state_patch},
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState},
+            terms::origin::SpecOrigin,
         },
     },
 };

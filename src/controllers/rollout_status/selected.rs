@@ -15,11 +15,11 @@ use crate::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::placement::daemon_selector,
         rollout::{
-            change::origin::SelectedBy,
             policy_hold::find_policy_fault,
             selection::{LabeledNode, SelectionSummary},
             status::{AwaitedNodes, PolicyFindings, SelectedNodes},
             stored::StoredStatus,
+            terms::origin::SelectedBy,
             tracker::RolloutTracker,
         },
     },

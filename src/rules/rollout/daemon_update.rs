@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{status::DaemonReport, stored::NodeStateSummary};
+use super::{stored::NodeStateSummary, terms::DaemonReport};
 use crate::{
     base::time::span,
     rules::{

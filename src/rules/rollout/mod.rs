@@ -25,6 +25,7 @@ pub(crate) mod selection;
 pub(crate) mod state_object;
 pub(crate) mod status;
 pub(crate) mod stored;
+pub(crate) mod terms;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]

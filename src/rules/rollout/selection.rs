@@ -7,8 +7,9 @@ use std::borrow::Cow;
 
 use super::{
     judge::NodeVerdict,
-    status::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness, SelectedNodes},
+    status::SelectedNodes,
     stored::NodeStateSummary,
+    terms::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness},
 };
 use crate::{
     base::text::ShortList,

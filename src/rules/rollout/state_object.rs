@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{
-    hold::CanaryMark,
     stored::{AWAY_UNTIL, KEEP_UNTIL, WrittenState},
+    terms::CanaryMark,
 };
 use crate::{
     api::{

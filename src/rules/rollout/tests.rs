@@ -8,10 +8,11 @@ use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::{
-    change::{next::ComparedNode, origin::SpecOrigin, versions::Versions},
+    change::next::ComparedNode,
     hold::Trials,
     judge::{JudgeSettings, NodeHistory},
     stored::{NodeStateSummary, StoredPolicy},
+    terms::{origin::SpecOrigin, versions::Versions},
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, annotations::SPEC_ORIGIN},

@@ -16,7 +16,7 @@ use crate::{
     rules::{
         model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
         node::multus::{Attachment, VfFault, find_vf_fault, is_report_newer},
-        rollout::status::DaemonReport,
+        rollout::terms::DaemonReport,
     },
 };
 

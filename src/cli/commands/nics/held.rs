@@ -11,7 +11,7 @@ use crate::{
         cluster::{client::ConnectedCluster, reader::FactReader},
         preview::{cluster_preview::NodeOutcome, held_nodes},
     },
-    rules::rollout::hold::WaitReason,
+    rules::rollout::terms::WaitReason,
 };
 
 /// The spec that each held node gets after its hold.

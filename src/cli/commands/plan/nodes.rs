@@ -37,7 +37,7 @@ use crate::{
             plugin::{PluginFormat, format_config},
         },
         rollout::{
-            change::next::NextChange, hold::WaitReason, moves::redirect, plugin_map::PluginMaps,
+            change::next::NextChange, moves::redirect, plugin_map::PluginMaps, terms::WaitReason,
         },
     },
 };

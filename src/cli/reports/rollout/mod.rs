@@ -35,10 +35,10 @@ use crate::{
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
-            hold::WaitReason,
             moves::{NO_DRIVER, is_used},
-            status::{ConditionKind, DaemonReport, NodePhase},
+            status::ConditionKind,
             stored::StoredPool,
+            terms::{DaemonReport, NodePhase, WaitReason},
         },
     },
 };

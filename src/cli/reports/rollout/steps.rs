@@ -4,7 +4,7 @@ use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
     base::text::ShortList,
     cli::snapshot::cluster::node::NodesByName,
-    rules::{model::NodeSummary, rollout::hold::WaitReason},
+    rules::{model::NodeSummary, rollout::terms::WaitReason},
 };
 
 impl RolloutReport {

@@ -7,7 +7,8 @@ use crate::{
     api::condition_message::Pause,
     cli::{output::Report, snapshot::cluster::node::NodesByName},
     rules::rollout::{
-        status::{DrainPhase, NodeHold, NodeReadiness, SelectedNodes},
+        status::SelectedNodes,
+        terms::{DrainPhase, NodeHold, NodeReadiness},
         testing::verdict,
     },
     testing::object,

@@ -16,7 +16,7 @@ use crate::{
         rollout::{
             drain_request::{HIGHER_LIMIT, UNREACHABLE},
             judge::NodeFinding,
-            status::NodePhase,
+            terms::NodePhase,
         },
     },
 };

@@ -18,7 +18,7 @@ use crate::{
         output::{ColoredText, Shortened},
         snapshot::preview::held_nodes::HeldGroup,
     },
-    rules::rollout::{hold::WaitReason, status::NodePhase},
+    rules::rollout::terms::{NodePhase, WaitReason},
 };
 
 /// The most items of each list.

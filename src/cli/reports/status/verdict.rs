@@ -14,7 +14,7 @@ use crate::{
         },
         snapshot::cluster::readable::Readable,
     },
-    rules::rollout::hold::WaitReason,
+    rules::rollout::terms::WaitReason,
 };
 
 pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {

@@ -21,10 +21,10 @@ use crate::{
             settle_time,
         },
         rollout::{
-            hold::{NodeWait, WaitReason},
             judge::{JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources},
-            status::{ConditionKind, DaemonReport, DrainPhase, NodePhase, PHASE},
+            status::ConditionKind,
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
+            terms::{DaemonReport, DrainPhase, NodePhase, NodeWait, PHASE, WaitReason},
         },
     },
 };

@@ -8,7 +8,7 @@ use crate::{
     api::{SriovNetworkNodeState, node_state::Interface},
     rules::{
         model::nic_selector::Nic,
-        rollout::{status::DaemonReport, stored::NodeStateSummary},
+        rollout::{stored::NodeStateSummary, terms::DaemonReport},
     },
 };
 

@@ -29,13 +29,11 @@ use crate::{
                 next::{ComparedNode, NextChange, SpecEffect},
                 waits::find_wait_for_policy,
             },
-            hold::{
-                HoldDecision, NodeWait, RolloutInput, RolloutMember, WaitReason, decide,
-                rollout_settings,
-            },
+            hold::{HoldDecision, RolloutInput, RolloutMember, decide, rollout_settings},
             moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode},
             plugin_map::{PluginEdit, PluginMaps, PluginWrites},
             stored::NodeStateSummary,
+            terms::{NodeWait, WaitReason},
         },
     },
 };

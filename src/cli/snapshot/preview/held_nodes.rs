@@ -19,10 +19,7 @@ use crate::{
     },
     rules::{
         model::ParsedPolicy,
-        rollout::{
-            hold::{NodeWait, rollout_settings},
-            stored::StoredPool,
-        },
+        rollout::{hold::rollout_settings, stored::StoredPool, terms::NodeWait},
     },
     settings::GivenSettings,
 };

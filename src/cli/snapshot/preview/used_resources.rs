@@ -10,7 +10,7 @@ use crate::{
         network::NetworkRef,
         rollout::{
             change::in_use::{ResourceUse, User, orphaned_resources},
-            hold::{NodeWait, WaitReason},
+            terms::{NodeWait, WaitReason},
         },
     },
 };

@@ -8,7 +8,7 @@ use crate::rules::{
     model::Cluster,
     node::device_plugin::{rdma_error, rejection},
     node_state::refusal::refused_policies,
-    rollout::{hold::WaitReason, stored::NodeStateSummary},
+    rollout::{stored::NodeStateSummary, terms::WaitReason},
 };
 
 /// Returns the resources of a node, with their prefix, that have lost their last policy. An edit of

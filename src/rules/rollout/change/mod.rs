@@ -10,10 +10,7 @@
 
 pub(crate) mod in_use;
 pub(crate) mod next;
-pub(crate) mod origin;
-pub(crate) mod shrunk;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timed_wait;
-pub(crate) mod versions;
 pub(crate) mod waits;

@@ -1,10 +1,5 @@
 //! Compares a node with its desired state, and names the one change that comes next.
 
-use super::{
-    origin::{SelectedBy, SpecOrigin},
-    shrunk::policies_of,
-    versions::{Change, ChangeContent, Versions},
-};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec},
     rules::{
@@ -18,10 +13,15 @@ use crate::{
         },
         node_state::{ConfiguredNics, ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
-            hold::{NodeWait, PendingChange, WaitReason, is_drain_needed},
+            hold::{PendingChange, is_drain_needed},
             moves::{can_begin, is_unused, is_used},
-            status::DaemonReport,
             stored::NodeStateSummary,
+            terms::{
+                DaemonReport, NodeWait, WaitReason,
+                origin::{SelectedBy, SpecOrigin},
+                shrunk::policies_of,
+                versions::{Change, ChangeContent, Versions},
+            },
         },
     },
 };

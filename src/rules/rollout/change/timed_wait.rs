@@ -14,7 +14,7 @@ use crate::{
     rules::{
         model::NodeSummary,
         node::config_daemon::settle_time,
-        rollout::{hold::WaitReason, stored::NodeStateSummary},
+        rollout::{stored::NodeStateSummary, terms::WaitReason},
     },
 };
 

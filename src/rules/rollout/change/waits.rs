@@ -21,12 +21,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::origin::SelectedBy;
 use crate::{
     api::condition_message::missing_until,
     rules::{
         model::{Cluster, LabelList, pool::Pool},
-        rollout::hold::{NodeWait, WaitReason},
+        rollout::terms::{NodeWait, WaitReason, origin::SelectedBy},
     },
     settings::format_duration,
 };

@@ -7,7 +7,7 @@
 
 pub(crate) mod cause;
 
-use super::{hold::NodeWait, stored::NodeStateSummary};
+use super::{stored::NodeStateSummary, terms::NodeWait};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{

@@ -3,17 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    canary_mark::MarkChange,
     decision::{CanaryProgress, HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
-    reason::{NodeWait, WaitReason},
     trials::{CanaryRecord, PoolTrials, TRIALS, key_of},
 };
 use crate::{
     api::annotations::{CANARY_NODES, CANARY_SINCE},
     base::text::ShortList,
-    rules::rollout::change::versions::Change,
+    rules::rollout::terms::{MarkChange, NodeWait, WaitReason, versions::Change},
     settings::format_duration,
 };
 

@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::reason::{NodeWait, WaitReason};
 use crate::{
     api::condition_message::Pause,
-    rules::model::{
-        maintenance_window::WindowState,
-        pool::{Pool, selecting_pools},
-        rollout_settings::RolloutSettings,
+    rules::{
+        model::{
+            maintenance_window::WindowState,
+            pool::{Pool, selecting_pools},
+            rollout_settings::RolloutSettings,
+        },
+        rollout::terms::{NodeWait, WaitReason},
     },
 };
 

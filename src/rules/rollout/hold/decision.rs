@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 
-use super::{canary_mark::MarkChange, reason::NodeWait};
+use crate::rules::rollout::terms::{MarkChange, NodeWait};
 
 /// A change that is not in the node state yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use super::reason::WaitReason;
-use crate::api::{Condition, SriovOperatorConfig, annotations::PAUSED};
+use crate::{
+    api::{Condition, SriovOperatorConfig, annotations::PAUSED},
+    rules::rollout::terms::WaitReason,
+};
 
 /// The key in the ConfigMap of the trials with the uid of the config whose pause is kept. No pool
 /// can have this name.

@@ -4,17 +4,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::{
-    canary_mark::CanaryMark,
-    decision::{CanaryProgress, PendingChange},
-    reason::NodeWait,
-};
+use super::decision::{CanaryProgress, PendingChange};
 use crate::{
     base::time::after,
     rules::{
         model::{allocation::AllocationMode, rollout_settings::CanarySettings},
         node::config_daemon::READ_WITHIN,
-        rollout::change::{
+        rollout::terms::{
+            CanaryMark, NodeWait,
             origin::SpecOrigin,
             versions::{Change, ChangeContent},
         },

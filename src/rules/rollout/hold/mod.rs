@@ -28,28 +28,22 @@
 //!   drain, and the canaries may need its share of `maxUnavailable`.
 
 mod canaries;
-mod canary_mark;
 mod current;
 mod decision;
 mod effect;
 mod kept_pause;
 mod member;
 mod proofs;
-mod reason;
 mod rollout;
 mod trials;
-mod used_policies;
 
-pub(crate) use canary_mark::{CanaryMark, MarkChange};
 pub(crate) use current::CurrentHolds;
 pub(crate) use decision::{CanaryProgress, HoldDecision, PendingChange, RolloutDecisions};
 pub(crate) use effect::is_drain_needed;
 pub(crate) use kept_pause::{KEPT_PAUSE, StoredProgress, has_pause};
 pub(crate) use member::RolloutMember;
-pub(crate) use reason::{NodeWait, WaitReason};
 pub(crate) use rollout::{RolloutInput, decide, hold_new_canaries};
 pub(crate) use trials::{TRIALS, Trials};
-pub(crate) use used_policies::UsedPolicies;
 
 use crate::{api::SriovOperatorConfig, rules::model::rollout_settings::RolloutSettings};
 

@@ -13,7 +13,7 @@ use super::{
     member::RolloutMember,
     trials::{CanaryRecord, PoolTrials},
 };
-use crate::rules::{model::rollout_settings::CanarySettings, rollout::change::versions::Change};
+use crate::rules::{model::rollout_settings::CanarySettings, rollout::terms::versions::Change};
 
 /// The nodes of a pool with canaries.
 pub(super) struct TrialPool<'m, 'a> {

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::{
-    canary_mark::MarkChange,
     current::CurrentHolds,
     decision::{HoldDecision, RolloutDecisions},
     member::RolloutMember,
     proofs::TrialPool,
-    reason::{NodeWait, WaitReason},
     trials::{PoolTrials, Trials, key_of},
 };
-use crate::rules::model::{pool::Pool, rollout_settings::RolloutSettings};
+use crate::rules::{
+    model::{pool::Pool, rollout_settings::RolloutSettings},
+    rollout::terms::{MarkChange, NodeWait, WaitReason},
+};
 
 /// The input of [`decide`].
 pub(crate) struct RolloutInput<'m, 'a> {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::rules::rollout::change::versions::Change;
+use crate::rules::rollout::terms::versions::Change;
 
 /// The name of the ConfigMap. It has one key for each pool with canaries.
 pub(crate) const TRIALS: &str = "sriov-operator-trials";

@@ -10,8 +10,9 @@ use crate::{
     rules::{
         node::config_daemon::READ_WITHIN,
         rollout::{
-            status::{ConditionKind, DaemonReport, NodePhase},
+            status::ConditionKind,
             stored::NodeStateSummary,
+            terms::{DaemonReport, NodePhase},
         },
     },
 };

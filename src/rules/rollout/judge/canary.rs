@@ -9,8 +9,8 @@ use crate::rules::{
     rollout::{
         hold::{CanaryProgress, RolloutMember},
         policy_hold::find_holding_policy,
-        status::{DrainPhase, NodePhase},
         stored::NodeStateSummary,
+        terms::{DrainPhase, NodePhase},
     },
 };
 

@@ -10,9 +10,10 @@ use crate::{
             ConditionKind::{
                 Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready,
             },
-            DrainPhase, NodeHold, OFFERED, PHASE, WantedCondition,
+            WantedCondition,
         },
         stored::NodeStateSummary,
+        terms::{DrainPhase, NodeHold, OFFERED, PHASE},
     },
 };
 

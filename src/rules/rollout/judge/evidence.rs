@@ -7,8 +7,8 @@ use crate::{
     rules::{
         node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS, LOOP_REBOOTS},
         rollout::{
-            status::{DaemonReport, NodePhase},
             stored::NodeStateSummary,
+            terms::{DaemonReport, NodePhase},
         },
     },
 };

@@ -18,9 +18,8 @@ use crate::{
         model::{NodeSummary, allocation::MoveStep, daemon_settings::DaemonSettings},
         node::config_daemon::failures::{SETTLING, ended_reboots},
         rollout::{
-            hold::WaitReason,
-            status::{DaemonReport, DrainPhase, NodePhase},
             stored::NodeStateSummary,
+            terms::{DaemonReport, DrainPhase, NodePhase, WaitReason},
         },
     },
 };

@@ -21,8 +21,8 @@ use crate::{
         model::NodeSummary,
         node_state::ExpectedNic,
         rollout::{
-            status::{DaemonReport, NodePhase, Offer, OfferRecord},
             stored::NodeStateSummary,
+            terms::{DaemonReport, NodePhase, Offer, OfferRecord},
         },
     },
 };

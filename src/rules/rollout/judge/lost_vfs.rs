@@ -8,8 +8,8 @@ use crate::rules::{
     drain::DRAIN_REQUIRED,
     model::NodeSummary,
     rollout::{
-        status::{DaemonReport, NodePhase},
         stored::NodeStateSummary,
+        terms::{DaemonReport, NodePhase},
     },
 };
 

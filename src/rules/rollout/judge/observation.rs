@@ -7,7 +7,7 @@ use crate::{
     rules::{
         drain::{REBOOT_REQUIRED, protocol::has_drain_request},
         model::{NodeSummary, allocation::NodeAllocation, daemon_settings::DaemonSettings},
-        rollout::{status::DrainPhase, stored::NodeStateSummary},
+        rollout::{stored::NodeStateSummary, terms::DrainPhase},
     },
 };
 

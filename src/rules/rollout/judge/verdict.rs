@@ -11,8 +11,8 @@ use crate::{
     rules::{
         model::{NodeSummary, allocation::AllocationMode},
         rollout::{
-            status::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness, OfferRecord},
             stored::NodeStateSummary,
+            terms::{DaemonReport, DrainPhase, NodeMotion, NodePhase, NodeReadiness, OfferRecord},
         },
     },
 };

@@ -14,8 +14,8 @@ use crate::{
         },
         node::dra::{CLASS_IGNORED_FROM, ClassSettings, find_unserved},
         rollout::{
-            status::{DaemonReport, DrainPhase},
             stored::NodeStateSummary,
+            terms::{DaemonReport, DrainPhase},
         },
     },
 };

@@ -8,7 +8,7 @@ use std::fmt::Display;
 
 use serde_json::json;
 
-use super::{hold::NodeWait, stored::NodeStateSummary};
+use super::{stored::NodeStateSummary, terms::NodeWait};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::field_error::FieldError,

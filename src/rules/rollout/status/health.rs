@@ -88,8 +88,9 @@ mod tests {
         ObjectProblem::{Degraded, NotReady},
         *,
     };
-    use crate::rules::rollout::status::{
-        AwaitedNodes, NodeHold, NodeMotion, NodeReadiness, SelectedNodes, WantedCondition,
+    use crate::rules::rollout::{
+        status::{AwaitedNodes, SelectedNodes, WantedCondition},
+        terms::{NodeHold, NodeMotion, NodeReadiness},
     };
 
     fn written(wanted: &[WantedCondition]) -> Vec<Condition> {

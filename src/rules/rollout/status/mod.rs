@@ -24,9 +24,6 @@ mod awaited_nodes;
 mod changed_at;
 mod condition;
 mod health;
-mod node;
-mod offer_record;
-mod phase;
 mod selected_nodes;
 mod stored;
 #[cfg(test)]
@@ -36,9 +33,6 @@ pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub(crate) use changed_at::{changed_at, last_change};
 pub(crate) use condition::{ConditionKind, WantedCondition};
 pub(crate) use health::{ObjectHealth, ObjectProblem};
-pub(crate) use node::{DaemonReport, DrainPhase, NodeHold, NodeMotion, NodeReadiness};
-pub(crate) use offer_record::{OFFERED, Offer, OfferRecord};
-pub(crate) use phase::{NodePhase, PHASE};
 pub(crate) use selected_nodes::SelectedNodes;
 pub(crate) use stored::{OwnedFields, StoredConditions};
 

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use super::{
     ConditionKind::{Degraded, Progressing, Ready},
-    NodeHold, NodeReadiness, WantedCondition,
+    WantedCondition,
 };
 use crate::{
     api::{condition_message::entry, condition_reason as reason},
     base::text::{ShortList, node_count},
+    rules::rollout::terms::{NodeHold, NodeReadiness},
 };
 
 /// The progress of the selected nodes.
@@ -187,7 +188,7 @@ impl SelectedNodes {
 mod tests {
     use super::*;
     use crate::rules::rollout::{
-        status::{DaemonReport, DrainPhase},
+        terms::{DaemonReport, DrainPhase},
         testing::verdict,
     };
 

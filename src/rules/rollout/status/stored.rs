@@ -5,9 +5,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{
-    ConditionKind, NodePhase, OFFERED, OfferRecord, PHASE, STATUS_MANAGER, WantedCondition,
-};
+use super::{ConditionKind, STATUS_MANAGER, WantedCondition};
 use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
@@ -18,7 +16,7 @@ use crate::{
         },
     },
     base::fingerprint::fingerprint,
-    rules::rollout::hold::WaitReason,
+    rules::rollout::terms::{NodePhase, OFFERED, OfferRecord, PHASE, WaitReason},
     settings::duration,
 };
 

@@ -4,8 +4,11 @@
 use mlua::{Lua, LuaSerdeExt as _, Table};
 use serde_json::{Value, json};
 
-use super::{DaemonReport, DrainPhase, NodeHold, SelectedNodes, StoredConditions};
-use crate::rules::rollout::{hold::WaitReason, testing::verdict};
+use super::{SelectedNodes, StoredConditions};
+use crate::rules::rollout::{
+    terms::{DaemonReport, DrainPhase, NodeHold, WaitReason},
+    testing::verdict,
+};
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(format!("{}/deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()

@@ -20,9 +20,8 @@ use crate::{
         model::{KeptSpec, NodeSummary, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
         rollout::{
-            change::origin::SpecOrigin,
-            hold::{CanaryMark, UsedPolicies},
-            status::{DaemonReport, NodePhase, StoredConditions, changed_at},
+            status::{StoredConditions, changed_at},
+            terms::{CanaryMark, DaemonReport, NodePhase, UsedPolicies, origin::SpecOrigin},
         },
     },
 };

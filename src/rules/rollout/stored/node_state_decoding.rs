@@ -22,12 +22,8 @@ use crate::{
         node::resources::existing_vfs,
         node_state::hash_spec,
         rollout::{
-            change::origin::SpecOrigin,
-            hold::CanaryMark,
-            status::{
-                ConditionKind, DaemonReport, OwnedFields, STATUS_MANAGER, StoredConditions,
-                last_change,
-            },
+            status::{ConditionKind, OwnedFields, STATUS_MANAGER, StoredConditions, last_change},
+            terms::{CanaryMark, DaemonReport, origin::SpecOrigin},
         },
     },
 };

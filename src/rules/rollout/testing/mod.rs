@@ -10,7 +10,7 @@ use serde_json::Value;
 pub(crate) use self::replay::{Moment, NODE};
 use super::{
     judge::{NodeVerdict, phase_of_report},
-    status::{DaemonReport, DrainPhase, NodePhase},
+    terms::{DaemonReport, DrainPhase, NodePhase},
 };
 
 /// Returns the verdict about a node whose history adds nothing to its report.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::rules::rollout::{
-    change::versions::ChangeContent,
-    hold::{HoldDecision, NodeWait, PendingChange},
+    hold::{HoldDecision, PendingChange},
+    terms::{NodeWait, versions::ChangeContent},
 };
 
 /// Something that a controller has done or found.

@@ -38,7 +38,7 @@ pub(crate) use self::{
     event::{ReconcileStep, Requeues, RolloutEvent},
     node::{ChangeRelease, NodeRolloutFacts},
 };
-use super::hold::{HoldDecision, WaitReason};
+use super::{hold::HoldDecision, terms::WaitReason};
 use crate::rules::node::config_daemon::READ_WITHIN;
 
 /// The state of the rollout of all nodes.

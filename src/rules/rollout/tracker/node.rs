@@ -3,9 +3,8 @@
 use std::time::{Duration, Instant};
 
 use crate::rules::rollout::{
-    change::versions::ChangeContent,
-    hold::{HoldDecision, NodeWait, PendingChange, WaitReason},
-    status::NodeHold,
+    hold::{HoldDecision, PendingChange},
+    terms::{NodeHold, NodeWait, WaitReason, versions::ChangeContent},
 };
 
 /// The time in which a config daemon usually corrects its request after a new spec, and in which

@@ -1,5 +1,8 @@
 use super::{RolloutEvent::*, node::WITHDRAW_WITHIN, *};
-use crate::rules::rollout::hold::{NodeWait, PendingChange, WaitReason};
+use crate::rules::rollout::{
+    hold::PendingChange,
+    terms::{NodeWait, WaitReason},
+};
 
 fn send(tracker: &mut RolloutTracker, event: RolloutEvent<'_>) -> Requeues {
     tracker.apply(event, tokio::time::Instant::now().into_std())
@@ -29,7 +32,7 @@ fn request(tracker: &mut RolloutTracker, node: &str, spec_hash: u64) -> Option<C
             node,
             spec_hash,
             change,
-            content: &crate::rules::rollout::change::versions::ChangeContent::default(),
+            content: &crate::rules::rollout::terms::versions::ChangeContent::default(),
         },
     );
     let release = tracker.node(node).release();

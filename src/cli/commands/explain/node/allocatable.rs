@@ -26,7 +26,7 @@ use crate::{
         rollout::{
             judge::{NodeFinding, short_resources},
             plugin_map::PluginMaps,
-            status::NodePhase,
+            terms::NodePhase,
         },
     },
     settings::{DEFAULT_RESOURCE_PREFIX, KUBELET_ROOT_DIR},

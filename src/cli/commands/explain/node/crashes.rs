@@ -48,7 +48,7 @@ mod tests {
             NodeFacts, explain,
             tests::{change_node, change_pod, change_state, condition, facts, problem},
         },
-        rules::rollout::status::NodePhase,
+        rules::rollout::terms::NodePhase,
     };
 
     fn crash(facts: &mut NodeFacts, pod: &str, state: &Value) {

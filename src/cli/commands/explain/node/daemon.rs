@@ -16,7 +16,7 @@ use crate::{
         snapshot::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
     k8s::pod::{is_creating, why_not_running},
-    rules::{model::Nodes, render::CONFIG_DAEMON, rollout::status::NodePhase},
+    rules::{model::Nodes, render::CONFIG_DAEMON, rollout::terms::NodePhase},
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

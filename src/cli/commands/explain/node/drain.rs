@@ -14,7 +14,7 @@ use crate::{
         drain::protocol::has_drain_request,
         rollout::{
             drain_request::{HIGHER_LIMIT, UNREACHABLE},
-            status::DrainPhase,
+            terms::DrainPhase,
         },
     },
 };

@@ -27,7 +27,7 @@ use crate::{
     rules::{
         drain::drained_pod::DrainedPod,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::{hold::NodeWait, status::changed_at},
+        rollout::{status::changed_at, terms::NodeWait},
     },
 };
 

@@ -5,7 +5,7 @@ use super::facts::NodeFacts;
 use crate::{
     api::condition_message::holding_policy,
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::rollout::hold::WaitReason,
+    rules::rollout::terms::WaitReason,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::node::tests::facts,
-        rules::rollout::hold::{NodeWait, WaitReason},
+        rules::rollout::terms::{NodeWait, WaitReason},
     };
 
     #[test]

@@ -10,7 +10,7 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::judged_node::NodeWithVerdict,
     },
-    rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::status::NodePhase},
+    rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::terms::NodePhase},
     settings::format_duration,
 };
 

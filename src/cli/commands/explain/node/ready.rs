@@ -3,7 +3,7 @@
 use super::facts::NodeFacts;
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::rollout::status::NodePhase,
+    rules::rollout::terms::NodePhase,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

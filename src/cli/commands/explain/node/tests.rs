@@ -4,7 +4,6 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::cli::snapshot::cluster::unused_nics::UsedModels;
 use crate::{
     api::{
         DEVICE_PLUGIN_LABEL,
@@ -13,12 +12,12 @@ use crate::{
     cli::{
         commands::explain::report::{ExplainReport, ExplainVerdict},
         output::Report,
-        snapshot::cluster::readable::Readable,
+        snapshot::cluster::{readable::Readable, unused_nics::UsedModels},
     },
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{
-            status::NodePhase,
+            terms::NodePhase,
             testing::{NODE, Recording},
         },
     },

@@ -25,7 +25,7 @@ use crate::{
         rollout::{
             pod_restart::{SeenDrain, is_resource_gone},
             restarted_pods::is_deleted_early,
-            status::DrainPhase,
+            terms::DrainPhase,
         },
     },
     settings::DEFAULT_RESOURCE_PREFIX,

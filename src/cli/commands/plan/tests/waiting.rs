@@ -8,7 +8,7 @@ use crate::{
     },
     base::time,
     cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
-    rules::rollout::change::origin::SpecOrigin,
+    rules::rollout::terms::origin::SpecOrigin,
     testing::object,
 };
 

@@ -3,7 +3,6 @@
 
 use serde_json::{Value, json};
 
-use super::super::versions::Versions;
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, crd, features::Feature},
     rules::{
@@ -15,6 +14,7 @@ use crate::{
         rollout::{
             state_object::state_patch,
             stored::{StoredPolicy, WrittenState},
+            terms::versions::Versions,
         },
     },
     testing::{merged, object, policy_spec, reported_nic},

@@ -7,8 +7,6 @@ use serde_json::{Value, json};
 use super::{
     in_use::orphaned_resources,
     next::{ComparedNode, NextChange},
-    origin::SpecOrigin,
-    versions::ChangeContent,
     waits::{Absence, AbsenceTimers, CurrentObjects, edits_end_at},
 };
 use crate::{
@@ -25,7 +23,10 @@ use crate::{
             hash_spec,
             placement::{DaemonPlacement, find_placement},
         },
-        rollout::{status::DaemonReport, stored::NodeStateSummary},
+        rollout::{
+            stored::NodeStateSummary,
+            terms::{DaemonReport, origin::SpecOrigin, versions::ChangeContent},
+        },
     },
     testing::{custom_resource, merged, node, node_state, object, policy_spec, reported_nic},
 };

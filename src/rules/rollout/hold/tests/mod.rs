@@ -14,7 +14,7 @@ use crate::{
     rules::{
         model::{daemon_settings::DaemonSettings, pool::Pool},
         node::config_daemon::{ReportedNode, ReportedPf},
-        rollout::change::{origin::SpecOrigin, versions::Change},
+        rollout::terms::{CanaryMark, NodeWait, origin::SpecOrigin, versions::Change},
     },
 };
 

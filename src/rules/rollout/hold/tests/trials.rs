@@ -11,7 +11,7 @@ use crate::{
     base::time::after,
     rules::{
         model::{Cluster, pool::Pool},
-        rollout::change::{origin::SpecOrigin, versions::Versions},
+        rollout::terms::{CanaryMark, MarkChange, origin::SpecOrigin, versions::Versions},
     },
     testing::object,
 };

@@ -4,7 +4,8 @@ use jiff::Timestamp;
 
 use crate::rules::rollout::{
     judge::NodeVerdict,
-    status::{DaemonReport, DrainPhase, NodeHold, NodePhase, WantedCondition},
+    status::WantedCondition,
+    terms::{DaemonReport, DrainPhase, NodeHold, NodePhase},
     testing::verdict,
 };
 

@@ -18,8 +18,8 @@ use crate::{
         node::config_daemon::failures::{FAILED_ATTEMPTS, LOOP_DRAINS},
         rollout::{
             hold::CanaryProgress,
-            status::{DaemonReport, NodeHold, NodePhase},
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
+            terms::{DaemonReport, NodeHold, NodePhase},
         },
     },
 };

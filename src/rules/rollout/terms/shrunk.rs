@@ -32,7 +32,7 @@ struct ShrunkResource {
 }
 
 /// Returns the policies that give a resource VFs.
-pub(super) fn policies_of<'a>(
+pub(crate) fn policies_of<'a>(
     resource: &'a str,
     policies: &'a [&'a ParsedPolicy],
 ) -> impl Iterator<Item = &'a ParsedPolicy> {
@@ -72,7 +72,7 @@ impl ShrunkResources {
     }
 
     /// Records that a resource with `vfs` VFs loses a NIC. `policies` select the node.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         resource: &str,
         vfs: u32,
@@ -94,7 +94,7 @@ impl ShrunkResources {
 
     /// Forgets the resources that have their VFs or their NICs again, or for which a user has chosen
     /// other NICs.
-    pub(super) fn update(
+    pub(crate) fn update(
         &mut self,
         resources: &ResourceNames,
         nics: &ConfiguredNics,
