@@ -12,11 +12,9 @@
 pub(crate) mod change;
 pub(crate) mod daemon_update;
 pub(crate) mod drain_request;
-pub(crate) mod firmware_risks;
 pub(crate) mod hold;
 pub(crate) mod judge;
 pub(crate) mod moves;
-pub(crate) mod plan;
 pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
 pub(crate) mod policy_hold;

@@ -8,9 +8,11 @@
 //! [`validate`] ignores objects that are being deleted. If the spec did not change, it checks only
 //! the annotations. A deletion gets only warnings.
 
+pub(crate) mod affected_nodes;
 mod annotation_keys;
 mod decode;
 mod defaults;
+pub(crate) mod firmware_risks;
 mod known_annotations;
 mod mtu;
 mod network;

@@ -29,9 +29,8 @@ use crate::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
         },
         node_state::{self, refusal::remove_refused, waiting_nics},
-        rollout::{
-            drain_request::allows_cancellation, firmware_risks::FirmwareRisks, plan::AffectedNodes,
-        },
+        rollout::drain_request::allows_cancellation,
+        validate::{affected_nodes::AffectedNodes, firmware_risks::FirmwareRisks},
     },
 };
 

@@ -10,7 +10,7 @@ use crate::{
     },
     rules::{
         model::ParsedPolicy,
-        rollout::{firmware_risks::FirmwareRisks, plan::AffectedNodes},
+        validate::{affected_nodes::AffectedNodes, firmware_risks::FirmwareRisks},
     },
 };
 

@@ -35,8 +35,8 @@ use crate::{
         },
         model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
-        rollout::{change::timed_wait::TimedWait, firmware_risks::FirmwareRisks},
-        validate::node_policy::find_wait,
+        rollout::change::timed_wait::TimedWait,
+        validate::{firmware_risks::FirmwareRisks, node_policy::find_wait},
     },
 };
 

@@ -8,7 +8,8 @@ use super::*;
 use crate::{
     api::SriovNetworkNodeStateStatus,
     rules::{
-        model::daemon_settings::DaemonSettings, node_state::hash_spec, rollout::plan::AffectedNodes,
+        model::daemon_settings::DaemonSettings, node_state::hash_spec,
+        validate::affected_nodes::AffectedNodes,
     },
 };
 
@@ -442,7 +443,7 @@ fn a_node_is_compared_with_its_spec() {
 fn the_reason_of_a_certain_reboot_is_no_condition() {
     let reboot = |text| NodeChange::of_node(NodeEffect::Restart, text);
     let possible = reboot("first switchdev, if").uncertain();
-    let mut affected = crate::rules::rollout::plan::AffectedNodes::default();
+    let mut affected = crate::rules::validate::affected_nodes::AffectedNodes::default();
     affected.add(1, std::slice::from_ref(&possible));
     affected.add(1, &[possible, reboot("firmware")]);
     assert!(affected.warning().unwrap().contains("(firmware)"));
