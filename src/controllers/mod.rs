@@ -23,6 +23,7 @@
 //! `tasks_with_period`.
 
 mod calls;
+mod component_pods;
 mod condition_metrics;
 pub(crate) mod config;
 mod controller;
@@ -38,7 +39,6 @@ pub(crate) mod networks;
 mod node_delays;
 mod node_table;
 mod patcher;
-mod pod_health;
 pub(crate) mod policies;
 pub(crate) mod pools;
 mod queue;

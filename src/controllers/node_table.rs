@@ -10,7 +10,7 @@ use std::{
 use jiff::Timestamp;
 use parking_lot::Mutex;
 
-use super::pod_health::component_pods;
+use super::component_pods::component_pods;
 use crate::{
     api::SriovOperatorConfig,
     base::{object::Cached, time},

@@ -1,4 +1,4 @@
-//! Collects the facts for [`crate::rules::rollout::young_pods`], for the controllers that apply the
+//! Collects the facts for [`crate::rules::workload::young_pods`], for the controllers that apply the
 //! DaemonSet of a node program.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::{
     base::fingerprint::fingerprint,
     k8s::apply::{AdoptedFields, Preview, is_created},
-    rules::rollout::young_pods::must_wait,
+    rules::workload::young_pods::must_wait,
 };
 
 const TEMPLATE: &str = "/spec/template";

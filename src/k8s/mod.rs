@@ -8,9 +8,6 @@ pub(crate) mod claims;
 pub(crate) mod client;
 pub(crate) mod collection;
 pub(crate) mod connect;
-pub(crate) mod container;
-pub(crate) mod daemon_set;
-pub(crate) mod deployment;
 pub(crate) mod event_time;
 pub(crate) mod events;
 #[cfg(test)]
@@ -22,7 +19,6 @@ mod missing_kind;
 pub(crate) mod not_found;
 pub(crate) mod object;
 pub(crate) mod overrides;
-pub(crate) mod pod;
 pub(crate) mod reflectors;
 mod requests;
 mod responses;

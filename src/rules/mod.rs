@@ -14,6 +14,7 @@
 //! | [`drain`] | the order and the steps of drains |
 //! | [`render`] | the objects that the config deploys |
 //! | [`rollout`] | the effect, the holds and the progress of a change |
+//! | [`workload`] | the health of pods, and the updates of their DaemonSets and Deployments |
 //! | [`validate`] | the admission of custom resources |
 
 pub(crate) mod drain;
@@ -25,3 +26,4 @@ pub(crate) mod node_state;
 pub(crate) mod render;
 pub(crate) mod rollout;
 pub(crate) mod validate;
+pub(crate) mod workload;

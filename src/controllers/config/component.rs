@@ -31,7 +31,7 @@ use crate::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
             RenderedComponent, inventory, plugin_volume::extend_plugin_volume,
         },
-        rollout::{daemon_update::DaemonWait, young_pods},
+        workload::{daemon_update::DaemonWait, young_pods},
     },
     settings::CertificateMode,
 };

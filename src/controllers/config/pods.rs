@@ -27,9 +27,7 @@ use crate::{
         time::after,
     },
     controllers::{
-        ControllerContext, Queue,
-        node_table::NodeTable,
-        pod_health::{ComponentPod, PodCause, PodHealth, component_pods, find_failing},
+        ControllerContext, Queue, component_pods::component_pods, node_table::NodeTable,
     },
     k8s::{
         apply::LiveObject,
@@ -37,9 +35,16 @@ use crate::{
         call::{CALL_TIMEOUT, limit_time},
         collection::Collection,
         event_time::last_seen,
-        pod::MAX_CAUSE_BYTES,
     },
-    rules::{drain::REBOOT_REQUIRED, model::NodeSummary, render::Component},
+    rules::{
+        drain::REBOOT_REQUIRED,
+        model::NodeSummary,
+        render::Component,
+        workload::{
+            component_pod::{ComponentPod, PodCause, PodHealth, find_failing},
+            pod::MAX_CAUSE_BYTES,
+        },
+    },
 };
 
 /// The time for which the operator waits after a change, since many pods can change at the same

@@ -6,7 +6,7 @@ use crate::{
     api::{condition_message, condition_reason::WAITING_FOR_YOUNG_PODS},
     certs::secrets::SecretError,
     controllers::ReconcileOutcome,
-    rules::rollout::young_pods,
+    rules::workload::young_pods,
 };
 
 /// The longest time that a key waits if it asks for another reconcile.

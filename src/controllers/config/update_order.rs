@@ -1,5 +1,5 @@
 //! Says when the node programs may get new pod templates. Collects the facts for
-//! [`crate::rules::rollout::daemon_update`] from the caches.
+//! [`crate::rules::workload::daemon_update`] from the caches.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 use kube::ResourceExt as _;
@@ -11,19 +11,20 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     caches::Caches,
     controllers::{
-        pod_health::{ComponentPod, component_pods},
+        component_pods::component_pods,
         template_wait::{TemplateWait, changes_field, replaces_pods},
     },
     k8s::{
         apply::{Applier, LiveObject, is_created},
         cache::Cache,
-        daemon_set::{count_outdated, has_unread_spec},
     },
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::{
+        rollout::stored::NodeStateSummary,
+        workload::{
+            component_pod::ComponentPod,
+            daemon_set::{count_outdated, has_unread_spec},
             daemon_update::{DaemonWait, PluginPod, PluginUpdate},
-            stored::NodeStateSummary,
         },
     },
 };

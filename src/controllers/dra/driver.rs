@@ -14,7 +14,7 @@ use crate::{
             ClassSettings, DRIVER_DAEMON_SET, device_attributes, device_class, driver_daemon_set,
         },
         render::DEVICE_PLUGIN,
-        rollout::young_pods,
+        workload::young_pods,
     },
 };
 

@@ -26,11 +26,8 @@ use super::{DrainController, record::DrainHistory};
 use crate::{
     api::{SriovNetworkNodeState, event_reason::Reason},
     base::{fingerprint::fingerprint, object::Cached, time},
-    controllers::{ReconcileOutcome, pod_health::ComponentPod},
-    k8s::{
-        call::{CallError as Error, found},
-        pod::why_not_running,
-    },
+    controllers::ReconcileOutcome,
+    k8s::call::{CallError as Error, found},
     rules::{
         drain::{
             DRAIN_COMPLETE, DRAIN_REQUIRED,
@@ -39,6 +36,7 @@ use crate::{
         model::{Cluster, NodeSummary},
         node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
         rollout::{drain_request::has_any_request, stored::NodeStateSummary, terms::DaemonReport},
+        workload::{component_pod::ComponentPod, pod::why_not_running},
     },
 };
 

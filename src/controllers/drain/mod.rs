@@ -61,6 +61,7 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
+    component_pods::component_pods,
     controller::{Controller, ControllerContext},
     hold_lists::HoldLists,
     inputs::ControllerInputs,
@@ -68,7 +69,6 @@ use super::{
     leader::NewLeader,
     node_delays::NodeDelays,
     node_table::{NodeTable, TableReader},
-    pod_health::{ComponentPod, component_pods},
     queue::{Queue, ReconcileOutcome},
 };
 use crate::{
@@ -77,8 +77,8 @@ use crate::{
         apply::LiveObject,
         cache::Cache,
         call::{CallError as Error, CallSlots},
-        daemon_set::count_outdated,
     },
+    rules::workload::{component_pod::ComponentPod, daemon_set::count_outdated},
 };
 
 /// The controller of drains.

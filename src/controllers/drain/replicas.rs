@@ -14,18 +14,16 @@ use k8s_openapi::api::core::v1::{Pod, PodSpec};
 use tracing::warn;
 
 use super::DrainController;
-use crate::{
-    k8s::pod::{is_ready, node_of},
-    rules::{
-        drain::{
-            DRAIN_COMPLETE, DRAINING, REBOOT_REQUIRED,
-            protocol::is_draining_or_drained,
-            replicas::{
-                Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps, tolerates_cordon,
-            },
+use crate::rules::{
+    drain::{
+        DRAIN_COMPLETE, DRAINING, REBOOT_REQUIRED,
+        protocol::is_draining_or_drained,
+        replicas::{
+            Replica, ReplicaPlace, ReplicaStep, can_run_on, replica_steps, tolerates_cordon,
         },
-        model::vf_use::is_finished,
     },
+    model::vf_use::is_finished,
+    workload::pod::{is_ready, node_of},
 };
 
 impl DrainController {

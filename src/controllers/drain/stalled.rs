@@ -24,15 +24,12 @@ use crate::{
         ControllerContext,
         node_table::{NodeTable, StateWithVerdict},
     },
-    k8s::{
-        call::CallError as Error,
-        collection::Collection,
-        pod::{is_for_node, why_not_running},
-    },
+    k8s::{call::CallError as Error, collection::Collection},
     observe::metrics::Metrics,
     rules::{
         render::CONFIG_DAEMON,
         rollout::{stored::NodeStateSummary, terms::NodePhase},
+        workload::pod::{is_for_node, why_not_running},
     },
 };
 

@@ -26,7 +26,7 @@ use crate::{
         model::Cluster,
         node::config_daemon::{ReportedNode, find_unusable_vfs},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::daemon_update::is_configured,
+        workload::daemon_update::is_configured,
     },
 };
 

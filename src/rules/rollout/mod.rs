@@ -10,7 +10,6 @@
 //! pod template.
 
 pub(crate) mod change;
-pub(crate) mod daemon_update;
 pub(crate) mod drain_request;
 pub(crate) mod hold;
 pub(crate) mod judge;
@@ -29,4 +28,3 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracker;
-pub(crate) mod young_pods;

@@ -12,11 +12,12 @@ use crate::{
         judged_node::{NodeContext, NodeWithVerdict},
         reader::FactReader,
     },
-    k8s::{collection::Collection, object::RawObject, pod::sandbox_ready_at},
+    k8s::{collection::Collection, object::RawObject},
     rules::{
         model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
         node::multus::{Attachment, VfFault, find_vf_fault, is_report_newer},
         rollout::terms::DaemonReport,
+        workload::pod::sandbox_ready_at,
     },
 };
 

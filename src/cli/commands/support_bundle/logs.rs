@@ -9,10 +9,8 @@ use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     base::text::node_count,
     cli::snapshot::cluster::{client::ConnectedCluster, daemon_log::read_log},
-    k8s::{
-        call::{CallError, call},
-        pod::{container_statuses, is_ready, node_of},
-    },
+    k8s::call::{CallError, call},
+    rules::workload::pod::{container_statuses, is_ready, node_of},
 };
 
 /// The number of nodes whose logs a bundle gets by default.

@@ -16,10 +16,10 @@ use crate::{
         pod_nics::{has_vf, nic_name, resources_of},
         probe::{ProbeReport, ProbedInterface},
     },
-    k8s::pod::node_of,
     rules::{
         model::NodeSummary,
         node::{config_daemon::link::nics_without_link, multus::Attachment},
+        workload::pod::node_of,
     },
 };
 

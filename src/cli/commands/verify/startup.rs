@@ -10,8 +10,8 @@ use super::{
     observed::{NodeSupply, ObservedPod},
 };
 use crate::{
-    k8s::{event_time::last_seen, pod::is_failed_pull},
-    rules::node::sandbox_errors,
+    k8s::event_time::last_seen,
+    rules::{node::sandbox_errors, workload::pod::is_failed_pull},
 };
 
 /// The time for which the scheduler may find no node. A device plugin that restarts offers no VFs

@@ -17,16 +17,18 @@ use crate::{
     base::text::{one_line, shorten_middle},
     caches::{has_no_node, node_selector},
     cli::snapshot::cluster::{operator_settings::is_operator, readable::Readable},
-    k8s::{
-        container::{Container, containers},
-        daemon_set::{count_outdated, has_recent_step},
-        deployment,
-        pod::{
-            MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
-            why_not_running,
+    rules::{
+        render::Component,
+        workload::{
+            container::{Container, containers},
+            daemon_set::{count_outdated, has_recent_step},
+            deployment,
+            pod::{
+                MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
+                why_not_running,
+            },
         },
     },
-    rules::render::Component,
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

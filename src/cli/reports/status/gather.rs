@@ -44,8 +44,11 @@ use crate::{
         },
         preview::held_nodes::{self, HeldGroup, HoldsByNode},
     },
-    k8s::{apply::Kind, collection::Collection, lease::ObservedLease, pod::find_pod},
-    rules::{model::supported_nics::SupportedNics, network::NetworkKind, render::CONFIG_DAEMON},
+    k8s::{apply::Kind, collection::Collection, lease::ObservedLease},
+    rules::{
+        model::supported_nics::SupportedNics, network::NetworkKind, render::CONFIG_DAEMON,
+        workload::pod::find_pod,
+    },
     settings::SecretNames,
 };
 

@@ -17,7 +17,6 @@ use crate::{
         listed_state::ListedNodeState,
         node::{is_pod_new, resource_prefix},
     },
-    k8s::pod::node_of,
     rules::{
         drain::IDLE,
         model::{
@@ -25,6 +24,7 @@ use crate::{
             nic_selector::Nic,
         },
         render::DEVICE_PLUGIN,
+        workload::pod::node_of,
     },
 };
 

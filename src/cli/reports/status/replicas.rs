@@ -13,10 +13,8 @@ use crate::{
     cli::snapshot::cluster::{
         operator_settings::is_operator, readable::Readable, reader::FactReader,
     },
-    k8s::{
-        collection::Collection,
-        pod::{has_labels, node_of},
-    },
+    k8s::collection::Collection,
+    rules::workload::pod::{has_labels, node_of},
 };
 
 /// The labels of nodes, by name.

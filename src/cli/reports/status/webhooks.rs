@@ -18,10 +18,10 @@ use crate::{
     api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::snapshot::cluster::readable::{Readable, find},
-    k8s::pod::{has_labels, is_ready},
     rules::{
         model::label_selector::ParsedLabelSelector,
         render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE, REQUIRED_ENTRY, private_path},
+        workload::pod::{has_labels, is_ready},
     },
 };
 

@@ -15,7 +15,6 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::node::is_pod_new,
     },
-    k8s::pod::why_not_running,
     rules::{
         model::allocation::AllocationMode,
         node::{
@@ -28,6 +27,7 @@ use crate::{
             plugin_map::PluginMaps,
             terms::NodePhase,
         },
+        workload::pod::why_not_running,
     },
     settings::{DEFAULT_RESOURCE_PREFIX, KUBELET_ROOT_DIR},
 };

@@ -8,10 +8,10 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::judged_node::NodeWithVerdict,
     },
-    k8s::pod::why_not_running,
     rules::{
         model::allocation::{AllocationMode, MoveStep},
         render::DEVICE_PLUGIN,
+        workload::pod::why_not_running,
     },
 };
 

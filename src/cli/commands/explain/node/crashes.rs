@@ -6,8 +6,10 @@ use super::facts::{NodeFacts, name_of};
 use crate::{
     base::{names::check_dns_label, time::span},
     cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::{container::containers, pod::why_not_running},
-    rules::node::config_daemon::failures::SETTLING,
+    rules::{
+        node::config_daemon::failures::SETTLING,
+        workload::{container::containers, pod::why_not_running},
+    },
 };
 
 /// `program` names the pod for users, such as `device plugin`.

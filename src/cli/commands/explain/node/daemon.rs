@@ -15,8 +15,12 @@ use crate::{
         commands::explain::explanation::{Evidence, Explanation},
         snapshot::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
-    k8s::pod::{is_creating, why_not_running},
-    rules::{model::Nodes, render::CONFIG_DAEMON, rollout::terms::NodePhase},
+    rules::{
+        model::Nodes,
+        render::CONFIG_DAEMON,
+        rollout::terms::NodePhase,
+        workload::pod::{is_creating, why_not_running},
+    },
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -23,11 +23,11 @@ use crate::{
             unused_nics::UsedModels,
         },
     },
-    k8s::pod::find_pod,
     rules::{
         drain::drained_pod::DrainedPod,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{status::changed_at, terms::NodeWait},
+        workload::pod::find_pod,
     },
 };
 

@@ -6,8 +6,11 @@ use super::{
 };
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::pod::{is_creating, why_not_running},
-    rules::{model::allocation::AllocationMode, render::DEVICE_PLUGIN},
+    rules::{
+        model::allocation::AllocationMode,
+        render::DEVICE_PLUGIN,
+        workload::pod::{is_creating, why_not_running},
+    },
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -1,7 +1,7 @@
 //! Finds the log of a container whose program has crashed.
 
 use super::facts::PodFacts;
-use crate::k8s::container::{Container, containers};
+use crate::rules::workload::container::{Container, containers};
 
 /// Returns the command that prints the log of the first crashed container.
 pub(super) fn command(facts: &PodFacts) -> Option<String> {

@@ -9,7 +9,7 @@ use crate::{
         explanation::{Evidence, Explanation},
         pod_vfs,
     },
-    k8s::pod::node_of,
+    rules::workload::pod::node_of,
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

@@ -25,7 +25,7 @@ use crate::{
             pod_networks::selected_networks, readable::Readable, reader::FactReader,
         },
     },
-    k8s::{apply::Kind, claims, collection::Collection, pod::node_of},
+    k8s::{apply::Kind, claims, collection::Collection},
     rules::{
         inject::Nad,
         model::{
@@ -38,6 +38,7 @@ use crate::{
             dra::{ClaimObjects, DeviceClass},
             sandbox_errors,
         },
+        workload::pod::node_of,
     },
     settings::{GivenSettings, InjectorSettings},
 };

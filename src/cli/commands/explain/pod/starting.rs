@@ -8,12 +8,14 @@ use k8s_openapi::api::core::v1::Event;
 use super::{crash_log, facts::PodFacts, sandbox};
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::{
-        container::containers,
-        event_time::last_seen,
-        pod::{CREATING, node_of, sandbox_ready_at},
+    k8s::event_time::last_seen,
+    rules::{
+        node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
+        workload::{
+            container::containers,
+            pod::{CREATING, node_of, sandbox_ready_at},
+        },
     },
-    rules::node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
 };
 
 /// The advice for a container that has run before, but does not run now.

@@ -8,8 +8,7 @@ use super::{
 };
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation, MAX_EVIDENCE},
-    k8s::pod::node_of,
-    rules::{model::vf_use::requested_devices, node::dra::CLASS_PREFIX},
+    rules::{model::vf_use::requested_devices, node::dra::CLASS_PREFIX, workload::pod::node_of},
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {

@@ -15,14 +15,11 @@ use crate::{
         reports::pod_nics::has_vf,
         snapshot::cluster::{part::Part, reader::FactReader},
     },
-    k8s::{
-        collection::Collection,
-        object::RawObject,
-        pod::{is_ready, node_of, waiting_cause},
-    },
+    k8s::{collection::Collection, object::RawObject},
     rules::{
         model::vf_use::requested_devices,
         node::{config_daemon::link::nics_without_link, multus::Attachment},
+        workload::pod::{is_ready, node_of, waiting_cause},
     },
 };
 

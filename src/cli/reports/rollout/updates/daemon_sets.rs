@@ -8,10 +8,12 @@ use super::workloads::{REPLACING_PODS, UpdateRow, WorkloadPod, Workloads, with_e
 use crate::{
     base::time::span,
     cli::{reports::rollout::RolloutPhase, snapshot::cluster::listed_state::ListedNodeState},
-    k8s::daemon_set::{UPDATE_STEP, count_outdated, has_recent_step, has_unread_spec},
     rules::{
         render::CONFIG_DAEMON,
-        rollout::young_pods::{count_young, max_unavailable},
+        workload::{
+            daemon_set::{UPDATE_STEP, count_outdated, has_recent_step, has_unread_spec},
+            young_pods::{count_young, max_unavailable},
+        },
     },
 };
 

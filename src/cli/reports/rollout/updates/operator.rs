@@ -14,11 +14,11 @@ use crate::{
         reports::rollout::RolloutPhase,
         snapshot::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
     },
-    k8s::{
-        deployment::{count_outdated, has_recent_step},
-        lease::ObservedLease,
+    k8s::lease::ObservedLease,
+    rules::{
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        workload::deployment::{count_outdated, has_recent_step},
     },
-    rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},
 };
 
 /// The time in which a new leader usually applies its DaemonSets.

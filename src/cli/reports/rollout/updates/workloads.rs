@@ -14,13 +14,11 @@ use crate::{
         reports::rollout::RolloutPhase,
         snapshot::cluster::{listed_state::ListedNodeState, node::NodesByName},
     },
-    k8s::{
-        lease::ObservedLease,
-        pod::{is_creating, node_of, ready_since, why_not_running},
-    },
+    k8s::lease::ObservedLease,
     rules::{
         node::dra::DRIVER_DAEMON_SET,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        workload::pod::{is_creating, node_of, ready_since, why_not_running},
     },
 };
 

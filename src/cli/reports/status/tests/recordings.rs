@@ -3,12 +3,10 @@
 use k8s_openapi::api::core::v1::Pod;
 
 use super::*;
-use crate::{
-    k8s::pod::is_ready,
-    rules::{
-        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::testing::{Moment, NODE, Recording},
-    },
+use crate::rules::{
+    render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+    rollout::testing::{Moment, NODE, Recording},
+    workload::pod::is_ready,
 };
 
 /// Returns a DaemonSet with the counts that Kubernetes computes from its pods.

@@ -9,17 +9,14 @@ use serde::Deserialize;
 
 use crate::{
     api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message, labels::DRA_DRIVER_LABEL},
-    base::{json_scan::decode_limited, time::after},
-    caches::Caches,
-    k8s::{
-        cache::Cache,
-        collection::Collection,
-        container::{Container, containers},
-        pod::{container_starts, describe_cause, is_creating, ready_since, waiting_cause},
-    },
+    base::time::after,
     rules::{
         render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
-        rollout::daemon_update::PluginPod,
+        workload::{
+            container::{Container, containers},
+            daemon_update::PluginPod,
+            pod::{container_starts, describe_cause, is_creating, ready_since, waiting_cause},
+        },
     },
 };
 
@@ -32,37 +29,25 @@ const GATE_CONTAINER: &str = "sriov-device-plugin-init";
 const GATE_ADVICE: &str = "The init container fails. If the config daemon lacks the command \
     wait-for-config, turn off the feature gate blockDevicePluginUntilConfigured";
 
-/// Returns the shared cache of the pods of all components.
-pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
-    let apps: Vec<&str> = Component::ALL
-        .into_iter()
-        .filter_map(Component::daemon_set)
-        .collect();
-    // A compromised node can collect many large pods.
-    let pods = Collection::of::<Pod>(Some(caches.namespace())).in_small_pages();
-    let pods = pods.selected_by(format!("app in ({})", apps.join(",")));
-    caches.get_with(pods, decode_limited)
-}
-
 /// A pod of a component.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(from = "Pod")]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub(super) struct ComponentPod {
+pub(crate) struct ComponentPod {
     /// `None` if the pod does not count for the readiness of its component.
-    pub(super) health: Option<PodHealth>,
-    pub(super) node: Option<Box<str>>,
+    pub(crate) health: Option<PodHealth>,
+    pub(crate) node: Option<Box<str>>,
     /// True if it is a pod of the config daemon.
-    pub(super) is_daemon: bool,
-    pub(super) is_deleted: bool,
+    pub(crate) is_daemon: bool,
+    pub(crate) is_deleted: bool,
     /// The time of its creation, if it is a pod of the device plugin.
-    pub(super) plugin_since: Option<Timestamp>,
+    pub(crate) plugin_since: Option<Timestamp>,
     /// True if it is a pod of the device plugin that waits for the config daemon.
-    pub(super) waits_for_daemon: bool,
+    pub(crate) waits_for_daemon: bool,
     /// True if the operator has ended this wait before the config daemon had finished.
-    pub(super) has_started_early: bool,
+    pub(crate) has_started_early: bool,
     /// `None` for a deleted pod, and for other programs than the device plugin.
-    pub(super) plugin: Option<Box<PluginPod>>,
+    pub(crate) plugin: Option<Box<PluginPod>>,
 }
 
 impl From<Pod> for ComponentPod {
@@ -124,7 +109,7 @@ fn steady_reason(reason: &str) -> &str {
 
 /// The readiness of one pod.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct PodHealth {
+pub(crate) struct PodHealth {
     component: Component,
     is_ready: bool,
     /// True if a container is in a crash loop. The pod can be ready between two crashes.
@@ -137,10 +122,10 @@ pub(super) struct PodHealth {
 
 /// The reason why a pod is not ready, as the pod reports it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct PodCause {
+pub(crate) struct PodCause {
     /// The reason, which does not change while the cause lasts.
     reason: String,
-    pub(super) message: String,
+    pub(crate) message: String,
     /// True if [`GATE_CONTAINER`] fails.
     fails_at_gate: bool,
 }
@@ -148,7 +133,7 @@ pub(super) struct PodCause {
 impl PodHealth {
     /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node,
     /// or if its node does not report.
-    pub(super) fn new(pod: &Pod) -> Option<Self> {
+    pub(crate) fn new(pod: &Pod) -> Option<Self> {
         let app = pod.metadata.labels.as_ref()?.get("app")?;
         let component = Component::ALL
             .into_iter()
@@ -190,12 +175,12 @@ impl PodHealth {
     }
 
     /// Returns true if a reboot of the node explains why the pod is not ready.
-    pub(super) fn is_starting(&self) -> bool {
+    pub(crate) fn is_starting(&self) -> bool {
         !self.is_ready && !self.is_crashing
     }
 
     /// Returns true if the pod only needs more time to start, as far as it says.
-    pub(super) fn is_slow(&self) -> bool {
+    pub(crate) fn is_slow(&self) -> bool {
         let reason = self.cause.reason.as_str();
         self.is_starting() && (is_creating(reason) || reason == "ContainersNotReady")
     }
@@ -218,26 +203,26 @@ impl PodHealth {
 
 /// The pods of one component that are not ready.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct FailingPods {
-    pub(super) component: Component,
+pub(crate) struct FailingPods {
+    pub(crate) component: Component,
     failing: usize,
     total: usize,
     /// One of them, if possible one with a message.
-    pub(super) name: String,
-    pub(super) cause: PodCause,
+    pub(crate) name: String,
+    pub(crate) cause: PodCause,
 }
 
 impl FailingPods {
     /// Keeps the message for as long as the cause lasts, because the kubelet's message contains a
     /// back-off time that keeps changing.
-    pub(super) fn keep_message(&mut self, before: Option<&PodCause>) {
+    pub(crate) fn keep_message(&mut self, before: Option<&PodCause>) {
         let before = before.filter(|before| before.reason == self.cause.reason);
         if let Some(before) = before.filter(|before| !before.message.is_empty()) {
             self.cause.message.clone_from(&before.message);
         }
     }
 
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let PodCause {
             reason,
             message,
@@ -255,7 +240,7 @@ impl FailingPods {
 
 /// Returns the components whose pods fail, and the time at which the result changes even if no pod
 /// changes.
-pub(super) fn find_failing<'a>(
+pub(crate) fn find_failing<'a>(
     pods: &(impl Iterator<Item = (&'a str, &'a PodHealth)> + Clone),
     was_ready: bool,
     now: Timestamp,

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{stored::NodeStateSummary, terms::DaemonReport};
 use crate::{
     base::time::span,
     rules::{
         drain::protocol::{has_drain_request, is_draining_or_drained},
         model::NodeSummary,
+        rollout::{stored::NodeStateSummary, terms::DaemonReport},
     },
 };
 
