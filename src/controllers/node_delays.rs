@@ -6,7 +6,9 @@ use std::{collections::BTreeSet, sync::Arc};
 use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
-use crate::rules::rollout::tracker::{NodeRolloutFacts, Requeues, RolloutEvent, RolloutTracker};
+use crate::rules::rollout::progress::tracker::{
+    NodeRolloutFacts, Requeues, RolloutEvent, RolloutTracker,
+};
 
 /// The reasons why the changes of nodes are delayed. Clones share them.
 #[derive(Clone, Default)]

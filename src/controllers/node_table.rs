@@ -19,7 +19,7 @@ use crate::{
     rules::{
         model::{NodeSummary, daemon_settings::DaemonSettings},
         rollout::{
-            judge::{JudgeSettings, NodeHistory, NodeVerdict},
+            progress::judge::{JudgeSettings, NodeHistory, NodeVerdict},
             stored::NodeStateSummary,
         },
     },

@@ -7,7 +7,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use crate::{
     k8s::{cache::Cache, object::ObjectKey},
     observe::metrics::Metrics,
-    rules::rollout::status::{ObjectHealth, ObjectProblem},
+    rules::rollout::conditions::{ObjectHealth, ObjectProblem},
 };
 
 /// The most objects of one kind that get their own series for one problem. One fault can affect

@@ -22,7 +22,7 @@ use crate::{
     rules::{
         network::NetworkKind,
         rollout::{
-            status::{ObjectHealth, ObjectProblem},
+            conditions::{ObjectHealth, ObjectProblem},
             terms::{NodePhase, WaitReason},
         },
     },

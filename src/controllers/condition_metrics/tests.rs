@@ -8,7 +8,7 @@ use super::{kind_counts::MAX_NAMED_OBJECTS, *};
 use crate::{
     api::{API_VERSION, Condition},
     k8s::{fake_api::FakeApi, reflectors::Reflectors},
-    rules::rollout::{terms::NodeWait, tracker::RolloutEvent},
+    rules::rollout::{progress::tracker::RolloutEvent, terms::NodeWait},
     testing::policy_spec,
 };
 

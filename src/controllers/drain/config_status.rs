@@ -10,7 +10,7 @@ use crate::{
     base::time,
     controllers::ReconcileOutcome,
     k8s::call::CallError as Error,
-    rules::{drain::protocol, rollout::tracker::RolloutTracker},
+    rules::{drain::protocol, rollout::progress::tracker::RolloutTracker},
 };
 
 impl DrainController {

@@ -14,7 +14,7 @@ use crate::{
         calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
-    rules::rollout::{stored::NodeStateSummary, tracker::RolloutEvent},
+    rules::rollout::{progress::tracker::RolloutEvent, stored::NodeStateSummary},
 };
 
 /// The number of pods that a warning names.

@@ -23,7 +23,7 @@ use crate::{
             protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
         },
         model::{NodeSummary, label_selector::ParsedLabelSelector},
-        rollout::tracker::RolloutTracker,
+        rollout::progress::tracker::RolloutTracker,
     },
 };
 

@@ -26,8 +26,8 @@ use crate::{
         rollout::{
             hold::rollout_settings,
             plugin_map::{PluginMap, changed_nodes},
+            progress::tracker::RolloutEvent,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
-            tracker::RolloutEvent,
         },
     },
 };

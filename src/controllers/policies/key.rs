@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::{
     controllers::{ControllerInputs, NodeDelays, Queue, ReconcileOutcome},
     k8s::cache::{Cache, CacheChange},
-    rules::rollout::tracker::{ReconcileStep, RolloutEvent, RolloutTracker},
+    rules::rollout::progress::tracker::{ReconcileStep, RolloutEvent, RolloutTracker},
 };
 
 /// The time for which the controller collects changes before it decides.

@@ -100,9 +100,9 @@ use crate::{
             placement::{daemon_selector, manages_bridges},
         },
         rollout::{
+            progress::tracker::{ReconcileStep, RolloutEvent},
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
             terms::WaitReason,
-            tracker::{ReconcileStep, RolloutEvent},
         },
     },
 };

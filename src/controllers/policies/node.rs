@@ -19,9 +19,9 @@ use crate::{
         rollout::{
             change::next::{ComparedNode, NextChange},
             plugin_map::PluginEdit,
+            progress::tracker::{ChangeRelease, RolloutEvent},
             stored::NodeStateSummary,
             terms::{NodeWait, shrunk::ShrunkResources},
-            tracker::{ChangeRelease, RolloutEvent},
         },
     },
 };

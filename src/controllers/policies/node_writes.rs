@@ -26,9 +26,9 @@ use crate::{
         rollout::{
             change::next::NextChange,
             plugin_map::PluginEdit,
+            progress::tracker::{ChangeRelease, RolloutEvent},
             stored::{NodeStateSummary, WrittenState},
             terms::{CanaryMark, DaemonReport, origin::SpecOrigin},
-            tracker::{ChangeRelease, RolloutEvent},
         },
     },
 };

@@ -14,9 +14,9 @@ use crate::{
     rules::{
         model::{LabelList, NodeSummary},
         rollout::{
+            progress::tracker::RolloutEvent,
             stored::NodeStateSummary,
             terms::{NodeWait, WaitReason},
-            tracker::RolloutEvent,
         },
     },
 };

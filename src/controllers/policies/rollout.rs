@@ -33,10 +33,12 @@ use crate::{
                 HoldDecision, RolloutDecisions, RolloutInput, RolloutMember, Trials, decide,
                 hold_new_canaries, rollout_settings,
             },
-            judge::{JudgeSettings, NodeHistory},
+            progress::{
+                judge::{JudgeSettings, NodeHistory},
+                tracker::{RolloutEvent, RolloutTracker},
+            },
             stored::{NodeStateSummary, WrittenState},
             terms::{CanaryMark, MarkChange, NodeWait, WaitReason, origin::SpecOrigin},
-            tracker::{RolloutEvent, RolloutTracker},
         },
     },
 };

@@ -7,7 +7,7 @@
 //!                                                         selects: counts, conditions
 //! ```
 //!
-//! [`crate::rules::rollout::status`] has the rules. Each object is written at most once a second,
+//! [`crate::rules::rollout::conditions`] has the rules. Each object is written at most once a second,
 //! because a change waits for that time before its reconcile.
 //!
 //! A policy is ready only after the controller of node policies has compared the node states with
@@ -43,10 +43,10 @@ use crate::{
     caches::ClusterStores,
     k8s::{apply::Repairs, cache::Cache, call::CallError as Error, object::ObjectKey},
     rules::rollout::{
+        conditions::StoredConditions,
         hold::has_pause,
-        status::StoredConditions,
+        progress::tracker::RolloutTracker,
         stored::{NodeStateSummary, StoredPolicy, StoredPool},
-        tracker::RolloutTracker,
     },
 };
 

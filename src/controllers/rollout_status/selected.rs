@@ -15,12 +15,15 @@ use crate::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},
         node_state::placement::daemon_selector,
         rollout::{
+            conditions::SelectedNodes,
             policy_hold::find_policy_fault,
-            selection::{LabeledNode, SelectionSummary},
-            status::{AwaitedNodes, PolicyFindings, SelectedNodes},
+            progress::{
+                awaited_nodes::{AwaitedNodes, PolicyFindings},
+                selection::{LabeledNode, SelectionSummary},
+                tracker::RolloutTracker,
+            },
             stored::StoredStatus,
             terms::origin::SelectedBy,
-            tracker::RolloutTracker,
         },
     },
 };

@@ -18,7 +18,7 @@ use crate::{
         collection::Collection,
         event_time::occurrences,
     },
-    rules::{node::config_daemon::failures::REBOOT_EVENT, rollout::status::STATUS_MANAGER},
+    rules::{node::config_daemon::failures::REBOOT_EVENT, rollout::conditions::STATUS_MANAGER},
 };
 
 /// The number of writes that run at the same time. The specs of node states are more urgent.

@@ -10,21 +10,19 @@
 //! pod template.
 
 pub(crate) mod change;
+pub(crate) mod conditions;
 pub(crate) mod drain_request;
 pub(crate) mod hold;
-pub(crate) mod judge;
 pub(crate) mod moves;
 pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
 pub(crate) mod policy_hold;
+pub(crate) mod progress;
 pub(crate) mod restarted_pods;
-pub(crate) mod selection;
 pub(crate) mod state_object;
-pub(crate) mod status;
 pub(crate) mod stored;
 pub(crate) mod terms;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
-pub(crate) mod tracker;

@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::{
     change::next::ComparedNode,
     hold::Trials,
-    judge::{JudgeSettings, NodeHistory},
+    progress::judge::{JudgeSettings, NodeHistory},
     stored::{NodeStateSummary, StoredPolicy},
     terms::{origin::SpecOrigin, versions::Versions},
 };

@@ -35,8 +35,8 @@ use crate::{
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
+            conditions::ConditionKind,
             moves::{NO_DRIVER, is_used},
-            status::ConditionKind,
             stored::StoredPool,
             terms::{DaemonReport, NodePhase, WaitReason},
         },

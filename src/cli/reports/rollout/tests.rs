@@ -7,7 +7,7 @@ use crate::{
     api::condition_message::Pause,
     cli::{output::Report, snapshot::cluster::node::NodesByName},
     rules::rollout::{
-        status::SelectedNodes,
+        conditions::SelectedNodes,
         terms::{DrainPhase, NodeHold, NodeReadiness},
         testing::verdict,
     },

@@ -15,7 +15,7 @@ use crate::{
         node::config_daemon::known_errors,
         rollout::{
             drain_request::{HIGHER_LIMIT, UNREACHABLE},
-            judge::NodeFinding,
+            progress::judge::NodeFinding,
             terms::NodePhase,
         },
     },

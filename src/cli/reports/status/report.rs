@@ -34,7 +34,7 @@ use crate::{
     k8s::lease::ObservedLease,
     rules::{
         model::ParsedPolicy,
-        rollout::{hold::rollout_settings, status::ConditionKind},
+        rollout::{conditions::ConditionKind, hold::rollout_settings},
     },
 };
 

@@ -21,8 +21,10 @@ use crate::{
             settle_time,
         },
         rollout::{
-            judge::{JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources},
-            status::ConditionKind,
+            conditions::ConditionKind,
+            progress::judge::{
+                JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources,
+            },
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
             terms::{DaemonReport, DrainPhase, NodePhase, NodeWait, PHASE, WaitReason},
         },

@@ -20,7 +20,7 @@ use crate::{
         model::{KeptSpec, NodeSummary, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
         rollout::{
-            status::{StoredConditions, changed_at},
+            conditions::{StoredConditions, changed_at},
             terms::{CanaryMark, DaemonReport, NodePhase, UsedPolicies, origin::SpecOrigin},
         },
     },

@@ -22,7 +22,9 @@ use crate::{
         node::resources::existing_vfs,
         node_state::hash_spec,
         rollout::{
-            status::{ConditionKind, OwnedFields, STATUS_MANAGER, StoredConditions, last_change},
+            conditions::{
+                ConditionKind, OwnedFields, STATUS_MANAGER, StoredConditions, last_change,
+            },
             terms::{CanaryMark, DaemonReport, origin::SpecOrigin},
         },
     },

@@ -20,7 +20,7 @@ use crate::{
             PendingReboot, RebootCauses, ReportedNode, VFIO, VHOST, all_differences,
             first_difference, guid::nics_without_guids, link::nics_without_link,
         },
-        rollout::{status::ConditionKind, terms::DaemonReport},
+        rollout::{conditions::ConditionKind, terms::DaemonReport},
     },
 };
 

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, condition::MatchedNodesStatus},
-    rules::rollout::status::{ObjectHealth, OwnedFields, SelectedNodes, StoredConditions},
+    rules::rollout::conditions::{ObjectHealth, OwnedFields, SelectedNodes, StoredConditions},
 };
 
 /// The stored status of a policy or a pool.

@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 
-use crate::{api::FIELD_MANAGER, rules::rollout::status::STATUS_MANAGER};
+use crate::{api::FIELD_MANAGER, rules::rollout::conditions::STATUS_MANAGER};
 
 /// The last write of each kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

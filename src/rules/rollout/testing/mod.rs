@@ -9,7 +9,7 @@ use serde_json::Value;
 
 pub(crate) use self::replay::{Moment, NODE};
 use super::{
-    judge::{NodeVerdict, phase_of_report},
+    progress::judge::{NodeVerdict, phase_of_report},
     terms::{DaemonReport, DrainPhase, NodePhase},
 };
 

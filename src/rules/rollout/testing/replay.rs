@@ -18,9 +18,11 @@ use crate::{
         node_state::{hash_spec, interfaces},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{
-            judge::{JudgeSettings, NodeHistory, NodeVerdict},
-            selection::{LabeledNode, SelectionSummary},
-            status::{STATUS_MANAGER, StoredConditions},
+            conditions::{STATUS_MANAGER, StoredConditions},
+            progress::{
+                judge::{JudgeSettings, NodeHistory, NodeVerdict},
+                selection::{LabeledNode, SelectionSummary},
+            },
             stored::NodeStateSummary,
         },
     },

@@ -23,8 +23,8 @@ use crate::{
         },
         render::DEVICE_PLUGIN,
         rollout::{
-            judge::{NodeFinding, short_resources},
             plugin_map::PluginMaps,
+            progress::judge::{NodeFinding, short_resources},
             terms::NodePhase,
         },
         workload::pod::why_not_running,

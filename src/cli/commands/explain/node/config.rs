@@ -11,7 +11,7 @@ use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
         model::allocation::AllocationMode,
-        rollout::{status::ConditionKind, terms::DrainPhase},
+        rollout::{conditions::ConditionKind, terms::DrainPhase},
     },
 };
 

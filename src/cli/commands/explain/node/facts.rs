@@ -26,7 +26,7 @@ use crate::{
     rules::{
         drain::drained_pod::DrainedPod,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::{status::changed_at, terms::NodeWait},
+        rollout::{conditions::changed_at, terms::NodeWait},
         workload::pod::find_pod,
     },
 };

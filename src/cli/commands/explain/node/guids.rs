@@ -8,7 +8,7 @@ use crate::{
         model::nic_selector::Nic,
         node::{config_daemon::guid::nics_without_guids, roce},
         render::CONFIG_DAEMON,
-        rollout::judge::NodeFinding,
+        rollout::progress::judge::NodeFinding,
     },
 };
 

@@ -3,7 +3,7 @@
 use super::facts::NodeFacts;
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::rollout::judge::NodeFinding,
+    rules::rollout::progress::judge::NodeFinding,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {

@@ -15,7 +15,7 @@ fn report(has_node: bool, change: impl FnOnce(&mut Value)) -> StatusReport {
     let [first, mut second] = ["bm-0", "bm-1"]
         .map(|name| node_state("sriov", name, &json!({"interfaces": [wanted]}), &status));
     let written = |manager| json!({"manager": manager, "subresource": "status", "time": "2027-01-15T07:59:00Z"});
-    let managers = ["daemon", crate::rules::rollout::status::STATUS_MANAGER];
+    let managers = ["daemon", crate::rules::rollout::conditions::STATUS_MANAGER];
     second["metadata"]["managedFields"] = json!(managers.map(written));
     change(&mut second);
     let labels = json!({"node-role.kubernetes.io/worker": "", "zone": "a"});

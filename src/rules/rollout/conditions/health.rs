@@ -89,7 +89,8 @@ mod tests {
         *,
     };
     use crate::rules::rollout::{
-        status::{AwaitedNodes, SelectedNodes, WantedCondition},
+        conditions::{SelectedNodes, WantedCondition},
+        progress::awaited_nodes::AwaitedNodes,
         terms::{NodeHold, NodeMotion, NodeReadiness},
     };
 

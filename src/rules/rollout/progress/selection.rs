@@ -5,17 +5,17 @@
 
 use std::borrow::Cow;
 
-use super::{
-    judge::NodeVerdict,
-    status::SelectedNodes,
-    stored::NodeStateSummary,
-    terms::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness},
-};
+use super::judge::NodeVerdict;
 use crate::{
     base::text::ShortList,
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, supported_nics::CONFIG_MAP},
         node_state::waiting_nics,
+        rollout::{
+            conditions::SelectedNodes,
+            stored::NodeStateSummary,
+            terms::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness},
+        },
     },
 };
 
@@ -228,7 +228,7 @@ mod tests {
     use crate::{
         rules::{
             model::NodeSummary,
-            rollout::judge::{JudgeSettings, NodeHistory},
+            rollout::progress::judge::{JudgeSettings, NodeHistory},
         },
         testing::policy_spec,
     };

@@ -10,7 +10,7 @@ use crate::{
     rules::{
         node::config_daemon::READ_WITHIN,
         rollout::{
-            status::ConditionKind,
+            conditions::ConditionKind,
             stored::NodeStateSummary,
             terms::{DaemonReport, NodePhase},
         },

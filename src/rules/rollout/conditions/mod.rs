@@ -20,7 +20,6 @@
 //!   not fit a node.
 //! - A condition that another field manager applies belongs to that field manager.
 
-mod awaited_nodes;
 mod changed_at;
 mod condition;
 mod health;
@@ -29,7 +28,6 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use awaited_nodes::{AwaitedNodes, PolicyFindings};
 pub(crate) use changed_at::{changed_at, last_change};
 pub(crate) use condition::{ConditionKind, WantedCondition};
 pub(crate) use health::{ObjectHealth, ObjectProblem};

@@ -258,7 +258,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::rules::rollout::status::ConditionKind::{DrainComplete, Ready};
+    use crate::rules::rollout::conditions::ConditionKind::{DrainComplete, Ready};
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(second).unwrap()

@@ -38,8 +38,10 @@ pub(crate) use self::{
     event::{ReconcileStep, Requeues, RolloutEvent},
     node::{ChangeRelease, NodeRolloutFacts},
 };
-use super::{hold::HoldDecision, terms::WaitReason};
-use crate::rules::node::config_daemon::READ_WITHIN;
+use crate::rules::{
+    node::config_daemon::READ_WITHIN,
+    rollout::{hold::HoldDecision, terms::WaitReason},
+};
 
 /// The state of the rollout of all nodes.
 #[derive(Debug, Default)]

@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 
 use crate::rules::rollout::{
-    judge::NodeVerdict,
-    status::WantedCondition,
+    conditions::WantedCondition,
+    progress::judge::NodeVerdict,
     terms::{DaemonReport, DrainPhase, NodeHold, NodePhase},
     testing::verdict,
 };

@@ -3,14 +3,16 @@
 //! Without nodes, the policy waits, which is not a failure. A node that does not fit the policy
 //! is a failure, because admission would have denied the policy.
 
-use super::{
-    ConditionKind::{Degraded, Progressing, Ready},
-    WantedCondition,
-};
 use crate::{
     api::condition_reason::{POLICY_DOES_NOT_FIT, WAITING_FOR_NODES},
     base::text::ShortList,
-    rules::model::{Cluster, Node, ParsedPolicy, nic_selector::Nic},
+    rules::{
+        model::{Cluster, Node, ParsedPolicy, nic_selector::Nic},
+        rollout::conditions::{
+            ConditionKind::{Degraded, Progressing, Ready},
+            WantedCondition,
+        },
+    },
 };
 
 /// The most NICs in a message.
@@ -146,7 +148,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::annotations::WAIT_FOR_NODES, rules::rollout::status::SelectedNodes,
+        api::annotations::WAIT_FOR_NODES, rules::rollout::conditions::SelectedNodes,
         testing::policy_spec,
     };
 

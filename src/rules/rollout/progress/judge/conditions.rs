@@ -6,7 +6,7 @@ use super::verdict::NodeVerdict;
 use crate::{
     api::{Condition, condition_reason as reason},
     rules::rollout::{
-        status::{
+        conditions::{
             ConditionKind::{
                 Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready,
             },
