@@ -8,7 +8,7 @@
 //! ResourceSlices -------------------------> annotation of the Node
 //! ```
 //!
-//! It moves no node. [`crate::rules::rollout::moves`] describes who does.
+//! It moves no node. [`crate::rules::rollout::change::moves`] describes who does.
 
 mod driver;
 mod key;

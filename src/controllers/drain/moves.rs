@@ -12,7 +12,7 @@ use crate::{
         drain::{DRAIN_COMPLETE, IDLE},
         model::{NodeSummary, allocation::MoveStep},
         rollout::{
-            moves::{MoveFacts, MoveWait, allocation_patch, next_step},
+            change::moves::{MoveFacts, MoveWait, allocation_patch, next_step},
             stored::NodeStateSummary,
             terms::DaemonReport,
         },

@@ -24,8 +24,8 @@ use crate::{
             plugin_volume::{PluginVolume, is_marked},
         },
         rollout::{
+            change::plugin_map::{PluginMap, changed_nodes},
             hold::rollout_settings,
-            plugin_map::{PluginMap, changed_nodes},
             progress::tracker::RolloutEvent,
             stored::{NodeStateSummary, StoredPolicy, StoredPool},
         },

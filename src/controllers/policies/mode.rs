@@ -1,6 +1,6 @@
 //! Chooses between the device plugin and the DRA driver for a node, begins its move, and writes the
 //! label that starts one of them. The controller of drains takes the other steps of
-//! [`crate::rules::rollout::moves`].
+//! [`crate::rules::rollout::change::moves`].
 
 use serde_json::{Value, json};
 
@@ -21,7 +21,9 @@ use crate::{
         },
         node::dra::DRIVER_DAEMON_SET,
         rollout::{
-            moves::{ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect},
+            change::moves::{
+                ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect,
+            },
             stored::NodeStateSummary,
         },
     },

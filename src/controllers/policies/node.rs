@@ -17,8 +17,10 @@ use crate::{
         drain::protocol::has_drain_request,
         node_state::{NodePlan, hash_spec, placement::SelectedNode},
         rollout::{
-            change::next::{ComparedNode, NextChange},
-            plugin_map::PluginEdit,
+            change::{
+                next::{ComparedNode, NextChange},
+                plugin_map::PluginEdit,
+            },
             progress::tracker::{ChangeRelease, RolloutEvent},
             stored::NodeStateSummary,
             terms::{NodeWait, shrunk::ShrunkResources},

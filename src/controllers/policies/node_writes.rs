@@ -24,8 +24,7 @@ use crate::{
         drain::{IDLE, protocol::has_drain_request},
         node_state::{NodePlan, ResourceNames, hash_spec},
         rollout::{
-            change::next::NextChange,
-            plugin_map::PluginEdit,
+            change::{next::NextChange, plugin_map::PluginEdit},
             progress::tracker::{ChangeRelease, RolloutEvent},
             stored::{NodeStateSummary, WrittenState},
             terms::{CanaryMark, DaemonReport, origin::SpecOrigin},

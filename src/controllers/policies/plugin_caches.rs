@@ -18,7 +18,7 @@ use crate::{
             DEVICE_PLUGIN,
             plugin_volume::{PLUGIN_MAPS, PluginVolume},
         },
-        rollout::plugin_map::{PluginMaps, has_only_plugin_configs, is_owned_by_config},
+        rollout::change::plugin_map::{PluginMaps, has_only_plugin_configs, is_owned_by_config},
     },
 };
 

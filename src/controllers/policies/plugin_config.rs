@@ -27,7 +27,7 @@ use crate::{
     rules::{
         node_state::ResourceNames,
         render::plugin_volume::{PLUGIN_MAPS, PluginVolume, is_marked},
-        rollout::plugin_map::{
+        rollout::change::plugin_map::{
             PluginEdit, PluginPatch, PluginWrites, find_lack_of_room, is_owned_by_config,
         },
     },

@@ -19,7 +19,7 @@ use crate::{
     k8s::call::Deletion,
     rules::{
         model::NodeSummary,
-        rollout::{plugin_map::PluginEdit, stored::NodeStateSummary},
+        rollout::{change::plugin_map::PluginEdit, stored::NodeStateSummary},
     },
 };
 

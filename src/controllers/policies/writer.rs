@@ -34,7 +34,7 @@ use crate::{
         drain::DOUBTFUL,
         render::DEVICE_PLUGIN,
         rollout::{
-            state_object::{new_state, state_patch},
+            change::state_object::{new_state, state_patch},
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState},
             terms::origin::SpecOrigin,
         },

@@ -16,7 +16,7 @@ use crate::{
         node_state::placement::daemon_selector,
         rollout::{
             conditions::SelectedNodes,
-            policy_hold::find_policy_fault,
+            hold::policy_hold::find_policy_fault,
             progress::{
                 awaited_nodes::{AwaitedNodes, PolicyFindings},
                 selection::{LabeledNode, SelectionSummary},

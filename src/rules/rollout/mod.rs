@@ -13,13 +13,9 @@ pub(crate) mod change;
 pub(crate) mod conditions;
 pub(crate) mod drain_request;
 pub(crate) mod hold;
-pub(crate) mod moves;
-pub(crate) mod plugin_map;
 pub(crate) mod pod_restart;
-pub(crate) mod policy_hold;
 pub(crate) mod progress;
 pub(crate) mod restarted_pods;
-pub(crate) mod state_object;
 pub(crate) mod stored;
 pub(crate) mod terms;
 #[cfg(test)]

@@ -18,7 +18,7 @@ use crate::{
     rules::{
         model::Node,
         node_state::plugin::{PluginFormat, format_config},
-        rollout::{change::next::NextChange, plugin_map::PluginMaps},
+        rollout::change::{next::NextChange, plugin_map::PluginMaps},
         validate::ResourceKind,
     },
 };

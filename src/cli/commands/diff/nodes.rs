@@ -16,8 +16,10 @@ use crate::{
         model::NodeSummary,
         node_state::{hash_spec, placement::daemon_selector},
         rollout::{
-            plugin_map::{PluginEdit, PluginMaps, PluginPatch, PluginWrites},
-            state_object::{new_state, state_patch},
+            change::{
+                plugin_map::{PluginEdit, PluginMaps, PluginPatch, PluginWrites},
+                state_object::{new_state, state_patch},
+            },
             stored::{NodeStateSummary, WrittenState},
         },
     },

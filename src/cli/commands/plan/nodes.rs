@@ -37,7 +37,8 @@ use crate::{
             plugin::{PluginFormat, format_config},
         },
         rollout::{
-            change::next::NextChange, moves::redirect, plugin_map::PluginMaps, terms::WaitReason,
+            change::{moves::redirect, next::NextChange, plugin_map::PluginMaps},
+            terms::WaitReason,
         },
     },
 };

@@ -35,8 +35,8 @@ use crate::{
     rules::{
         model::{NodeSummary, pool::Pool},
         rollout::{
+            change::moves::{NO_DRIVER, is_used},
             conditions::ConditionKind,
-            moves::{NO_DRIVER, is_used},
             stored::StoredPool,
             terms::{DaemonReport, NodePhase, WaitReason},
         },

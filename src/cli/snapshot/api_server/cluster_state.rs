@@ -33,8 +33,8 @@ use crate::{
             plugin_volume::{PLUGIN_MAPS, PluginVolume},
         },
         rollout::{
+            change::plugin_map::{has_only_plugin_configs, is_owned_by_config},
             hold::{TRIALS, Trials},
-            plugin_map::{has_only_plugin_configs, is_owned_by_config},
             stored::NodeStateSummary,
         },
         validate::ResourceKind,

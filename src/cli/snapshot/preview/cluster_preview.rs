@@ -26,12 +26,12 @@ use crate::{
         },
         rollout::{
             change::{
+                moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode},
                 next::{ComparedNode, NextChange, SpecEffect},
+                plugin_map::{PluginEdit, PluginMaps, PluginWrites},
                 waits::find_wait_for_policy,
             },
             hold::{HoldDecision, RolloutInput, RolloutMember, decide, rollout_settings},
-            moves::{ModeChoice, ModeInput, NO_DRIVER, choose_mode},
-            plugin_map::{PluginEdit, PluginMaps, PluginWrites},
             stored::NodeStateSummary,
             terms::{NodeWait, WaitReason},
         },

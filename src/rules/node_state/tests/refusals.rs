@@ -12,7 +12,7 @@ use crate::rules::{
         placement::{DaemonPlacement, find_placement},
         refusal::find_fault,
     },
-    rollout::{policy_hold::find_node_hold, stored::NodeStateSummary, terms::UsedPolicies},
+    rollout::{hold::policy_hold::find_node_hold, stored::NodeStateSummary, terms::UsedPolicies},
 };
 
 /// Returns the recorded nodes with only these policies.

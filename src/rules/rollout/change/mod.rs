@@ -9,7 +9,10 @@
 //! ```
 
 pub(crate) mod in_use;
+pub(crate) mod moves;
 pub(crate) mod next;
+pub(crate) mod plugin_map;
+pub(crate) mod state_object;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timed_wait;

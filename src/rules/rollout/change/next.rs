@@ -13,8 +13,8 @@ use crate::{
         },
         node_state::{ConfiguredNics, ResourceNames, hash_spec, placement::SelectedNode},
         rollout::{
+            change::moves::{can_begin, is_unused, is_used},
             hold::{PendingChange, is_drain_needed},
-            moves::{can_begin, is_unused, is_used},
             stored::NodeStateSummary,
             terms::{
                 DaemonReport, NodeWait, WaitReason,

@@ -33,6 +33,7 @@ mod decision;
 mod effect;
 mod kept_pause;
 mod member;
+pub(crate) mod policy_hold;
 mod proofs;
 mod rollout;
 mod trials;

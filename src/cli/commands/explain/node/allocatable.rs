@@ -23,7 +23,7 @@ use crate::{
         },
         render::DEVICE_PLUGIN,
         rollout::{
-            plugin_map::PluginMaps,
+            change::plugin_map::PluginMaps,
             progress::judge::{NodeFinding, short_resources},
             terms::NodePhase,
         },

@@ -12,7 +12,7 @@ use crate::{
             placement::{DaemonPlacement, find_placement},
         },
         rollout::{
-            state_object::state_patch,
+            change::state_object::state_patch,
             stored::{StoredPolicy, WrittenState},
             terms::versions::Versions,
         },

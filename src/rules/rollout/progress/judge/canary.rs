@@ -7,8 +7,7 @@ use crate::rules::{
     drain::NodeResult,
     model::{Cluster, NodeSummary},
     rollout::{
-        hold::{CanaryProgress, RolloutMember},
-        policy_hold::find_holding_policy,
+        hold::{CanaryProgress, RolloutMember, policy_hold::find_holding_policy},
         stored::NodeStateSummary,
         terms::{DrainPhase, NodePhase},
     },

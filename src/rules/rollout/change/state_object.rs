@@ -2,17 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::{
-    stored::{AWAY_UNTIL, KEEP_UNTIL, WrittenState},
-    terms::CanaryMark,
-};
 use crate::{
     api::{
         API_VERSION, SriovNetworkNodeStateSpec,
         annotations::{CANARY_READY_SINCE, CANARY_SINCE, CURRENT_STATE, DESIRED_STATE},
         operator_config::owner_reference,
     },
-    rules::drain::IDLE,
+    rules::{
+        drain::IDLE,
+        rollout::{
+            stored::{AWAY_UNTIL, KEEP_UNTIL, WrittenState},
+            terms::CanaryMark,
+        },
+    },
 };
 
 /// Returns the node state to create. The config owns it only while it has no settings.

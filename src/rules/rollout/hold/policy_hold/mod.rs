@@ -8,7 +8,6 @@ use std::fmt::Display;
 
 use serde_json::json;
 
-use super::{stored::NodeStateSummary, terms::NodeWait};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::field_error::FieldError,
@@ -20,6 +19,7 @@ use crate::{
         },
         node::device_plugin::{rdma_error, rejection},
         node_state::refusal::{PolicyFault, find_fault, refused_policies},
+        rollout::{stored::NodeStateSummary, terms::NodeWait},
     },
 };
 
