@@ -35,7 +35,9 @@ use crate::{
         },
         model::{Cluster, NodeSummary},
         node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
-        rollout::{drain_request::has_any_request, stored::NodeStateSummary, terms::DaemonReport},
+        rollout::{
+            drains::drain_request::has_any_request, stored::NodeStateSummary, terms::DaemonReport,
+        },
         workload::{component_pod::ComponentPod, pod::why_not_running},
     },
 };

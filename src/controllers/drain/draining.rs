@@ -17,7 +17,9 @@ use crate::{
         drain::{DrainRequest, VfResources, protocol::has_drain_request},
         model::{NodeSummary, drain_timeout::TimeoutAction},
         rollout::{
-            drain_request::{RequestDecision, RequestObstacles, decide_request, is_before_cordon},
+            drains::drain_request::{
+                RequestDecision, RequestObstacles, decide_request, is_before_cordon,
+            },
             stored::NodeStateSummary,
         },
     },

@@ -17,8 +17,9 @@ use crate::{
         },
         model::NodeSummary,
         rollout::{
-            pod_restart::is_plugin_stopped, restarted_pods::RestartedPods,
-            stored::NodeStateSummary, terms::DaemonReport,
+            drains::{pod_restart::is_plugin_stopped, restarted_pods::RestartedPods},
+            stored::NodeStateSummary,
+            terms::DaemonReport,
         },
     },
 };

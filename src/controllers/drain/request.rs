@@ -1,5 +1,5 @@
 //! Collects the facts about a drain request, and carries out the decision of
-//! [`crate::rules::rollout::drain_request`].
+//! [`crate::rules::rollout::drains::drain_request`].
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::{
         drain::{DrainDenial, DrainRequest},
         model::{Cluster, NodeSummary},
         rollout::{
-            drain_request::{
+            drains::drain_request::{
                 PendingRequest, RequestDecision, RequestObstacles, RequestWait, UNREACHABLE,
                 cause::describe_start, decide_request,
             },

@@ -11,11 +11,9 @@
 
 pub(crate) mod change;
 pub(crate) mod conditions;
-pub(crate) mod drain_request;
+pub(crate) mod drains;
 pub(crate) mod hold;
-pub(crate) mod pod_restart;
 pub(crate) mod progress;
-pub(crate) mod restarted_pods;
 pub(crate) mod stored;
 pub(crate) mod terms;
 #[cfg(test)]

@@ -29,7 +29,7 @@ use crate::{
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
         node_state::rdma::{RdmaMode, find_mode},
-        rollout::drain_request::allows_cancellation,
+        rollout::drains::drain_request::allows_cancellation,
         validate::affected_nodes::AffectedNodes,
     },
     settings::ClusterType,

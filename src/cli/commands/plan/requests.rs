@@ -12,7 +12,7 @@ use crate::{
         node::config_daemon::{NodeChange, NodeEffect, certain_effect},
         rollout::{
             change::next::NextChange,
-            drain_request::{
+            drains::drain_request::{
                 PendingRequest, RequestDecision, RequestObstacles, RequestWait, decide_request,
                 is_before_cordon,
             },

@@ -14,7 +14,7 @@ use crate::{
     rules::{
         node::config_daemon::known_errors,
         rollout::{
-            drain_request::{HIGHER_LIMIT, UNREACHABLE},
+            drains::drain_request::{HIGHER_LIMIT, UNREACHABLE},
             progress::judge::NodeFinding,
             terms::NodePhase,
         },

@@ -13,7 +13,7 @@ use crate::{
     rules::{
         drain::protocol::has_drain_request,
         rollout::{
-            drain_request::{HIGHER_LIMIT, UNREACHABLE},
+            drains::drain_request::{HIGHER_LIMIT, UNREACHABLE},
             terms::DrainPhase,
         },
     },

@@ -23,8 +23,10 @@ use crate::{
         },
         model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
         rollout::{
-            pod_restart::{SeenDrain, is_resource_gone},
-            restarted_pods::is_deleted_early,
+            drains::{
+                pod_restart::{SeenDrain, is_resource_gone},
+                restarted_pods::is_deleted_early,
+            },
             terms::DrainPhase,
         },
     },

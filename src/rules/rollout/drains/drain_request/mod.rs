@@ -7,7 +7,6 @@
 
 pub(crate) mod cause;
 
-use super::{stored::NodeStateSummary, terms::NodeWait};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
@@ -16,6 +15,7 @@ use crate::{
         },
         model::{NodeSummary, daemon_settings::DaemonSettings},
         node::config_daemon::{ReportedNode, is_reboot_certain},
+        rollout::{stored::NodeStateSummary, terms::NodeWait},
     },
 };
 

@@ -4,7 +4,6 @@
 //!
 //! The config daemon ends a drain by removing its request, so the leader remembers that request.
 
-use super::stored::NodeStateSummary;
 use crate::rules::{
     drain::{
         DRAIN_COMPLETE, IDLE, REBOOT_REQUIRED,
@@ -12,6 +11,7 @@ use crate::rules::{
         protocol::{has_drain_request, is_draining_or_drained},
     },
     model::NodeSummary,
+    rollout::stored::NodeStateSummary,
 };
 
 /// The part of one drain that a leader has seen.

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use super::{pod_restart::is_resource_gone, stored::NodeStateSummary};
+use super::pod_restart::is_resource_gone;
 use crate::{
     api::SriovNetworkNodeState,
     rules::{
@@ -16,6 +16,7 @@ use crate::{
         },
         model::NodeSummary,
         node::multus::is_report_newer,
+        rollout::stored::NodeStateSummary,
     },
 };
 
