@@ -22,29 +22,18 @@
 //! To add a controller: add a folder here, implement [`Controller`], and add it to
 //! `tasks_with_period`.
 
-mod calls;
-mod component_pods;
 mod condition_metrics;
 pub(crate) mod config;
-mod controller;
 mod dra;
 pub(crate) mod drain;
-mod drift;
-mod failures;
-mod hold_lists;
-mod inputs;
-mod kept_pause;
-mod leader;
 pub(crate) mod networks;
-mod node_delays;
-mod node_table;
-mod patcher;
 pub(crate) mod policies;
 pub(crate) mod pools;
-mod queue;
 mod resource_metrics;
 pub(crate) mod rollout_status;
-mod template_wait;
+mod runtime;
+mod shared;
+mod writes;
 
 use std::{sync::Arc, time::Duration};
 
@@ -54,11 +43,16 @@ use tokio_util::sync::CancellationToken;
 
 use self::{condition_metrics::ConditionMetrics, config::ConfigController};
 pub(crate) use self::{
-    controller::{Controller, ControllerContext, SharedState},
-    inputs::ControllerInputs,
-    leader::{PERIOD, run},
-    node_delays::NodeDelays,
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        leader::{PERIOD, run},
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::{
+        context::{ControllerContext, SharedState},
+        node_delays::NodeDelays,
+    },
 };
 use crate::k8s::lease::Leadership;
 

@@ -1,4 +1,4 @@
-//! Records the pause of a config that is being deleted. `controllers::kept_pause` gives it to the
+//! Records the pause of a config that is being deleted. `controllers::shared::kept_pause` gives it to the
 //! next config.
 
 use std::collections::BTreeMap;

@@ -11,8 +11,8 @@ use tokio::sync::watch;
 
 use self::kind_counts::KindCounts;
 use super::{
-    calls::{CONFIG, NODE_STATE, POLICY, POOL},
-    node_delays::NodeDelays,
+    shared::node_delays::NodeDelays,
+    writes::calls::{CONFIG, NODE_STATE, POLICY, POOL},
 };
 use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},

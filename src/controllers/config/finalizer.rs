@@ -5,7 +5,7 @@ use kube::{Client, ResourceExt};
 use crate::{
     api::{OPERATOR_CONFIG_FINALIZER, SriovOperatorConfig},
     base::finalizers::{FinalizerChange, Finalizers},
-    controllers::calls::ResourceRef,
+    controllers::writes::calls::ResourceRef,
     k8s::call::CallError,
 };
 

@@ -59,9 +59,12 @@ use self::{
     webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
-    controller::{Controller, ControllerContext},
-    inputs::{ControllerInputs, FirstLists},
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::{ControllerInputs, FirstLists},
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::context::ControllerContext,
 };
 use crate::{
     api::SriovOperatorConfig,

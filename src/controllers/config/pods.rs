@@ -27,7 +27,8 @@ use crate::{
         time::after,
     },
     controllers::{
-        ControllerContext, Queue, component_pods::component_pods, node_table::NodeTable,
+        ControllerContext, Queue,
+        shared::{component_pods::component_pods, node_table::NodeTable},
     },
     k8s::{
         apply::LiveObject,

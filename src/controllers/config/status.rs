@@ -24,7 +24,7 @@ use crate::{
         event_reason::Reason,
     },
     base::time,
-    controllers::{ControllerContext, ReconcileOutcome, calls::ResourceRef},
+    controllers::{ControllerContext, ReconcileOutcome, writes::calls::ResourceRef},
     k8s::call::CallError,
 };
 

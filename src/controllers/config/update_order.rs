@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::{
     base::{fingerprint::fingerprint, time},
     caches::Caches,
-    controllers::{
+    controllers::shared::{
         component_pods::component_pods,
         template_wait::{TemplateWait, changes_field, replaces_pods},
     },

@@ -30,11 +30,13 @@ use self::{
     objects::DriverObjects,
 };
 use super::{
-    controller::{Controller, ControllerContext},
-    inputs::ControllerInputs,
-    patcher::Patcher,
-    queue::{Queue, ReconcileOutcome},
-    template_wait::TemplateWait,
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::{context::ControllerContext, template_wait::TemplateWait},
+    writes::patcher::Patcher,
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},

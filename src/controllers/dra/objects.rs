@@ -14,7 +14,7 @@ use crate::{
         FIELD_MANAGER, MANAGED_BY, MANAGED_BY_LABEL, SriovOperatorConfig, annotations::APPLIED_HASH,
     },
     base::fingerprint::stable_hash,
-    controllers::{ControllerContext, ControllerInputs, calls::undecodable},
+    controllers::{ControllerContext, ControllerInputs, writes::calls::undecodable},
     k8s::{
         apply::{AdoptedFields, Kind, Mark, adoption_with_copies, patch_params},
         cache::Cache,

@@ -16,7 +16,7 @@ use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
     caches::Caches,
-    controllers::{ControllerContext, ControllerInputs, Queue, node_table::VerdictChange},
+    controllers::{ControllerContext, ControllerInputs, Queue, shared::node_table::VerdictChange},
     k8s::cache::{Cache, CacheChange},
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},

@@ -11,7 +11,7 @@ use crate::{
     base::{object::Cached, text::ShortList},
     controllers::{
         ControllerContext, NodeDelays, Queue,
-        calls::{NODE_STATE, ResourceRef},
+        writes::calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
     rules::rollout::{progress::tracker::RolloutEvent, stored::NodeStateSummary},

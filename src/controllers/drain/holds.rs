@@ -8,7 +8,7 @@ use crate::{
         fingerprint::fingerprint,
         time::{self, span},
     },
-    controllers::{ReconcileOutcome, hold_lists::ListTicket},
+    controllers::{ReconcileOutcome, shared::hold_lists::ListTicket},
     k8s::call::CallError as Error,
     rules::{
         drain::DrainRequest,

@@ -61,15 +61,20 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    component_pods::component_pods,
-    controller::{Controller, ControllerContext},
-    hold_lists::HoldLists,
-    inputs::ControllerInputs,
-    kept_pause::KeptPause,
-    leader::NewLeader,
-    node_delays::NodeDelays,
-    node_table::{NodeTable, TableReader},
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::{
+        component_pods::component_pods,
+        context::ControllerContext,
+        hold_lists::HoldLists,
+        kept_pause::KeptPause,
+        new_leader::NewLeader,
+        node_delays::NodeDelays,
+        node_table::{NodeTable, TableReader},
+    },
 };
 use crate::{
     caches::ClusterStores,

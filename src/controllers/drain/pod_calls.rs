@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, STARTED_EARLY, WAIT_FOR_CONFIG},
     base::{json_scan::decode_limited, object::Cached},
-    controllers::calls::undecodable,
+    controllers::writes::calls::undecodable,
     k8s::{
         apply::{Kind, patch_params},
         call::{CallError, CallError as Error, CallSlots, found, patch_as_text, with_uid},

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::event_reason::Reason,
     base::{object::Cached, time},
-    controllers::{ReconcileOutcome, hold_lists::ListTicket},
+    controllers::{ReconcileOutcome, shared::hold_lists::ListTicket},
     k8s::call::CallError as Error,
     rules::{
         drain::{DrainDenial, DrainRequest},

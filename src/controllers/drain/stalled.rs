@@ -22,7 +22,7 @@ use crate::{
     },
     controllers::{
         ControllerContext,
-        node_table::{NodeTable, StateWithVerdict},
+        shared::node_table::{NodeTable, StateWithVerdict},
     },
     k8s::{call::CallError as Error, collection::Collection},
     observe::metrics::Metrics,

@@ -8,7 +8,7 @@ use crate::{
     base::{object::Cached, time},
     controllers::{
         ReconcileOutcome,
-        calls::{POOL, ResourceRef},
+        writes::calls::{POOL, ResourceRef},
     },
     k8s::call::CallError as Error,
     rules::{

@@ -23,8 +23,10 @@ use crate::{
     },
     controllers::{
         ControllerContext,
-        calls::{NODE_STATE, ResourceRef},
-        patcher::{Patcher, for_version},
+        writes::{
+            calls::{NODE_STATE, ResourceRef},
+            patcher::{Patcher, for_version},
+        },
     },
     k8s::{
         apply::{Kind, patch_params},

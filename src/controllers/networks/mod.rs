@@ -19,11 +19,16 @@ use tracing::{info, warn};
 
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
-    calls::ResourceRef,
-    controller::{Controller, ControllerContext},
-    drift::{Drift, WriteCause},
-    inputs::ControllerInputs,
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::context::ControllerContext,
+    writes::{
+        calls::ResourceRef,
+        drift::{Drift, WriteCause},
+    },
 };
 use crate::{
     api::{Condition, condition::READY, event_reason::Reason},

@@ -16,7 +16,7 @@ use crate::{
         finalizers::{FinalizerChange, Finalizers},
         object::Cached,
     },
-    controllers::calls::{ResourceRef, network_kind, undecodable},
+    controllers::writes::calls::{ResourceRef, network_kind, undecodable},
     k8s::{
         apply::{AdoptedFields, Kind, Mark, adoption_with_copies, patch_params, post_params},
         call::{CallError as Error, Deletion, call, delete, found, patch_as_text, with_uid},

@@ -14,7 +14,7 @@ use crate::{
     api::SriovOperatorConfig,
     base::object::Cached,
     caches::{ClusterStores, node_selector},
-    controllers::node_table::VerdictChange,
+    controllers::shared::node_table::VerdictChange,
     k8s::{apply::LiveObject, cache::CacheChange},
     rules::{
         model::NodeSummary,

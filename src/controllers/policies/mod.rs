@@ -71,17 +71,20 @@ use self::{
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
-    calls::{NODE_STATE, POLICY, POOL, ResourceRef},
-    controller::{Controller, ControllerContext},
-    drift::Drift,
-    hold_lists::HoldLists,
-    inputs::ControllerInputs,
-    kept_pause::KeptPause,
-    leader::NewLeader,
-    node_delays::NodeDelays,
-    node_table::{NodeTable, TableReader},
-    patcher::Patcher,
-    queue::ReconcileOutcome,
+    runtime::{controller::Controller, inputs::ControllerInputs, queue::ReconcileOutcome},
+    shared::{
+        context::ControllerContext,
+        hold_lists::HoldLists,
+        kept_pause::KeptPause,
+        new_leader::NewLeader,
+        node_delays::NodeDelays,
+        node_table::{NodeTable, TableReader},
+    },
+    writes::{
+        calls::{NODE_STATE, POLICY, POOL, ResourceRef},
+        drift::Drift,
+        patcher::Patcher,
+    },
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},

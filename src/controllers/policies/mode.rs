@@ -11,7 +11,7 @@ use crate::{
         event_reason::Reason,
     },
     base::object::Cached,
-    controllers::patcher::for_version,
+    controllers::writes::patcher::for_version,
     k8s::call::{CallError as Error, found},
     rules::{
         drain::protocol::is_draining_or_drained,

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::event_reason::Reason,
     base::object::Cached,
-    controllers::drift::WriteCause,
+    controllers::writes::drift::WriteCause,
     k8s::apply::FieldManagerConflict,
     rules::{
         drain::protocol::has_drain_request,

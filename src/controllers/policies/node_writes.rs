@@ -18,7 +18,7 @@ use crate::{
         event_reason::Reason,
     },
     base::time,
-    controllers::drift::WriteCause,
+    controllers::writes::drift::WriteCause,
     k8s::{apply::RepairReason, call::found, object::ObjectKey},
     rules::{
         drain::{IDLE, protocol::has_drain_request},

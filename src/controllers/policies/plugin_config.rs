@@ -19,7 +19,7 @@ use tracing::{debug, info};
 
 use super::{plugin_caches::PluginCaches, writer::NodeWriteError};
 use crate::{
-    controllers::calls::undecodable,
+    controllers::writes::calls::undecodable,
     k8s::{
         apply::{is_controlled_by, patch_params, post_params},
         call::{CallError as Error, CallSlots, patch_as_text, with_uid},

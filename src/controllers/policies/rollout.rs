@@ -18,8 +18,8 @@ use crate::{
         time::{self, span},
     },
     controllers::{
-        calls::{POOL, ResourceRef},
-        node_table::StateWithVerdict,
+        shared::node_table::StateWithVerdict,
+        writes::calls::{POOL, ResourceRef},
     },
     k8s::{call::CallError as Error, object::ObjectKey},
     rules::{

@@ -8,7 +8,7 @@ use crate::{
     api::SriovOperatorConfig,
     base::object::Cached,
     caches::node_selector,
-    controllers::hold_lists::ListTicket,
+    controllers::shared::hold_lists::ListTicket,
     rules::{
         model::{NodeSummary, pool::Pool},
         node_state::placement::{DaemonPlacement, SelectedNode, find_placement},

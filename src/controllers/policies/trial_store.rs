@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{PolicyKey, key::PolicyQueue};
 use crate::{
     base::object::Cached,
-    controllers::{ControllerContext, ControllerInputs, patcher::Patcher},
+    controllers::{ControllerContext, ControllerInputs, writes::patcher::Patcher},
     k8s::{
         apply::{Kind, post_params},
         cache::Cache,

@@ -18,7 +18,10 @@ use crate::{
         annotations::{DRAIN_DOUBT, SPEC_ORIGIN},
     },
     base::{json_scan::member, object::Cached, text::json_error, time::annotation_text},
-    controllers::{ControllerContext, calls::undecodable, patcher::for_version},
+    controllers::{
+        ControllerContext,
+        writes::{calls::undecodable, patcher::for_version},
+    },
     k8s::{
         apply::{patch_params, post_params},
         cache::version_of,

@@ -22,11 +22,12 @@ use tracing::info;
 
 use self::writer::PoolWriter;
 use super::{
-    calls::{POOL, ResourceRef},
-    controller::{Controller, ControllerContext},
-    drift::{Drift, WriteCause},
-    inputs::ControllerInputs,
-    queue::ReconcileOutcome,
+    runtime::{controller::Controller, inputs::ControllerInputs, queue::ReconcileOutcome},
+    shared::context::ControllerContext,
+    writes::{
+        calls::{POOL, ResourceRef},
+        drift::{Drift, WriteCause},
+    },
 };
 use crate::{
     api::{SriovOperatorConfig, event_reason::Reason},

@@ -11,7 +11,7 @@ use crate::{
         finalizers::{FinalizerChange, Finalizers},
         object::Cached,
     },
-    controllers::calls::{POOL, ResourceRef},
+    controllers::writes::calls::{POOL, ResourceRef},
     k8s::{
         apply::Kind,
         call::{CallError as Error, Deletion, call, delete, found, with_uid},

@@ -18,9 +18,12 @@ use parking_lot::Mutex;
 
 use self::series::ResourceSeries;
 use super::{
-    controller::{Controller, ControllerContext},
-    inputs::ControllerInputs,
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::context::ControllerContext,
 };
 use crate::{
     api::{SriovOperatorConfig, features::Feature},

@@ -29,13 +29,18 @@ use self::{
     writer::RolloutStatusWriter,
 };
 use super::{
-    calls::NODE_STATE,
-    controller::{Controller, ControllerContext},
-    inputs::ControllerInputs,
-    leader::NewLeader,
-    node_delays::NodeDelays,
-    node_table::{NodeTable, StateWithVerdict, TableReader},
-    queue::{Queue, ReconcileOutcome},
+    runtime::{
+        controller::Controller,
+        inputs::ControllerInputs,
+        queue::{Queue, ReconcileOutcome},
+    },
+    shared::{
+        context::ControllerContext,
+        new_leader::NewLeader,
+        node_delays::NodeDelays,
+        node_table::{NodeTable, StateWithVerdict, TableReader},
+    },
+    writes::calls::NODE_STATE,
 };
 use crate::{
     api::SriovOperatorConfig,

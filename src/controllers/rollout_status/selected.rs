@@ -9,7 +9,7 @@ use super::{BATCH_DELAY, ReconcileOutcome, RolloutStatusController, StatusKey};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{object::Cached, time},
-    controllers::calls::{POLICY, POOL},
+    controllers::writes::calls::{POLICY, POOL},
     k8s::{apply::Kind, call::CallError as Error},
     rules::{
         model::{Cluster, Node, ParsedPolicy, node_policy::EFFECT_OF_INVALID},

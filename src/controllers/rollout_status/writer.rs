@@ -10,7 +10,7 @@ use crate::{
     base::{json_scan::decode_limited, object::Cached},
     controllers::{
         ControllerContext,
-        calls::{NODE_STATE, ResourceRef},
+        writes::calls::{NODE_STATE, ResourceRef},
     },
     k8s::{
         apply::Kind,

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// Sends the merge patches for the objects of one cache.
-pub(super) struct Patcher<T> {
+pub(crate) struct Patcher<T> {
     api: Api<DynamicObject>,
     /// The text before the name of an object in a message.
     prefix: String,
@@ -26,7 +26,7 @@ pub(super) struct Patcher<T> {
 
 impl<T: Send + Sync + 'static> Patcher<T> {
     /// `namespace` is empty for a kind without namespaces.
-    pub(super) fn new(
+    pub(crate) fn new(
         client: &Client,
         slots: &CallSlots,
         kind: Kind,
@@ -44,7 +44,7 @@ impl<T: Send + Sync + 'static> Patcher<T> {
 
     /// Patches only the version that the caller has read, so that one of two writers wins and the
     /// other one reconciles again.
-    pub(super) async fn patch(
+    pub(crate) async fn patch(
         &self,
         name: &str,
         read: &Cached<T>,
@@ -54,12 +54,12 @@ impl<T: Send + Sync + 'static> Patcher<T> {
     }
 
     /// Patches whatever version the object has.
-    pub(super) async fn patch_any(&self, name: &str, patch: Value) -> Result<(), Error> {
+    pub(crate) async fn patch_any(&self, name: &str, patch: Value) -> Result<(), Error> {
         self.send("write", name, patch).await
     }
 
     /// Sends a patch as it is. An error begins with "failed to" and the verb.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         verb: &'static str,
         name: &str,
@@ -74,13 +74,13 @@ impl<T: Send + Sync + 'static> Patcher<T> {
     }
 
     /// Returns the kind and the name of an object, for messages.
-    pub(super) fn describe(&self, name: &str) -> String {
+    pub(crate) fn describe(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 }
 
 /// Returns a merge patch that fails unless the object is the version that the operator has read.
-pub(super) fn for_version<T>(read: &Cached<T>, mut patch: Value) -> Value {
+pub(crate) fn for_version<T>(read: &Cached<T>, mut patch: Value) -> Value {
     patch["metadata"]["uid"] = (*read.uid).into();
     patch["metadata"]["resourceVersion"] = read.version.to_string().into();
     patch

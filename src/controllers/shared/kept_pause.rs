@@ -11,7 +11,7 @@ use kube::{
 use serde_json::json;
 use tokio::sync::Mutex;
 
-use super::controller::ControllerContext;
+use super::context::ControllerContext;
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovOperatorConfig,
@@ -31,17 +31,17 @@ const NOTE: &str = "the rollout is paused, because the previous SriovOperatorCon
     during a pause; check `kubectl sriov plan`, and then run `kubectl sriov rollout resume`";
 
 /// Reads the record once for each config.
-pub(super) struct KeptPause {
-    pub(super) client: Client,
-    pub(super) config: Cache<SriovOperatorConfig>,
-    pub(super) events: Events,
+pub(crate) struct KeptPause {
+    pub(crate) client: Client,
+    pub(crate) config: Cache<SriovOperatorConfig>,
+    pub(crate) events: Events,
     /// The uid of the last config that has been checked. All controllers share it, so that none of
     /// them repeats a pause that a user has ended.
-    pub(super) checked: Arc<Mutex<Box<str>>>,
+    pub(crate) checked: Arc<Mutex<Box<str>>>,
 }
 
 impl KeptPause {
-    pub(super) fn new(context: &ControllerContext) -> Self {
+    pub(crate) fn new(context: &ControllerContext) -> Self {
         Self {
             client: context.client.clone(),
             config: context.caches.config(),
@@ -52,7 +52,7 @@ impl KeptPause {
 
     /// Pauses the config if there is a record, and then removes the record. After a success, the
     /// cache of the config has the pause.
-    pub(super) async fn restore(&self) -> Result<(), Error> {
+    pub(crate) async fn restore(&self) -> Result<(), Error> {
         let mut checked = self.checked.lock().await;
         let Some(config) = self.config.installed().filter(|it| it.uid != *checked) else {
             return Ok(());

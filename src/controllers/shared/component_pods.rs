@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Returns the shared cache of the pods of all components.
-pub(super) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
+pub(crate) fn component_pods(caches: &Caches) -> Cache<ComponentPod> {
     let apps: Vec<&str> = Component::ALL
         .into_iter()
         .filter_map(Component::daemon_set)

@@ -17,10 +17,10 @@ const LIST_WARNING_AFTER: Duration = Duration::from_secs(10);
 
 /// The caches that a controller reads during one leadership, and its queue.
 pub(crate) struct ControllerInputs<K> {
-    pub(super) queue: Queue<K>,
+    pub(crate) queue: Queue<K>,
     duty: &'static str,
-    pub(super) lists: FirstLists,
-    pub(super) subscriptions: Vec<Subscription>,
+    pub(crate) lists: FirstLists,
+    pub(crate) subscriptions: Vec<Subscription>,
 }
 
 /// The first lists of the caches that a controller reads.
@@ -52,7 +52,7 @@ impl FirstLists {
     }
 
     /// Waits for all lists, and logs which one is late and why.
-    pub(super) async fn wait(&self, controller: &str) {
+    pub(crate) async fn wait(&self, controller: &str) {
         for (name, cache) in &self.0 {
             while timeout(LIST_WARNING_AFTER, cache.health().wait_filled())
                 .await
@@ -71,7 +71,7 @@ impl FirstLists {
 }
 
 impl<K: Clone + Eq + Hash + Ord + Send + 'static> ControllerInputs<K> {
-    pub(super) fn new(longest_retry: Duration, duty: &'static str) -> Self {
+    pub(crate) fn new(longest_retry: Duration, duty: &'static str) -> Self {
         Self {
             queue: Queue::new(longest_retry),
             duty,

@@ -28,26 +28,26 @@ use crate::{
 
 /// A verdict, with the version of the node state that it is about.
 #[derive(Clone)]
-pub(super) struct StateWithVerdict {
-    pub(super) state: Arc<Cached<NodeStateSummary>>,
-    pub(super) verdict: Arc<NodeVerdict>,
+pub(crate) struct StateWithVerdict {
+    pub(crate) state: Arc<Cached<NodeStateSummary>>,
+    pub(crate) verdict: Arc<NodeVerdict>,
 }
 
 /// A new verdict about a node, or a change of its NICs or its spec. A side is `None` without a Node
 /// or a node state.
-pub(super) struct VerdictChange<'a> {
-    pub(super) name: &'a str,
-    pub(super) before: Option<&'a StateWithVerdict>,
-    pub(super) after: Option<&'a StateWithVerdict>,
+pub(crate) struct VerdictChange<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) before: Option<&'a StateWithVerdict>,
+    pub(crate) after: Option<&'a StateWithVerdict>,
 }
 
 impl VerdictChange<'_> {
     /// Returns true if the node passes the test before or after the change.
-    pub(super) fn concerns(&self, test: impl Fn(&StateWithVerdict) -> bool) -> bool {
+    pub(crate) fn concerns(&self, test: impl Fn(&StateWithVerdict) -> bool) -> bool {
         self.before.into_iter().chain(self.after).any(test)
     }
 
-    pub(super) fn has_changed<P: PartialEq>(&self, part: impl Fn(&NodeVerdict) -> P) -> bool {
+    pub(crate) fn has_changed<P: PartialEq>(&self, part: impl Fn(&NodeVerdict) -> P) -> bool {
         let of = |node: Option<&StateWithVerdict>| node.map(|node| part(&node.verdict));
         of(self.before) != of(self.after)
     }
@@ -55,18 +55,18 @@ impl VerdictChange<'_> {
 
 /// The delays after which a node needs another look, even if no object changes.
 #[derive(Clone, Copy, Default)]
-pub(super) struct NodeTimes {
-    pub(super) next_check_after: Option<Duration>,
+pub(crate) struct NodeTimes {
+    pub(crate) next_check_after: Option<Duration>,
     /// The time that the config daemon still has to answer a new spec.
-    pub(super) answer_in: Option<Duration>,
+    pub(crate) answer_in: Option<Duration>,
 }
 
 /// A function that the table calls after each change, until it is dropped.
-pub(super) type TableReader = Arc<ReaderFunction>;
+pub(crate) type TableReader = Arc<ReaderFunction>;
 type ReaderFunction = dyn Fn(&VerdictChange<'_>) + Send + Sync;
 
 /// The nodes that have a node state.
-pub(super) struct NodeTable {
+pub(crate) struct NodeTable {
     prefix: String,
     timeout: Duration,
     nodes: Cache<NodeSummary>,
@@ -79,11 +79,11 @@ pub(super) struct NodeTable {
 /// The table of the current leadership, which lives as long as a controller keeps it. Clones share
 /// it.
 #[derive(Clone, Default)]
-pub(super) struct SharedNodeTable(Arc<Mutex<Weak<NodeTable>>>);
+pub(crate) struct SharedNodeTable(Arc<Mutex<Weak<NodeTable>>>);
 
 impl SharedNodeTable {
     /// Returns the table that another controller uses, or a new one.
-    pub(super) fn get(&self, caches: &Caches, settings: &ComponentSettings) -> Arc<NodeTable> {
+    pub(crate) fn get(&self, caches: &Caches, settings: &ComponentSettings) -> Arc<NodeTable> {
         let mut shared = self.0.lock();
         let table = shared
             .upgrade()
@@ -195,7 +195,7 @@ impl NodeTable {
 
     /// Calls `on_change` after each change, until the result is dropped. `on_change` must not wait.
     #[must_use]
-    pub(super) fn subscribe(
+    pub(crate) fn subscribe(
         &self,
         on_change: impl Fn(&VerdictChange<'_>) + Send + Sync + 'static,
     ) -> TableReader {
@@ -205,12 +205,12 @@ impl NodeTable {
     }
 
     /// Returns the verdict about a node, if it has a Node and a node state.
-    pub(super) fn get(&self, name: &str) -> Option<StateWithVerdict> {
+    pub(crate) fn get(&self, name: &str) -> Option<StateWithVerdict> {
         self.rows.lock().get(name)
     }
 
     /// Returns true if this leader has seen a success for the spec of this node state.
-    pub(super) fn was_applied(&self, name: &str, state: &Cached<NodeStateSummary>) -> bool {
+    pub(crate) fn was_applied(&self, name: &str, state: &Cached<NodeStateSummary>) -> bool {
         self.rows.lock().by_name.get(name).is_some_and(|row| {
             row.state.uid == state.uid
                 && row.state.generation == state.generation
@@ -219,7 +219,7 @@ impl NodeTable {
     }
 
     /// Returns the nodes whose phase is a failure, sorted by name.
-    pub(super) fn failed(&self) -> Vec<(Box<str>, StateWithVerdict)> {
+    pub(crate) fn failed(&self) -> Vec<(Box<str>, StateWithVerdict)> {
         let rows = self.rows.lock();
         rows.failed
             .iter()
@@ -229,13 +229,13 @@ impl NodeTable {
 
     /// Judges a node again, because time has passed. The caller calls this again after
     /// [`NodeTimes::next_check_after`].
-    pub(super) fn refresh(&self, name: &str) -> NodeTimes {
+    pub(crate) fn refresh(&self, name: &str) -> NodeTimes {
         self.update(name, |_| ())
     }
 
     /// Returns true once for a node that can have rebooted for its spec before this replica first
     /// saw it.
-    pub(super) fn take_needs_events(&self, name: &str) -> bool {
+    pub(crate) fn take_needs_events(&self, name: &str) -> bool {
         let mut rows = self.rows.lock();
         let row = rows.by_name.get_mut(name);
         row.is_some_and(|row| std::mem::take(&mut row.needs_events))
@@ -243,7 +243,7 @@ impl NodeTable {
     }
 
     /// Records the time and the count of each Event about a reboot.
-    pub(super) fn record_reboot_events(&self, name: &str, events: Vec<(Option<Timestamp>, u32)>) {
+    pub(crate) fn record_reboot_events(&self, name: &str, events: Vec<(Option<Timestamp>, u32)>) {
         if let (Some(node), Some(judged)) = (self.nodes.get("", name), self.get(name)) {
             self.change_history(name, |history| {
                 history.record_reboot_events(events, &node, &judged.state);

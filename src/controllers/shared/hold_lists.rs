@@ -51,11 +51,11 @@ const FIRST_BACKOFF: Duration = Duration::from_millis(500);
 const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
 
 /// The lists of one controller.
-pub(super) struct HoldLists {
+pub(crate) struct HoldLists {
     config: Cache<SriovOperatorConfig>,
     pools: Cache<StoredPool>,
     policies: Cache<StoredPolicy>,
-    pub(super) kept_pause: KeptPause,
+    pub(crate) kept_pause: KeptPause,
     /// True if a hold or a pool has changed since the last list of the policies.
     have_holds_changed: Arc<AtomicBool>,
     rounds: Mutex<ListRounds>,
@@ -91,14 +91,14 @@ enum RequestStep {
 
 /// The state of the lists at the beginning of a reconcile.
 #[derive(Clone, Copy)]
-pub(super) struct ListTicket {
+pub(crate) struct ListTicket {
     request: Option<ListRequest>,
     /// The round that has just succeeded.
     fresh_round: Option<u64>,
 }
 
 impl HoldLists {
-    pub(super) fn new(caches: &Caches, kept_pause: KeptPause) -> Self {
+    pub(crate) fn new(caches: &Caches, kept_pause: KeptPause) -> Self {
         let config = caches.config();
         let pools = caches.pools();
         // A hold can have ended just before this leadership.
@@ -126,7 +126,7 @@ impl HoldLists {
     }
 
     /// Call this before the reconcile of a node reads a cache.
-    pub(super) fn ticket(&self, node: &str) -> ListTicket {
+    pub(crate) fn ticket(&self, node: &str) -> ListTicket {
         let mut rounds = self.rounds.lock();
         let fresh_round = match &rounds.last {
             Some((round, Ok(end))) if end.elapsed() <= FRESH_FOR => Some(*round),
@@ -140,7 +140,7 @@ impl HoldLists {
 
     /// Returns true if the reconcile has read caches that are new enough for its write. Otherwise,
     /// the node gets another reconcile after the next round. The error is that of a failed round.
-    pub(super) fn confirm(
+    pub(crate) fn confirm(
         &self,
         node: &str,
         ticket: ListTicket,
@@ -174,7 +174,7 @@ impl HoldLists {
     }
 
     /// Returns true if a write of the node waits for its confirmation.
-    pub(super) fn is_awaited_by(&self, node: &str) -> bool {
+    pub(crate) fn is_awaited_by(&self, node: &str) -> bool {
         let rounds = self.rounds.lock();
         rounds
             .requests
@@ -183,7 +183,7 @@ impl HoldLists {
     }
 
     /// Lists the objects while nodes wait, and calls `reconcile` for these nodes, until dropped.
-    pub(super) async fn follow(&self, reconcile: impl Fn(Box<str>)) {
+    pub(crate) async fn follow(&self, reconcile: impl Fn(Box<str>)) {
         let mut backoff = FIRST_BACKOFF;
         loop {
             let round = self.begin_round().await;

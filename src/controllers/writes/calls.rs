@@ -21,12 +21,12 @@ use crate::{
     rules::network::NetworkRef,
 };
 
-pub(super) const CONFIG: Kind =
+pub(crate) const CONFIG: Kind =
     Kind::in_namespace(GROUP, "SriovOperatorConfig", "sriovoperatorconfigs");
-pub(super) const NODE_STATE: Kind = Kind::NODE_STATE;
-pub(super) const POLICY: Kind =
+pub(crate) const NODE_STATE: Kind = Kind::NODE_STATE;
+pub(crate) const POLICY: Kind =
     Kind::in_namespace(GROUP, "SriovNetworkNodePolicy", "sriovnetworknodepolicies");
-pub(super) const POOL: Kind =
+pub(crate) const POOL: Kind =
     Kind::in_namespace(GROUP, "SriovNetworkPoolConfig", "sriovnetworkpoolconfigs");
 
 /// A custom resource with its uid, so that no request creates an object or changes another one with
@@ -165,7 +165,7 @@ fn unless_outdated<T>(written: Result<T, CallError>) -> Result<Option<T>, CallEr
     }
 }
 
-pub(super) fn network_kind(network: &NetworkRef) -> Kind {
+pub(crate) fn network_kind(network: &NetworkRef) -> Kind {
     Kind::in_namespace(GROUP, network.kind.as_str(), network.kind.plural())
 }
 

@@ -34,7 +34,7 @@ pub(crate) enum ReconcileOutcome {
 impl ReconcileOutcome {
     /// Returns the outcome with which the next reconcile comes after this delay at the latest.
     #[must_use]
-    pub(super) fn requeue_within(self, delay: Option<Duration>) -> Self {
+    pub(crate) fn requeue_within(self, delay: Option<Duration>) -> Self {
         match (self, delay) {
             (Self::Done, Some(delay)) => Self::RequeueAfter(delay),
             (Self::RequeueAfter(own), Some(delay)) => Self::RequeueAfter(own.min(delay)),
@@ -97,7 +97,7 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     }
 
     /// Returns true if a key is due and waits for a worker.
-    pub(super) fn has_due_key(&self) -> bool {
+    pub(crate) fn has_due_key(&self) -> bool {
         let state = self.0.state.lock();
         state
             .order
@@ -136,7 +136,7 @@ impl<K: Clone + Eq + Hash + Ord> Queue<K> {
     }
 
     /// Like [`Self::done`], but the earlier failures of the key still count.
-    pub(super) fn release(&self, key: K, outcome: ReconcileOutcome) {
+    pub(crate) fn release(&self, key: K, outcome: ReconcileOutcome) {
         let mut state = self.0.state.lock();
         let added = state.running.remove(&key).flatten();
         let delay = match outcome {

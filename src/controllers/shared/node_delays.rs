@@ -26,7 +26,7 @@ struct SharedTracker {
 
 impl NodeDelays {
     /// Records an event, and returns what the controllers have to do because of it.
-    pub(super) fn record(&self, event: RolloutEvent<'_>) -> Requeues {
+    pub(crate) fn record(&self, event: RolloutEvent<'_>) -> Requeues {
         let mut shared = self.shared.lock();
         let next = shared.tracker.apply(event, Instant::now().into_std());
         if !next.outdated_status.is_empty() {
@@ -37,29 +37,29 @@ impl NodeDelays {
     }
 
     /// Reads the tracker.
-    pub(super) fn read<T>(&self, read: impl FnOnce(&RolloutTracker) -> T) -> T {
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&RolloutTracker) -> T) -> T {
         read(&self.shared.lock().tracker)
     }
 
-    pub(super) fn get(&self, node: &str) -> NodeRolloutFacts {
+    pub(crate) fn get(&self, node: &str) -> NodeRolloutFacts {
         self.read(|tracker| tracker.node(node))
     }
 
     /// Returns the facts about a node, and whether the node is pending. One lock covers both, so
     /// that a node never counts as ready between its reconcile and its hold.
-    pub(super) fn get_with_pending(&self, node: &str) -> (NodeRolloutFacts, bool) {
+    pub(crate) fn get_with_pending(&self, node: &str) -> (NodeRolloutFacts, bool) {
         self.read(|tracker| (tracker.node(node), tracker.is_pending(node)))
     }
 
     /// Returns true if the drain request of a node can be for an earlier spec.
-    pub(super) fn has_outdated_request(&self, node: &str) -> bool {
+    pub(crate) fn has_outdated_request(&self, node: &str) -> bool {
         self.get(node)
             .has_outdated_request(Instant::now().into_std())
     }
 
     /// Waits until a hold or a blocked drain changes, and returns the nodes. Only one task may call
     /// this at a time.
-    pub(super) async fn changed(&self) -> BTreeSet<Box<str>> {
+    pub(crate) async fn changed(&self) -> BTreeSet<Box<str>> {
         loop {
             let changed = std::mem::take(&mut self.shared.lock().changed);
             if !changed.is_empty() {

@@ -33,7 +33,7 @@ struct FailingKey {
 impl ReconcileFailures {
     /// Records a failed reconcile. Returns true if the error is lasting, which means that the key
     /// has been failing for at least [`lasts_after`].
-    pub(super) fn record(&self, duty: &'static str, key: &impl Debug, error: &CallError) -> bool {
+    pub(crate) fn record(&self, duty: &'static str, key: &impl Debug, error: &CallError) -> bool {
         let mut duties = self.0.lock();
         let failing = duties
             .entry(duty)
@@ -51,7 +51,7 @@ impl ReconcileFailures {
     }
 
     /// Forgets the failures of a key whose reconcile has ended without an error.
-    pub(super) fn forget_key(&self, duty: &str, key: &impl Debug) {
+    pub(crate) fn forget_key(&self, duty: &str, key: &impl Debug) {
         if let Some(keys) = self.0.lock().get_mut(duty)
             && !keys.is_empty()
         {
@@ -60,12 +60,12 @@ impl ReconcileFailures {
     }
 
     /// Forgets the failures of a controller that has stopped.
-    pub(super) fn forget_duty(&self, duty: &str) {
+    pub(crate) fn forget_duty(&self, duty: &str) {
         self.0.lock().remove(duty);
     }
 
     /// Returns one warning for each controller that has lasting errors.
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<String> {
         let duties = self.0.lock();
         let warnings = duties.iter().filter_map(|(duty, keys)| {
             let errors = keys.values().filter_map(|key| key.lasting_error.as_ref());

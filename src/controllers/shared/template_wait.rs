@@ -17,7 +17,7 @@ const TEMPLATE: &str = "/spec/template";
 
 /// Delays the new pod templates of one DaemonSet while its pods are young.
 #[derive(Default)]
-pub(super) struct TemplateWait {
+pub(crate) struct TemplateWait {
     /// The fingerprint of the wanted template, and the time of its first rendering. So other waits
     /// count toward the limit, and a later repair of the same template does not wait. A new leader
     /// begins again.
@@ -28,7 +28,7 @@ impl TemplateWait {
     /// Returns true if the operator must not apply the rendering yet. Call this for each rendering,
     /// because the first call for a template begins its time limit. `is_applied` is true if the
     /// operator would send no request.
-    pub(super) fn delays(
+    pub(crate) fn delays(
         &self,
         live: Option<&DaemonSet>,
         rendering: &Value,
@@ -48,12 +48,12 @@ impl TemplateWait {
 }
 
 /// Returns true if an apply of the rendering would change the pod template.
-pub(super) fn replaces_pods(live: &DaemonSet, rendering: &Value) -> bool {
+pub(crate) fn replaces_pods(live: &DaemonSet, rendering: &Value) -> bool {
     changes_field(live, rendering, TEMPLATE)
 }
 
 /// Returns true if an apply of the rendering would change the field with this JSON pointer.
-pub(super) fn changes_field(live: &DaemonSet, rendering: &Value, pointer: &str) -> bool {
+pub(crate) fn changes_field(live: &DaemonSet, rendering: &Value, pointer: &str) -> bool {
     let live: Option<DynamicObject> = serde_json::from_value(json!(live)).ok();
     let Preview { before, after } =
         Preview::of_apply(live.as_ref(), rendering, AdoptedFields::OfUpstream);
