@@ -6,9 +6,11 @@ use anyhow::{Result, ensure};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{cluster_state::ClusterState, lost_networks, schema::plural};
+use super::{cluster_state::ClusterState, lost_networks};
 use crate::{
-    api::GROUP, base::text::quote, cli::snapshot::files::input::Document,
+    api::GROUP,
+    base::text::quote,
+    cli::snapshot::{cluster::part::plural, files::input::Document},
     rules::validate::ResourceKind,
 };
 

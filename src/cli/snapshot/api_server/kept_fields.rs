@@ -12,16 +12,9 @@ use super::{
 };
 use crate::{
     api::{API_VERSION, GROUP, annotations::PAUSED},
-    cli::snapshot::cluster::pause_owners::PauseOwners,
+    cli::snapshot::cluster::{part::NODE_KINDS, pause_owners::PauseOwners},
     rules::validate::ResourceKind,
 };
-
-/// The kinds that decide about the nodes.
-pub(crate) const NODE_KINDS: [ResourceKind; 3] = [
-    ResourceKind::NodePolicy,
-    ResourceKind::PoolConfig,
-    ResourceKind::OperatorConfig,
-];
 
 /// A field of a spec, or an annotation of the operator.
 pub(crate) struct KeptField {

@@ -33,16 +33,6 @@ static SCHEMAS: LazyLock<HashMap<String, Schema>> = LazyLock::new(|| {
 /// The fallback schema, which allows everything. A test ensures that each kind has its own schema.
 static OPEN: Schema = Schema(Value::Null);
 
-/// Returns the name of a kind in URLs.
-pub(crate) fn plural(kind: ResourceKind) -> String {
-    let names = crd::all()
-        .into_iter()
-        .map(|mut crd| crd["spec"]["names"].take())
-        .find(|names| names["kind"] == kind.as_str());
-    let plural = names.as_ref().and_then(|names| names["plural"].as_str());
-    plural.unwrap_or_default().to_owned()
-}
-
 impl Schema {
     /// Returns the schema of a kind.
     pub fn of(kind: ResourceKind) -> &'static Self {

@@ -7,6 +7,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::Value;
 
 use super::{
+    operator_deployment::{DeploymentChange, describe_unread_variables},
     operator_settings::FoundSettings,
     part::Part,
     pod_networks::networks_of,
@@ -15,7 +16,7 @@ use super::{
 };
 use crate::{
     cli::snapshot::{
-        api_server::{cluster_state::ClusterState, definitions::NETWORK_KINDS},
+        api_server::{cluster_state::ClusterState, definitions::NETWORK_KINDS, taken_names},
         files::{
             input::Document,
             workload::{PodTemplate, is_workload},
@@ -40,9 +41,8 @@ pub(crate) async fn read(
     kinds: &BTreeSet<&str>,
     documents: &[Document],
 ) -> Result<ClusterState> {
-    let mut state = Box::pin(FoundSettings::read(cluster, given))
-        .await?
-        .into_state(documents);
+    let found = Box::pin(FoundSettings::read(cluster, given)).await?;
+    let mut state = ClusterState::of_operator(found, documents);
     let reader = FactReader::new(cluster);
     let parts = Part::for_kinds(kinds);
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
@@ -131,4 +131,22 @@ pub(crate) async fn read_plugin_volume(cluster: &ConnectedCluster) -> PluginVolu
         .get_own::<DaemonSet>(DEVICE_PLUGIN)
         .await;
     PluginVolume::of(plugin.read().and_then(Option::as_ref))
+}
+
+impl ClusterState {
+    /// Returns an empty state for applying these documents. It names the settings that are only
+    /// assumed, and those that the documents change.
+    pub(super) fn of_operator(found: FoundSettings, documents: &[Document]) -> Self {
+        let stored = found.deployment.as_ref();
+        let mut state = taken_names::expecting(Self::new(found.settings), documents);
+        state.ignored.extend(match found.error {
+            Some(error) => Some(format!(
+                "assuming the default settings of the operator: {error:#}"
+            )),
+            None => stored.and_then(describe_unread_variables),
+        });
+        let change = DeploymentChange::new(stored, documents);
+        state.warnings.extend(change.warnings());
+        state
+    }
 }

@@ -11,10 +11,7 @@ use kube::api::DynamicObject;
 
 pub(crate) use super::operator_deployment::{OPERATOR_VARIABLE, find_variable, is_operator};
 use super::{
-    operator_deployment::{
-        self, DeploymentChange, deployments, describe_unread_variables, find_operator,
-        operator_container,
-    },
+    operator_deployment::{self, deployments, find_operator, operator_container},
     readable::{ReadError, UnreadableCause},
     reader::{ConnectedCluster, FactReader},
 };
@@ -22,10 +19,7 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::{
         output::print_warning,
-        snapshot::{
-            api_server::{cluster_state::ClusterState, taken_names},
-            files::{images::default_images, input::Document},
-        },
+        snapshot::files::{images::default_images, input::Document},
     },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},
     settings::{
@@ -44,10 +38,10 @@ pub(crate) fn assume(namespace: &str, given: &GivenSettings) -> Result<Settings>
 
 /// The settings of an operator, and their origin.
 pub(super) struct FoundSettings {
-    settings: Settings,
+    pub(super) settings: Settings,
     pub(super) deployment: Option<Deployment>,
     /// The reason why the settings are the defaults, although a Deployment can exist.
-    error: Option<anyhow::Error>,
+    pub(super) error: Option<anyhow::Error>,
 }
 
 impl FoundSettings {
@@ -94,22 +88,6 @@ impl FoundSettings {
             deployment,
             error,
         })
-    }
-
-    /// Returns an empty state for applying these documents. It names the settings that are only
-    /// assumed, and those that the documents change.
-    pub(super) fn into_state(self, documents: &[Document]) -> ClusterState {
-        let stored = self.deployment.as_ref();
-        let mut state = taken_names::expecting(ClusterState::new(self.settings), documents);
-        state.ignored.extend(match self.error {
-            Some(error) => Some(format!(
-                "assuming the default settings of the operator: {error:#}"
-            )),
-            None => stored.and_then(describe_unread_variables),
-        });
-        let change = DeploymentChange::new(stored, documents);
-        state.warnings.extend(change.warnings());
-        state
     }
 }
 

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::{
-    api::{API_VERSION, DEFAULT_CONFIG_NAME},
-    cli::snapshot::api_server::{kept_fields::NODE_KINDS, schema::plural},
+    api::{API_VERSION, DEFAULT_CONFIG_NAME, crd},
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,
@@ -16,6 +15,23 @@ use crate::{
         validate::ResourceKind,
     },
 };
+
+/// The kinds that decide about the nodes.
+pub(crate) const NODE_KINDS: [ResourceKind; 3] = [
+    ResourceKind::NodePolicy,
+    ResourceKind::PoolConfig,
+    ResourceKind::OperatorConfig,
+];
+
+/// Returns the name of a kind in URLs.
+pub(crate) fn plural(kind: ResourceKind) -> String {
+    let names = crd::all()
+        .into_iter()
+        .map(|mut crd| crd["spec"]["names"].take())
+        .find(|names| names["kind"] == kind.as_str());
+    let plural = names.as_ref().and_then(|names| names["plural"].as_str());
+    plural.unwrap_or_default().to_owned()
+}
 
 /// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the
 /// comment says otherwise.

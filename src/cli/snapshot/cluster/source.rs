@@ -88,7 +88,7 @@ impl SourceArgs {
         let namespace = given.unwrap_or_else(|| operator_namespace::of_dump(&dump));
         let found = FoundSettings::of_dump(&dump, namespace, &self.given_settings())?;
         let has_deployment = found.deployment.is_some();
-        let mut state = found.into_state(documents);
+        let mut state = ClusterState::of_operator(found, documents);
         let in_use = operator_namespace::used_in_dump(&dump);
         misplaced::warn_about_dump(&dump, &state.namespace, &in_use);
         let mut invalid = InvalidObjects::default();
