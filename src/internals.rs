@@ -5,8 +5,8 @@ pub use crate::{
     base::{field_error::join_errors, object::ObjectName},
     certs::bundle::Bundle,
     cli::{
-        Cli, KubectlPlugin,
-        snapshot::{api_server::schema::Schema, files::images::DeployedImage},
+        Cli, KubectlPlugin, input::files::images::DeployedImage,
+        preview::api_server::schema::Schema,
     },
     k8s::apply::{AdoptedFields, Kind, KindWatch, Preview, patch_params},
     observe::metrics::Metrics,

@@ -6,10 +6,11 @@
 //! `kubectl_complete-sriov`, it completes them.
 
 mod commands;
+pub(crate) mod input;
 mod leading_flags;
 mod output;
+pub(crate) mod preview;
 mod reports;
-pub(crate) mod snapshot;
 #[cfg(test)]
 pub(crate) mod testing;
 

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::{
     commands::{explain, plan::PlanCommand, rollout},
+    input::{cluster::client::ConnectedCluster, files::input::Document},
     reports::status::StatusReport,
-    snapshot::{cluster::client::ConnectedCluster, files::input::Document},
 };
 use crate::settings::SecretNames;
 

@@ -4,8 +4,8 @@
 use anyhow::Result;
 
 use crate::cli::{
+    input::files::images::DeployedImage,
     output::{self, ReportFormat},
-    snapshot::files::images::DeployedImage,
 };
 
 /// Print the images that this version deploys.

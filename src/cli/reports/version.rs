@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::{
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         client::ConnectedCluster, operator_image::OperatorImage, readable::Readable,
     },
     k8s::call::call,

@@ -22,14 +22,12 @@ use anyhow::{Context, Result, bail};
 use self::report::CheckReport;
 use crate::{
     cli::{
+        input::files::{directory::DirectoryArgs, input::Document},
         output::{self, ReportArgs},
-        snapshot::{
-            api_server::{
-                checker::Checker, cluster_state::ClusterState, kubectl_apply::ApplyArgs,
-                taken_names,
-            },
-            cluster::source::{SourceArgs, check_dump_has_nodes, kinds},
-            files::{directory::DirectoryArgs, input::Document},
+        preview::{
+            api_server::{checker::Checker, kubectl_apply::ApplyArgs, taken_names},
+            source::flags::{SourceArgs, check_dump_has_nodes, kinds},
+            state::ClusterState,
         },
     },
     process,

@@ -8,12 +8,13 @@ use serde_json::Value;
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::time,
-    cli::snapshot::{
-        api_server::{checked_object::CheckedObject, cluster_state::ClusterState},
-        preview::{
+    cli::preview::{
+        api_server::checked_object::CheckedObject,
+        operator::{
             cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
             lost_resources,
         },
+        state::ClusterState,
     },
     rules::{
         model::Node,

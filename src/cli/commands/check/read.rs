@@ -7,19 +7,27 @@ use anyhow::Result;
 use serde_json::Value;
 
 use crate::{
-    cli::snapshot::{
-        api_server::{cluster_state::ClusterState, kubectl_apply::use_context},
-        cluster::{
-            claims,
-            client::ConnectedCluster,
-            live, misplaced, operator_settings,
-            part::changes_nodes,
-            pod_networks::networks_of,
-            readable::{ReadError, UnreadableCause},
-            reader::FactReader,
-            source::{SourceArgs, kinds},
+    cli::{
+        input::{
+            cluster::{
+                claims,
+                client::ConnectedCluster,
+                misplaced, operator_settings,
+                part::changes_nodes,
+                pod_networks::networks_of,
+                readable::{ReadError, UnreadableCause},
+                reader::FactReader,
+            },
+            files::{input::Document, workload::set_namespace},
         },
-        files::{input::Document, workload::set_namespace},
+        preview::{
+            api_server::kubectl_apply::use_context,
+            source::{
+                flags::{SourceArgs, kinds},
+                live,
+            },
+            state::ClusterState,
+        },
     },
     k8s::{apply::Kind, collection::Collection},
     rules::validate::ResourceKind,

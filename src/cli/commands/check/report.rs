@@ -3,15 +3,15 @@
 use serde::Serialize;
 
 use super::node_states::{NodeStatePreview, node_states};
-use crate::cli::output;
-use crate::cli::snapshot::{
-    api_server::{
-        checked_object::CheckedObject, checker::Checker, lost_networks, network_warnings,
-        operator_webhook::toggle_warning,
-    },
-    files::{
+use crate::cli::{
+    input::files::{
         directory::{IgnoredFile, InputFiles},
         input::Document,
+    },
+    output,
+    preview::api_server::{
+        checked_object::CheckedObject, checker::Checker, lost_networks, network_warnings,
+        operator_webhook::toggle_warning,
     },
 };
 

@@ -10,8 +10,9 @@ use crate::{
     api::{annotations::RESOURCE_ANNOTATION, node_state::Interface},
     base::text::non_empty,
     cli::{
+        input::files::directory::IgnoredFile,
         output::{ColoredText, Report, Shortened},
-        snapshot::{api_server::checked_object::CheckedObject, files::directory::IgnoredFile},
+        preview::api_server::checked_object::CheckedObject,
     },
     rules::validate::NicClaim,
 };

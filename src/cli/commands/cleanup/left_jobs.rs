@@ -5,8 +5,8 @@ use kube::Api;
 
 use super::{Cleaner, problem::CleanupProblem};
 use crate::cli::{
+    input::cluster::{cleanup_job::CleanupJob, client::ConnectedCluster},
     output,
-    snapshot::cluster::{cleanup_job::CleanupJob, client::ConnectedCluster},
 };
 
 impl Cleaner {

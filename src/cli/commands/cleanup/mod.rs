@@ -34,14 +34,14 @@ use crate::{
     api::SriovOperatorConfig,
     certs::secrets::removal,
     cli::{
-        output,
-        reports::kept_states::KeptStates,
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
             operator_settings::find_variable,
             reader::FactReader,
         },
+        output,
+        reports::kept_states::KeptStates,
     },
     installation::find_other_installation,
     k8s::apply::Applier,

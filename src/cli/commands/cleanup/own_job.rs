@@ -9,13 +9,13 @@ use kube::Api;
 use crate::{
     base::text::quote,
     cli::{
-        output,
-        snapshot::cluster::{
+        input::cluster::{
             cleanup_job::{
                 JOB_NAME_VARIABLE, applying_program, deployment_to_check, is_of_helm_or_argo_cd,
             },
             client::ConnectedCluster,
         },
+        output,
     },
     k8s::call::{call, found},
 };

@@ -6,11 +6,11 @@ use serde_json::json;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cli::{
-        output,
-        snapshot::cluster::{
+        input::cluster::{
             client::ConnectedCluster, operator_settings::OPENSHIFT, readable::Readable,
             reader::FactReader,
         },
+        output,
     },
     rules::{
         model::daemon_settings::DaemonSettings,

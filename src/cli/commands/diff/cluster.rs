@@ -11,18 +11,21 @@ use super::stored_fields::StoredFields;
 use crate::{
     api::SriovOperatorConfig,
     cli::{
-        output::print_warning,
-        snapshot::{
-            api_server::{
-                checker::Checker, cluster_state::ClusterState, deletions::DeletionArgs,
-                file_findings::FileFindings, kubectl_apply::ApplyArgs, nic_list::NicListEffects,
-                operator_webhook::toggle_warning,
-            },
+        input::{
             cluster::{
-                client::ConnectedCluster, live, part::Part, platform::read_platform,
-                reader::FactReader,
+                client::ConnectedCluster, part::Part, platform::read_platform, reader::FactReader,
             },
             files::input::Document,
+        },
+        output::print_warning,
+        preview::{
+            api_server::{
+                checker::Checker, deletions::DeletionArgs, file_findings::FileFindings,
+                kubectl_apply::ApplyArgs, nic_list::NicListEffects,
+                operator_webhook::toggle_warning,
+            },
+            source::live,
+            state::ClusterState,
         },
     },
     rules::{model::platform::Platform, validate::ResourceKind},

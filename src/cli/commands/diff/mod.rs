@@ -29,18 +29,18 @@ use self::{
 };
 use crate::{
     cli::{
-        output::{self, ColorArgs},
-        snapshot::{
-            api_server::{
-                deletions::DeletionArgs,
-                file_findings::FileFindings,
-                kubectl_apply::{ApplyArgs, use_context},
-            },
+        input::{
             cluster::{
                 client::ClusterArgs, misplaced, operator_deployment::DeploymentChange,
                 operator_settings,
             },
             files::{directory::DirectoryArgs, input::Document},
+        },
+        output::{self, ColorArgs},
+        preview::api_server::{
+            deletions::DeletionArgs,
+            file_findings::FileFindings,
+            kubectl_apply::{ApplyArgs, use_context},
         },
     },
     process,

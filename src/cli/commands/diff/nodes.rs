@@ -7,7 +7,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
     base::{text::ShortList, time},
-    cli::snapshot::preview::{
+    cli::preview::operator::{
         cluster_preview::{ClusterPreview, NodeOutcome, PlannedState},
         held_nodes::HeldGroup,
     },

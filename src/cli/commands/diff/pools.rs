@@ -10,7 +10,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     base::finalizers::FinalizerChange,
-    cli::snapshot::cluster::reader::FactReader,
+    cli::input::cluster::reader::FactReader,
     k8s::{
         apply::{AdoptedFields, Kind, Preview, is_managed},
         collection::Collection,

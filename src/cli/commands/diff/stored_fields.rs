@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::report::DiffReport;
-use crate::{base::text::ShortList, cli::snapshot::api_server::schema::Schema};
+use crate::{base::text::ShortList, cli::preview::api_server::schema::Schema};
 
 /// The fields of the live custom resources that do not fit the CRDs.
 #[derive(Default)]

@@ -8,9 +8,9 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::pool_config::LabelSelector,
     base::text::ShortList,
-    cli::snapshot::{
-        api_server::{network_warnings, skipped_pods},
-        cluster::reader::FactReader,
+    cli::{
+        input::cluster::reader::FactReader,
+        preview::api_server::{network_warnings, skipped_pods},
     },
     k8s::collection::Collection,
     rules::{

@@ -29,12 +29,12 @@ use self::{
 };
 use crate::{
     cli::{
-        output::{self, ReportArgs},
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             misplaced,
             reader::FactReader,
         },
+        output::{self, ReportArgs},
     },
     process,
 };

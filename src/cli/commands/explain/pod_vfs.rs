@@ -8,7 +8,7 @@ use super::explanation::{Evidence, Explanation};
 use crate::{
     api::{SriovNetworkNodeState, annotations::NETWORK_STATUS},
     base::field_error::annotation_path,
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         judged_node::{NodeContext, NodeWithVerdict},
         reader::FactReader,
     },
@@ -120,7 +120,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::snapshot::cluster::reader::ConnectedCluster, k8s::fake_api::FakeApi,
+        cli::input::cluster::reader::ConnectedCluster, k8s::fake_api::FakeApi,
         testing::read_recording,
     };
 

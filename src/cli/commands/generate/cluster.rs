@@ -10,14 +10,12 @@ use serde_json::Value;
 use super::{hosts::HostNetwork, request::NetworkRequest};
 use crate::{
     cli::{
-        output::print_warning,
-        snapshot::{
-            api_server::cluster_state::ClusterState,
-            cluster::{
-                client::ConnectedCluster, live::WHEREABOUTS_GROUP, operator_settings, part::Part,
-                readable::Readable, reader::FactReader,
-            },
+        input::cluster::{
+            client::ConnectedCluster, operator_settings, part::Part, readable::Readable,
+            reader::FactReader,
         },
+        output::print_warning,
+        preview::{source::live::WHEREABOUTS_GROUP, state::ClusterState},
     },
     k8s::{apply::Kind, collection::Collection},
     rules::validate::ResourceKind,

@@ -13,13 +13,15 @@ use super::{
 };
 use crate::{
     api::annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
-    cli::snapshot::{
-        api_server::{
-            checker::Checker, cluster_state::ClusterState, resource_check::with_defaults,
-            taken_names,
+    cli::{
+        input::{
+            cluster::readable::Readable,
+            files::input::{self, Document},
         },
-        cluster::readable::Readable,
-        files::input::{self, Document},
+        preview::{
+            api_server::{checker::Checker, resource_check::with_defaults, taken_names},
+            state::ClusterState,
+        },
     },
     rules::validate::network_devices::REPEATS_ADDRESSES,
 };

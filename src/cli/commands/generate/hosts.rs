@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::cli::snapshot::cluster::node::{LinkState, NicStatus, links};
+use crate::cli::input::cluster::node::{LinkState, NicStatus, links};
 
 /// The annotation in which OVN-Kubernetes describes the interface to the default gateway.
 const OVN_GATEWAY: &str = "k8s.ovn.org/l3-gateway-config";

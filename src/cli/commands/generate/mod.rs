@@ -28,11 +28,11 @@ use self::{
 };
 use crate::{
     cli::{
-        output::{self, ObjectFormat, print_error, print_warning},
-        snapshot::cluster::{
+        input::cluster::{
             client::ClusterArgs, installation::advise_about_namespace, misplaced,
             operator_namespace::DEFAULT_NAMESPACE, operator_settings,
         },
+        output::{self, ObjectFormat, print_error, print_warning},
     },
     process,
     settings::GivenSettings,

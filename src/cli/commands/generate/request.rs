@@ -10,7 +10,7 @@ use crate::{
         names::{MAX_LABEL, check_label_key, check_label_value, normalize_pci_address},
         text::quote,
     },
-    cli::snapshot::cluster::node::node_name,
+    cli::input::cluster::node::node_name,
     settings::dns_label,
 };
 

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::node_state::Interface,
     base::text::{ShortList, node_count},
-    cli::snapshot::cluster::node::ALLOW_NIC,
+    cli::input::cluster::node::ALLOW_NIC,
     rules::{
         model::{Cluster, Node, ParsedPolicy, daemon_nodes::linux_workers, nic_selector::Nic},
         node_state,

@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState, cluster::readable::Readable, files::input,
+    cli::{
+        input::{cluster::readable::Readable, files::input},
+        preview::state::ClusterState,
     },
     testing::{custom_resource_in, node_state, read_recording},
 };
@@ -524,7 +525,7 @@ fn only_a_given_name_replaces_other_content() {
     let first = draft(FAST, cluster(&nodes, &[])).objects;
     let stored: Vec<Value> = first
         .iter()
-        .map(|it| crate::cli::snapshot::api_server::resource_check::with_defaults(it, None))
+        .map(|it| crate::cli::preview::api_server::resource_check::with_defaults(it, None))
         .collect();
     assert_ne!(stored, first);
     let again = draft(FAST, cluster(&nodes, &stored));

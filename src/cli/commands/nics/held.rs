@@ -7,9 +7,9 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovNetworkNodeStateSpec},
-    cli::snapshot::{
-        cluster::{client::ConnectedCluster, reader::FactReader},
-        preview::{cluster_preview::NodeOutcome, held_nodes},
+    cli::{
+        input::cluster::{client::ConnectedCluster, reader::FactReader},
+        preview::operator::{cluster_preview::NodeOutcome, held_nodes},
     },
     rules::rollout::terms::WaitReason,
 };

@@ -19,14 +19,14 @@ use self::report::{ListedState, NicReport, NodeGroups};
 use crate::{
     api::SriovNetworkNodeState,
     cli::{
-        output::{ReportArgs, print_warning},
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             misplaced,
             node::NodeFilterArgs,
             part::Part,
             reader::FactReader,
         },
+        output::{ReportArgs, print_warning},
     },
 };
 

@@ -14,7 +14,7 @@ use crate::{
         node_state::{Interface, InterfaceStatus},
     },
     base::text::non_empty,
-    cli::snapshot::cluster::node::{LinkState, NicStatus, links},
+    cli::input::cluster::node::{LinkState, NicStatus, links},
     rules::model::supported_nics::NicIds,
 };
 

@@ -6,8 +6,8 @@ use super::report::{ListedNic, NicReport, NodeGroup};
 use crate::{
     base::text::node_count,
     cli::{
+        input::cluster::node::{ALLOW_NIC, LinkState},
         output::{ColoredText, Report, Shortened, join_names},
-        snapshot::cluster::node::{ALLOW_NIC, LinkState},
     },
 };
 

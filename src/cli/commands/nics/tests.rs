@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     api::annotations::PAUSED,
-    cli::{output::Report, snapshot::cluster::installation::ensure_installed},
+    cli::{input::cluster::installation::ensure_installed, output::Report},
     k8s::fake_api::FakeApi,
     testing::{custom_resource_in, node, node_state, policy_spec, read_recording},
 };

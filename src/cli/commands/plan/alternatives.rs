@@ -13,11 +13,13 @@ use super::{
 };
 use crate::{
     base::text::ShortList,
-    cli::snapshot::api_server::{
-        checker::Checker,
-        cluster_state::ClusterState,
-        kept_fields::{self, KeptField},
-        operator_webhook::toggle_warning,
+    cli::preview::{
+        api_server::{
+            checker::Checker,
+            kept_fields::{self, KeptField},
+            operator_webhook::toggle_warning,
+        },
+        state::ClusterState,
     },
 };
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     api::annotations::RESTART_AFTER_DRAIN,
-    cli::snapshot::cluster::claims::claims_of,
+    cli::input::cluster::claims::claims_of,
     k8s::object::ObjectKey,
     rules::{
         drain::{

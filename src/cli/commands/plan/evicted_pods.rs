@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::nodes::PlannedNode;
 use crate::{
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         claims::{claims_of, read_vfs},
         reader::FactReader,
     },

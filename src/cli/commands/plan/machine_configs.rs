@@ -7,7 +7,7 @@ use serde::{Deserialize as _, Serialize};
 
 use crate::{
     api::pool_config::CONTROL_PLANE_POOL,
-    cli::snapshot::api_server::cluster_state::ClusterState,
+    cli::preview::state::ClusterState,
     rules::{
         model::NodeSummary,
         node::config_daemon::{NodeChange, NodeEffect},

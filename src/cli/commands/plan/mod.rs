@@ -32,22 +32,27 @@ use anyhow::{Context, Result, ensure};
 use self::{fail_on::PlanFinding, nodes::Baseline, report::PlanReport};
 use crate::{
     cli::{
+        input::{
+            cluster::{
+                misplaced,
+                platform::read_platform,
+                reader::{ConnectedCluster, FactReader},
+            },
+            files::{directory::DirectoryArgs, input::Document},
+        },
         output::{self, ReportArgs},
-        snapshot::{
+        preview::{
             api_server::{
                 checker::Checker,
-                cluster_state::ClusterState,
                 deletions::{DeletionArgs, prune},
                 kubectl_apply::{ApplyArgs, use_context},
                 lost_networks,
             },
-            cluster::{
-                live, misplaced,
-                platform::read_platform,
-                reader::{ConnectedCluster, FactReader},
-                source::{SourceArgs, check_dump_has_nodes, kinds},
+            source::{
+                flags::{SourceArgs, check_dump_has_nodes, kinds},
+                live,
             },
-            files::{directory::DirectoryArgs, input::Document},
+            state::ClusterState,
         },
     },
     process,

@@ -14,9 +14,9 @@ use crate::{
         SriovNetworkNodeStateSpec, SriovOperatorConfig, features::Feature, node_state::Interface,
     },
     base::{fingerprint::fingerprint, time},
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState,
-        preview::cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
+    cli::preview::{
+        operator::cluster_preview::{ClusterPreview, NodeOutcome, NodePreview, PlannedState},
+        state::ClusterState,
     },
     rules::{
         drain::{

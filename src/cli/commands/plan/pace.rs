@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     base::text::ShortList,
-    cli::snapshot::api_server::cluster_state::ClusterState,
+    cli::preview::state::ClusterState,
     rules::{
         drain::{NodeResult, queue::drain_queues},
         node::config_daemon::NodeEffect,

@@ -10,11 +10,11 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        output::print_warning,
-        snapshot::cluster::{
+        input::cluster::{
             claims::{claims_of, drop_pods_without_vfs},
             reader::FactReader,
         },
+        output::print_warning,
     },
     k8s::{collection::Collection, object::ObjectKey},
     rules::{

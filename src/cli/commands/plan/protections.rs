@@ -8,10 +8,12 @@ use serde_json::{Value, json};
 use super::nodes::PlannedNode;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
-    cli::snapshot::{
-        api_server::{cluster_state::ClusterState, protection_warnings},
-        cluster::{misplaced, reader::ConnectedCluster},
-        files::input::Document,
+    cli::{
+        input::{
+            cluster::{misplaced, reader::ConnectedCluster},
+            files::input::Document,
+        },
+        preview::{api_server::protection_warnings, state::ClusterState},
     },
     rules::{
         node::config_daemon::NodeEffect,

@@ -18,15 +18,16 @@ use super::{
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
-    cli::snapshot::{
-        api_server::{
-            cluster_state::ClusterState, deletions::PrunedObject, file_findings::FileFindings,
-        },
-        cluster::{claims::drop_pods_without_vfs, reader::FactReader},
+    cli::{
+        input::cluster::{claims::drop_pods_without_vfs, reader::FactReader},
         preview::{
-            cluster_preview::{ClusterPreview, NodeOutcome},
-            held_nodes::HeldGroup,
-            lost_resources,
+            api_server::{deletions::PrunedObject, file_findings::FileFindings},
+            operator::{
+                cluster_preview::{ClusterPreview, NodeOutcome},
+                held_nodes::HeldGroup,
+                lost_resources,
+            },
+            state::ClusterState,
         },
     },
     rules::{

@@ -1,9 +1,7 @@
 //! Describes the drain that a config daemon has requested already, or its cancellation.
 
 use crate::{
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState, preview::cluster_preview::PlannedState,
-    },
+    cli::preview::{operator::cluster_preview::PlannedState, state::ClusterState},
     rules::{
         drain::{
             DRAIN_COMPLETE, DRAIN_REQUIRED, REBOOT_REQUIRED, protocol::is_draining_or_drained,

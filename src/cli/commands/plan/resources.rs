@@ -8,9 +8,9 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::VfGroup},
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState,
-        preview::cluster_preview::{ClusterPreview, NodeOutcome},
+    cli::preview::{
+        operator::cluster_preview::{ClusterPreview, NodeOutcome},
+        state::ClusterState,
     },
     rules::{
         model::vf_range::VfRange,

@@ -6,9 +6,9 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::{
-    cli::snapshot::{
-        api_server::cluster_state::ClusterState, cluster::reader::FactReader,
-        files::input::Document,
+    cli::{
+        input::{cluster::reader::FactReader, files::input::Document},
+        preview::state::ClusterState,
     },
     k8s::{collection::Collection, object::RawObject},
     rules::{

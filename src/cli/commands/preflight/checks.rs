@@ -11,10 +11,9 @@ use super::{
 use crate::{
     base::text::{ShortList, node_count, quote},
     cli::{
+        input::cluster::{cleanup_job::CleanupJob, operator_settings::OPENSHIFT},
+        preview::source::live::WHEREABOUTS_GROUP,
         reports::kept_states::KeptStates,
-        snapshot::cluster::{
-            cleanup_job::CleanupJob, live::WHEREABOUTS_GROUP, operator_settings::OPENSHIFT,
-        },
     },
     k8s::apply::Kind,
     rules::{

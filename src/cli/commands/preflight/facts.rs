@@ -17,14 +17,14 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
     certs::published::WebhookConfiguration,
     cli::{
-        reports::kept_states::KeptStates,
-        snapshot::cluster::{
+        input::cluster::{
             cleanup_job::CleanupJob,
             client::ConnectedCluster,
             operator_settings::{OPERATOR_VARIABLE, is_operator},
             readable::Readable,
             reader::FactReader,
         },
+        reports::kept_states::KeptStates,
     },
     k8s::{call::call, collection::Collection, object::RawObject},
     rules::model::{NodeSummary, Nodes},

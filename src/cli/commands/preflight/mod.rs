@@ -18,8 +18,8 @@ mod tests;
 use std::process::ExitCode;
 
 use crate::cli::{
+    input::cluster::{client::ClusterArgs, misplaced},
     output::ReportArgs,
-    snapshot::cluster::{client::ClusterArgs, misplaced},
 };
 
 /// Check if the cluster is ready for the operator, and show how to fix it.

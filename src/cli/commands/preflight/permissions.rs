@@ -8,7 +8,7 @@ use kube::{Api, api::PostParams};
 
 use crate::{
     api::GROUP,
-    cli::snapshot::cluster::{client::ConnectedCluster, readable::Readable},
+    cli::input::cluster::{client::ConnectedCluster, readable::Readable},
     k8s::call::call,
 };
 

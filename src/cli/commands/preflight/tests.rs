@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{
     cli::{
+        input::{cluster::readable::Readable, files::input},
         output::Report,
-        snapshot::{cluster::readable::Readable, files::input},
     },
     rules::model::{Nodes, operating_system::OperatingSystem},
 };

@@ -8,13 +8,15 @@ use serde_json::Value;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME, SriovOperatorConfigSpec},
     base::{field_error::decode_spec, text::quote},
-    cli::snapshot::{
-        api_server::{checker::Checker, file_findings::describe_denial},
-        cluster::operator_namespace,
-        files::{
-            file::{self, FileLimit},
-            input,
+    cli::{
+        input::{
+            cluster::operator_namespace,
+            files::{
+                file::{self, FileLimit},
+                input,
+            },
         },
+        preview::api_server::{checker::Checker, file_findings::describe_denial},
     },
     settings::Settings,
 };

@@ -11,15 +11,13 @@ use anyhow::{Result, bail};
 use clap::Arg;
 use serde_json::Value;
 
-use config::ConfigFile;
-
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     base::text::quote,
     certs::bundle::Bundle,
     cli::{
+        input::{cluster::operator_namespace::DEFAULT_NAMESPACE, files::images::default_images},
         output::{self, ObjectFormat},
-        snapshot::{cluster::operator_namespace::DEFAULT_NAMESPACE, files::images::default_images},
     },
     process::{default_control_switches, load_renderer},
     rules::{
@@ -32,6 +30,7 @@ use crate::{
     },
     settings::{CertificateMode, ClusterType, DEFAULT_RESOURCE_PREFIX, Images, Settings},
 };
+use config::ConfigFile;
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
 ///

@@ -19,14 +19,14 @@ use crate::{
     },
     base::text::{escape_control, node_count, quote},
     cli::{
-        output::{self, ReportFormat, print_warning},
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation::{ensure_owns_nodes, warn_if_stopped},
             misplaced,
             pause_owners::PauseOwners,
             reader::FactReader,
         },
+        output::{self, ReportFormat, print_warning},
     },
     k8s::call::{CallError, call},
     rules::model::pool::Pool,

@@ -17,12 +17,7 @@ use crate::{
     },
     base::time,
     cli::{
-        output::{ReportArgs, progress::ProgressLines},
-        reports::rollout::{
-            RolloutPhase, RolloutReport, by_name,
-            updates::{DAEMON_SETS, WorkloadPod, Workloads, find_running_operator},
-        },
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation,
             listed_state::ListedNodeState,
@@ -31,6 +26,11 @@ use crate::{
             polling::Polling,
             readable::{ReadError, Readable, UnreadableCause},
             reader::FactReader,
+        },
+        output::{ReportArgs, progress::ProgressLines},
+        reports::rollout::{
+            RolloutPhase, RolloutReport, by_name,
+            updates::{DAEMON_SETS, WorkloadPod, Workloads, find_running_operator},
         },
     },
     k8s::collection::Collection,

@@ -11,14 +11,14 @@ use anyhow::Result;
 
 use crate::{
     cli::{
+        input::cluster::{
+            client::{ClusterArgs, ConnectedCluster},
+            polling::Polling,
+        },
         output::{
             self, ReportArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
         },
         reports::status::{StatusReport, StatusVerdict},
-        snapshot::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            polling::Polling,
-        },
     },
     process,
     settings::{SecretNames, duration, format_duration},

@@ -25,14 +25,14 @@ use super::{
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{
+        input::cluster::{
+            client::ConnectedCluster, operator_settings::read_deployment, part::Part,
+            reader::FactReader,
+        },
         output::{Report, ReportFormat, TextStyle, progress::ProgressLines, to_text},
         reports::{
             status::StatusReport,
             version::{ClusterVersions, PLUGIN_VERSION},
-        },
-        snapshot::cluster::{
-            client::ConnectedCluster, operator_settings::read_deployment, part::Part,
-            reader::FactReader,
         },
     },
     k8s::{collection::Collection, lease::LEASE_NAME},

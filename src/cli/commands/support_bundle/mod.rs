@@ -28,8 +28,8 @@ use self::collect::{BundleContents, Collector};
 use crate::{
     base::time,
     cli::{
+        input::cluster::client::ClusterArgs,
         output::{self, ReportFormat},
-        snapshot::cluster::client::ClusterArgs,
     },
     process::{self, supervisor::stop_signals},
     settings::{SecretNames, dns_subdomain},

@@ -17,7 +17,7 @@ use super::{
     logs::{LoggingPod, choose},
 };
 use crate::{
-    api::API_VERSION, cli::snapshot::cluster::client::ConnectedCluster, k8s::fake_api::FakeApi,
+    api::API_VERSION, cli::input::cluster::client::ConnectedCluster, k8s::fake_api::FakeApi,
     settings::SecretNames,
 };
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::network::TestedNetwork;
 use crate::{
     api::annotations::{INJECTED_RESOURCES, NETWORKS},
-    cli::snapshot::cluster::operator_image::OperatorImage,
+    cli::input::cluster::operator_image::OperatorImage,
 };
 
 /// The name of the container, and the value of the label `app.kubernetes.io/name`.

@@ -37,13 +37,13 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovOperatorConfig},
     base::{fingerprint::fingerprint, time},
     cli::{
-        output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             operator_image::OperatorImage,
             readable::Readable,
             reader::FactReader,
         },
+        output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
     },
     k8s::collection::Collection,
     process::{

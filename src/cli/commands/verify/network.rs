@@ -17,13 +17,11 @@ use crate::{
     },
     caches::nad_collection,
     cli::{
-        output::print_warning,
-        snapshot::{
-            api_server::taken_names,
-            cluster::{
-                client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
-            },
+        input::cluster::{
+            client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
         },
+        output::print_warning,
+        preview::api_server::taken_names,
     },
     k8s::{apply::Kind, collection::Collection},
     rules::{

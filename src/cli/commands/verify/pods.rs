@@ -17,7 +17,7 @@ use super::{
     observed::{NodeSupply, ObservedPod},
 };
 use crate::{
-    cli::snapshot::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{readable::Readable, reader::FactReader},
     k8s::{
         call::{CallError, call, delete, found},
         collection::Collection,

@@ -9,9 +9,9 @@ use crate::{
         text::{error_chain, non_empty},
     },
     cli::{
+        input::cluster::{client::ClusterArgs, readable::Readable},
         output::{self, ReportFormat},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
-        snapshot::cluster::{client::ClusterArgs, readable::Readable},
     },
     process,
 };

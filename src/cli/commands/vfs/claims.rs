@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::report::{HoldingPod, PodVf};
 use crate::{
     api::SriovNetworkNodeState,
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         claims::{ClaimedVfs, read_vfs},
         reader::FactReader,
     },

@@ -20,8 +20,7 @@ use self::report::{VfReport, VfTally};
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
-        output::{ReportArgs, ReportFormat},
-        snapshot::cluster::{
+        input::cluster::{
             client::{ClusterArgs, ConnectedCluster},
             installation::advise_about_namespace,
             misplaced,
@@ -29,6 +28,7 @@ use crate::{
             operator_settings,
             reader::FactReader,
         },
+        output::{ReportArgs, ReportFormat},
     },
     k8s::{collection::Collection, object::RawObject},
     rules::model::{NodeSummary, pod_fields::PodFields, vf_use::HOLDING_PODS},

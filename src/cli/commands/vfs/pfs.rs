@@ -8,8 +8,8 @@ use super::report::{HoldingPod, PodVf};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     cli::{
+        input::cluster::{node::NicStatus, reader::FactReader},
         reports::pod_nics::nic_name,
-        snapshot::cluster::{node::NicStatus, reader::FactReader},
     },
     k8s::{collection::Collection, object::RawObject},
     rules::node::resources::resources_by_address,

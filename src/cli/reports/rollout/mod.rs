@@ -27,7 +27,7 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
     },
     base::text::{MAX_LINE, shorten},
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         installation::STOPPED,
         judged_node::{NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,

@@ -3,7 +3,7 @@
 use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
     base::text::ShortList,
-    cli::snapshot::cluster::node::NodesByName,
+    cli::input::cluster::node::NodesByName,
     rules::{model::NodeSummary, rollout::terms::WaitReason},
 };
 

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{RolloutPhase::*, *};
 use crate::{
     api::condition_message::Pause,
-    cli::{output::Report, snapshot::cluster::node::NodesByName},
+    cli::{input::cluster::node::NodesByName, output::Report},
     rules::rollout::{
         conditions::SelectedNodes,
         terms::{DrainPhase, NodeHold, NodeReadiness},

@@ -4,7 +4,7 @@
 use kube::{ResourceExt, api::PartialObjectMeta};
 
 use crate::{
-    cli::snapshot::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{readable::Readable, reader::FactReader},
     k8s::collection::Collection,
 };
 

@@ -10,7 +10,7 @@ use kube::core::{Selector, SelectorExt};
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::snapshot::cluster::operator_settings::is_operator,
+    cli::input::cluster::operator_settings::is_operator,
     rules::{
         drain::replicas::{fits, tolerates_cordon},
         model::taint::CORDON_TAINT,

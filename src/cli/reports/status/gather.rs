@@ -27,8 +27,8 @@ use crate::{
     base::time,
     caches::nad_collection,
     certs::published::WebhookConfiguration,
-    cli::snapshot::{
-        cluster::{
+    cli::{
+        input::cluster::{
             cleanup_job::CleanupJob,
             client::ConnectedCluster,
             daemon_log::DaemonLog,
@@ -42,7 +42,7 @@ use crate::{
             readable::Readable,
             reader::FactReader,
         },
-        preview::held_nodes::{self, HeldGroup, HoldsByNode},
+        preview::operator::held_nodes::{self, HeldGroup, HoldsByNode},
     },
     k8s::{apply::Kind, collection::Collection, lease::ObservedLease},
     rules::{

@@ -8,7 +8,7 @@ use crate::{
         condition_message::has_entry,
     },
     base::text::{ShortList, node_count, one_line},
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable,
     },
     rules::{

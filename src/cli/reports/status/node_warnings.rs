@@ -6,7 +6,7 @@ use super::{gather::StatusObjects, node_findings::explain_command};
 use crate::{
     api::node_state::Interface,
     base::text::ShortList,
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         listed_state::ListedNodeState,
         unused_nics::{UsedModels, advice},
     },

@@ -12,7 +12,7 @@ use crate::{
         text::{non_empty, shorten},
         time::annotation_text,
     },
-    cli::snapshot::cluster::{
+    cli::input::cluster::{
         judged_node::{NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,
         node::{is_pod_new, resource_prefix},

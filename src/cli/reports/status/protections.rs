@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::snapshot::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
+    cli::input::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
     rules::{
         model::{Cluster, ReportedState, installation::Installation},
         rollout::{hold::rollout_settings, stored::StoredPool},

@@ -10,9 +10,7 @@ use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    cli::snapshot::cluster::{
-        operator_settings::is_operator, readable::Readable, reader::FactReader,
-    },
+    cli::input::cluster::{operator_settings::is_operator, readable::Readable, reader::FactReader},
     k8s::collection::Collection,
     rules::workload::pod::{has_labels, node_of},
 };

@@ -27,9 +27,9 @@ use crate::{
         features::Feature,
     },
     base::object::MIRROR_ANNOTATION,
-    cli::snapshot::{
-        cluster::{cleanup_job::CleanupJob, daemon_log::DaemonLog, readable::Readable},
-        preview::held_nodes::HeldGroup,
+    cli::{
+        input::cluster::{cleanup_job::CleanupJob, daemon_log::DaemonLog, readable::Readable},
+        preview::operator::held_nodes::HeldGroup,
     },
     k8s::lease::ObservedLease,
     rules::{

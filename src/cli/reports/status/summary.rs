@@ -16,7 +16,7 @@ use crate::{
     certs::dry_run::TestResult,
     cli::{
         output::{ColoredText, Shortened},
-        snapshot::preview::held_nodes::HeldGroup,
+        preview::operator::held_nodes::HeldGroup,
     },
     rules::rollout::terms::{NodePhase, WaitReason},
 };

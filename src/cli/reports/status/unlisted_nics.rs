@@ -6,7 +6,7 @@ use kube::ResourceExt;
 
 use super::gather::StatusObjects;
 use crate::{
-    cli::snapshot::cluster::listed_state::ListedNodeState,
+    cli::input::cluster::listed_state::ListedNodeState,
     rules::{
         model::{nic_selector::Nic, supported_nics::CONFIG_MAP},
         node::config_daemon::unlisted_models,

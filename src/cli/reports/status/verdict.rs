@@ -8,11 +8,11 @@ use super::{
 use crate::{
     base::text::{MAX_LINE, one_line, shorten},
     cli::{
+        input::cluster::readable::Readable,
         reports::rollout::{
             RolloutPhase, RolloutReport, by_name,
             updates::{WorkloadPod, Workloads},
         },
-        snapshot::cluster::readable::Readable,
     },
     rules::rollout::terms::WaitReason,
 };

@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     api::API_VERSION,
     base::time,
-    cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
+    cli::preview::operator::cluster_preview::{ClusterPreview, NodeOutcome},
     testing::{node, node_state, reported_nic},
 };
 

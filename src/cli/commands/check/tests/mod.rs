@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::{
-        output::{Report, ReportFormat},
-        snapshot::{
-            api_server::checked_object::CheckedObject,
+        input::{
             cluster::operator_settings,
             files::{file::FileLimit, input},
         },
+        output::{Report, ReportFormat},
+        preview::api_server::checked_object::CheckedObject,
     },
     rules::{
         model::Cluster,

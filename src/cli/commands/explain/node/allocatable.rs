@@ -13,7 +13,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::node::is_pod_new,
+        input::cluster::node::is_pod_new,
     },
     rules::{
         model::allocation::AllocationMode,
@@ -270,7 +270,7 @@ mod tests {
             commands::explain::node::tests::{
                 change_node, change_state, facts, plugin_pod, problem,
             },
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         testing::object,
     };

@@ -102,7 +102,7 @@ mod tests {
         api::{annotations::DESIRED_STATE, condition_message::blocked_duties},
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         testing::object,
     };

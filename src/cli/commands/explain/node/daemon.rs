@@ -13,7 +13,7 @@ use crate::{
     caches::node_selector,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
+        input::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
     rules::{
         model::Nodes,
@@ -99,7 +99,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{facts, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         testing::object,
     };

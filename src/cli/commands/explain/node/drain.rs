@@ -120,7 +120,7 @@ mod tests {
         api::annotations::DRAIN_STARTED,
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         rules::drain::DRAIN_COMPLETE,
         testing::object,

@@ -15,7 +15,7 @@ use crate::{
     },
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::{
+        input::cluster::{
             daemon_log::DaemonLog,
             judged_node::{NodeContext, NodeWithVerdict},
             node::{is_pod_new, resource_prefix},

@@ -4,7 +4,7 @@ use super::facts::NodeFacts;
 use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::judged_node::NodeWithVerdict,
+        input::cluster::judged_node::NodeWithVerdict,
     },
     rules::model::nic_selector::MELLANOX,
 };

@@ -4,7 +4,7 @@ use super::facts::NodeFacts;
 use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::installation::STOPPED,
+        input::cluster::installation::STOPPED,
     },
     k8s::lease::LEASE_NAME,
 };

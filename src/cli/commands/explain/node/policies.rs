@@ -12,7 +12,7 @@ use crate::{
     base::{text::ShortList, time::span},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::{judged_node::NodeWithVerdict, unused_nics},
+        input::cluster::{judged_node::NodeWithVerdict, unused_nics},
     },
     rules::{
         model::{ParsedPolicy, nic_selector::Nic, nics::USABLE_NICS, supported_nics::CONFIG_MAP},
@@ -364,7 +364,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_state, facts, policy, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         testing::object,
     };

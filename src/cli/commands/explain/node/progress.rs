@@ -8,7 +8,7 @@ use crate::{
     base::time::span,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::judged_node::NodeWithVerdict,
+        input::cluster::judged_node::NodeWithVerdict,
     },
     rules::{node::config_daemon::known_errors, render::CONFIG_DAEMON, rollout::terms::NodePhase},
     settings::format_duration,
@@ -112,7 +112,7 @@ mod tests {
         api::annotations::{CURRENT_STATE, DESIRED_STATE},
         cli::{
             commands::explain::node::tests::{change_state, facts, problem},
-            snapshot::cluster::{
+            input::cluster::{
                 daemon_log::{DaemonLog, LoggedError},
                 readable::Readable,
             },

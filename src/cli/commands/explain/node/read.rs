@@ -11,13 +11,11 @@ use crate::{
     base::time,
     cli::{
         commands::explain::{events::read_events, pod_vfs},
-        snapshot::{
-            cluster::{
-                daemon_log::DaemonLog, installation, part::Part, readable::Readable,
-                reader::FactReader, unused_nics::UsedModels,
-            },
-            preview::held_nodes,
+        input::cluster::{
+            daemon_log::DaemonLog, installation, part::Part, readable::Readable,
+            reader::FactReader, unused_nics::UsedModels,
         },
+        preview::operator::held_nodes,
     },
     k8s::collection::Collection,
     rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},

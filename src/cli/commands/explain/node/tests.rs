@@ -11,8 +11,8 @@ use crate::{
     },
     cli::{
         commands::explain::report::{ExplainReport, ExplainVerdict},
+        input::cluster::{readable::Readable, unused_nics::UsedModels},
         output::Report,
-        snapshot::cluster::{readable::Readable, unused_nics::UsedModels},
     },
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},

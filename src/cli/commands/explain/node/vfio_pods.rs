@@ -8,7 +8,7 @@ use crate::{
     api::annotations::RESTART_AFTER_DRAIN,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::{
+        input::cluster::{
             claims::{claims_of, drop_pods_without_vfs},
             reader::FactReader,
         },
@@ -144,7 +144,7 @@ mod tests {
         api::annotations::{CURRENT_STATE, DESIRED_STATE, NETWORK_STATUS, STATE},
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
-            snapshot::cluster::{readable::Readable, reader::ConnectedCluster},
+            input::cluster::{readable::Readable, reader::ConnectedCluster},
         },
         k8s::fake_api::FakeApi,
         rules::{

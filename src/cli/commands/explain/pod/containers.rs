@@ -13,7 +13,7 @@ use crate::{
     base::{field_error::annotation_path, text::ShortList},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        snapshot::cluster::pod_networks::selected_networks,
+        input::cluster::pod_networks::selected_networks,
     },
     rules::{
         inject::{
@@ -230,7 +230,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{attach, change_pod, claiming, facts},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         rules::node::dra::{
             DRIVER,

@@ -14,9 +14,7 @@ use crate::{
     },
     cli::{
         commands::explain::explanation::Explanation,
-        snapshot::cluster::{
-            node::NameAndNode, pod_networks::selected_networks, readable::Readable,
-        },
+        input::cluster::{node::NameAndNode, pod_networks::selected_networks, readable::Readable},
     },
     rules::{
         drain::replicas::{has_node_affinity, tolerates_cordon},

@@ -5,8 +5,8 @@ use crate::{
     api::{SriovNetworkNodeState, node_state::InterfaceStatus},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
+        input::cluster::judged_node::{NodeContext, NodeWithVerdict},
         reports::pod_nics::{has_vf, nic_name, resources_of},
-        snapshot::cluster::judged_node::{NodeContext, NodeWithVerdict},
     },
     rules::{
         model::vf_use::requested_devices,

@@ -20,7 +20,7 @@ use crate::{
             node::{self, NodeFacts},
             pod_vfs,
         },
-        snapshot::cluster::{
+        input::cluster::{
             listed_state::ListedNodeState, node::NameAndNode, operator_settings,
             pod_networks::selected_networks, readable::Readable, reader::FactReader,
         },

@@ -65,7 +65,7 @@ fn show_network(facts: &PodFacts, network: Option<&PodNetwork>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{commands::explain::pod::tests::facts, snapshot::cluster::readable::Readable};
+    use crate::cli::{commands::explain::pod::tests::facts, input::cluster::readable::Readable};
 
     #[test]
     fn the_next_command_follows_the_cause() {

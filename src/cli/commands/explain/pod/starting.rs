@@ -154,7 +154,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{attach, change_pod, facts, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         testing::object,
     };

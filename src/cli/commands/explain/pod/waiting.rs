@@ -193,7 +193,7 @@ mod tests {
         api::annotations::{DEVICE_ALLOCATION, DRA_DEVICES},
         cli::{
             commands::explain::pod::tests::{change_pod, facts, problem},
-            snapshot::cluster::readable::Readable,
+            input::cluster::readable::Readable,
         },
         rules::model::{allocation::AllocationMode, vf_use::DeviceCounts},
         testing::object,

@@ -9,7 +9,7 @@ use crate::{
             events::{last_event, read_events},
             explanation::Explanation,
         },
-        snapshot::cluster::reader::FactReader,
+        input::cluster::reader::FactReader,
     },
     k8s::collection::Collection,
 };

@@ -19,7 +19,7 @@ use super::{
     pod::{self, PodFacts},
 };
 use crate::{
-    cli::snapshot::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{readable::Readable, reader::FactReader},
     k8s::collection::Collection,
 };
 

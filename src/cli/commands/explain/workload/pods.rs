@@ -12,8 +12,8 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     cli::{
         commands::explain::pod_vfs,
+        input::cluster::{part::Part, reader::FactReader},
         reports::pod_nics::has_vf,
-        snapshot::cluster::{part::Part, reader::FactReader},
     },
     k8s::{collection::Collection, object::RawObject},
     rules::{

@@ -25,12 +25,14 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::{
+        input::cluster::{operator_settings, reader::ConnectedCluster},
         output::Report,
-        snapshot::cluster::{operator_settings, reader::ConnectedCluster},
     },
     k8s::fake_api::FakeApi,
-    rules::drain::{DrainRequest, VfResources},
-    rules::model::drainer::Drainer,
+    rules::{
+        drain::{DrainRequest, VfResources},
+        model::drainer::Drainer,
+    },
     settings::GivenSettings,
     testing::{NAMESPACE, custom_resource, custom_resource_in, merged, node, policy_spec},
 };
@@ -425,7 +427,7 @@ fn a_missing_file_has_its_own_exit_code() {
 
 /// Returns the dump of the tests after a change of its text.
 fn dump_with(change: impl FnOnce(&mut Vec<Value>)) -> Result<(PlanCommand, ClusterState)> {
-    use crate::cli::snapshot::files::{file::FileLimit, input};
+    use crate::cli::input::files::{file::FileLimit, input};
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
     let mut items = input::read(&[dump.into()], FileLimit::Dump)?
         .into_iter()

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{command, plan_of};
 use crate::{
-    cli::snapshot::{api_server::cluster_state::ClusterState, cluster::operator_settings},
+    cli::{input::cluster::operator_settings, preview::state::ClusterState},
     rules::validate::{
         ResourceKind, ValidationSettings, ValidationSubject, deletion_warnings, validate,
     },

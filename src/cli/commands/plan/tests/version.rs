@@ -6,7 +6,7 @@ use http_body_util::BodyExt as _;
 use kube::client::Body;
 
 use super::*;
-use crate::{api::annotations::DEVICE_ALLOCATION, cli::snapshot::cluster::part::plural};
+use crate::{api::annotations::DEVICE_ALLOCATION, cli::input::cluster::part::plural};
 
 /// Returns a server with the objects of the recorded cluster, whose nodes use the DRA driver.
 fn api_with_dra() -> FakeApi {

@@ -7,7 +7,7 @@ use crate::{
         annotations::{CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, SPEC_ORIGIN, STATE},
     },
     base::time,
-    cli::snapshot::preview::cluster_preview::{ClusterPreview, NodeOutcome},
+    cli::preview::operator::cluster_preview::{ClusterPreview, NodeOutcome},
     rules::rollout::terms::origin::SpecOrigin,
     testing::object,
 };

@@ -7,7 +7,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 use super::workloads::{REPLACING_PODS, UpdateRow, WorkloadPod, Workloads, with_error};
 use crate::{
     base::time::span,
-    cli::{reports::rollout::RolloutPhase, snapshot::cluster::listed_state::ListedNodeState},
+    cli::{input::cluster::listed_state::ListedNodeState, reports::rollout::RolloutPhase},
     rules::{
         render::CONFIG_DAEMON,
         workload::{

@@ -11,8 +11,8 @@ use crate::{
     api::OPERATOR_NAME,
     base::time::span,
     cli::{
+        input::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
         reports::rollout::RolloutPhase,
-        snapshot::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
     },
     k8s::lease::ObservedLease,
     rules::{

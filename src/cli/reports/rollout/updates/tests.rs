@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{RolloutPhase::*, *};
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
-    cli::snapshot::cluster::node::NodesByName,
+    cli::input::cluster::node::NodesByName,
     k8s::lease::ObservedLease,
     rules::{model::NodeSummary, render::DEVICE_PLUGIN},
     testing::{merged, object},

@@ -11,8 +11,8 @@ use serde::Deserialize;
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, WAIT_FOR_CONFIG, labels::DRA_DRIVER_LABEL},
     cli::{
+        input::cluster::{listed_state::ListedNodeState, node::NodesByName},
         reports::rollout::RolloutPhase,
-        snapshot::cluster::{listed_state::ListedNodeState, node::NodesByName},
     },
     k8s::lease::ObservedLease,
     rules::{

@@ -6,8 +6,8 @@ use crate::{
     base::text::quote,
     certs::dry_run::TestResult,
     cli::{
+        input::cluster::readable::Readable,
         reports::status::{certificates::CertificateStatus, webhooks::WebhookStatus},
-        snapshot::cluster::readable::Readable,
     },
 };
 

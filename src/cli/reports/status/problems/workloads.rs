@@ -10,12 +10,12 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
     },
     cli::{
+        input::cluster::readable::Readable,
         reports::status::{
             components::{ComponentStatus, FailingPod, WorkloadStatus},
             replicas::MisplacedPod,
             report::StatusProblem,
         },
-        snapshot::cluster::readable::Readable,
     },
     rules::render::Component,
 };

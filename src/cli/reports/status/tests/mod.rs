@@ -17,8 +17,8 @@ use crate::{
         testing::{HOUR, ca, now, serving_certificate},
     },
     cli::{
+        input::cluster::readable::{Readable, UnreadableCause},
         output::Report,
-        snapshot::cluster::readable::{Readable, UnreadableCause},
     },
     k8s::lease::ObservedLease,
     rules::{model::NodeSummary, network::NetworkKind},

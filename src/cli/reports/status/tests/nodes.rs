@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    cli::snapshot::cluster::daemon_log::{DaemonLog, LoggedError},
+    cli::input::cluster::daemon_log::{DaemonLog, LoggedError},
     rules::node::config_daemon::known_errors,
 };
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     api::annotations::{CANARY_NODES, EXTERNAL_DRAINER, PAUSED, WINDOW},
-    cli::snapshot::cluster::misplaced::MisplacedObject,
+    cli::input::cluster::misplaced::MisplacedObject,
     rules::validate::ResourceKind,
     testing::{custom_resource_in, merged, node},
 };

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::section::{join_or, not_shown};
 use crate::cli::{
+    input::cluster::readable::Readable,
     output::ColoredText,
     reports::status::{
         certificates::CertificateStatus,
@@ -13,7 +14,6 @@ use crate::cli::{
         summary::distance,
         webhooks::{RegisteredWebhook, WebhookBackend, WebhookStatus},
     },
-    snapshot::cluster::readable::Readable,
 };
 
 #[derive(Serialize)]

@@ -4,13 +4,13 @@ use serde::Serialize;
 
 use super::section::{Section, join_or, not_shown};
 use crate::cli::{
+    input::cluster::readable::Readable,
     output::ColoredText,
     reports::status::{
         report::{ConditionStatus, ConfigStatus, StatusReport},
         summary::{PAUSED, distance},
         webhooks::WebhookAccess,
     },
-    snapshot::cluster::readable::Readable,
 };
 
 const LABEL_WIDTH: usize = 10;

@@ -6,12 +6,13 @@ use super::section::{Section, join_or, not_shown};
 use crate::{
     base::text::non_empty,
     cli::{
+        input::cluster::readable::Readable,
         output::ColoredText,
+        preview::operator::held_nodes::HeldGroup,
         reports::status::{
             nodes::{NicStatus, NodeStatus, NodesStatus},
             summary::time_since,
         },
-        snapshot::{cluster::readable::Readable, preview::held_nodes::HeldGroup},
     },
 };
 

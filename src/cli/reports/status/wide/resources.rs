@@ -4,11 +4,11 @@ use serde::Serialize;
 
 use super::section::{Section, not_shown};
 use crate::cli::{
+    input::cluster::readable::Readable,
     output::ColoredText,
     reports::status::{
         machine_pools::MachinePoolStatus, networks::NetworkStatus, report::PolicyStatus,
     },
-    snapshot::cluster::readable::Readable,
 };
 
 #[derive(Serialize)]

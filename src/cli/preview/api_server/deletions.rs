@@ -1,0 +1,154 @@
+//! The objects that count as deleted: those of the flag `--delete`, and those that pruning removes.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, ensure};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::lost_networks;
+use crate::{
+    api::GROUP,
+    base::text::quote,
+    cli::{
+        input::{cluster::part::plural, files::input::Document},
+        preview::state::ClusterState,
+    },
+    rules::validate::ResourceKind,
+};
+
+/// The kinds whose deletion changes nodes, with their short names.
+const KINDS: [(ResourceKind, &str); 2] = [
+    (ResourceKind::NodePolicy, "policy"),
+    (ResourceKind::PoolConfig, "pool"),
+];
+
+/// The objects that the user wants to delete.
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct DeletionArgs {
+    /// Assume that you delete this policy. For a pool, write pool/NAME. You can repeat the flag.
+    #[arg(long, value_name = "[KIND/]NAME", value_parser = Deletion::parse)]
+    delete: Vec<Deletion>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Deletion {
+    kind: ResourceKind,
+    name: String,
+}
+
+/// A stored policy, pool or network that the files lack.
+#[derive(Debug, Serialize)]
+pub(crate) struct PrunedObject {
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+}
+
+/// Removes the policies, pools and networks of the operator's namespace that the documents lack.
+/// Returns them, sorted by kind and name.
+pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
+    let mut pruned = Vec::new();
+    for (kind, _) in KINDS {
+        let files = documents.iter().map(|document| &document.object);
+        let kept = own_names(files, kind, &state.namespace);
+        let stored = own_names(state.all(kind), kind, &state.namespace);
+        for name in stored.into_iter().filter(|name| !kept.contains(name)) {
+            state.remove(kind, &name);
+            let kind = kind.as_str();
+            pruned.push(PrunedObject { kind, name });
+        }
+    }
+    pruned.extend(prune_networks(state, documents));
+    pruned
+}
+
+/// Removes no network if the documents have none of the operator's namespace, because another
+/// repository can have them all.
+fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
+    let kept = lost_networks::in_files(state, documents);
+    if kept.iter().all(|it| it.namespace != state.namespace) {
+        state.may_lose_networks = true;
+        return Vec::new();
+    }
+    let of_definitions = state
+        .definitions
+        .iter()
+        .filter_map(|it| it.2.network.clone());
+    let missing: BTreeSet<_> = state
+        .networks()
+        .map(|(network, _)| network)
+        .chain(of_definitions)
+        .filter(|it| it.namespace == state.namespace && !kept.contains(it))
+        .collect();
+    let mut pruned = Vec::new();
+    for network in missing {
+        state.remove_network(&network);
+        pruned.push(PrunedObject {
+            kind: network.kind.as_str(),
+            name: network.name,
+        });
+    }
+    pruned
+}
+
+/// Returns the names of the objects of a kind in the operator's namespace, which is the default.
+fn own_names<'a>(
+    objects: impl Iterator<Item = &'a Value>,
+    kind: ResourceKind,
+    namespace: &str,
+) -> BTreeSet<String> {
+    objects
+        .filter(|object| object["kind"] == kind.as_str())
+        .map(|object| &object["metadata"])
+        .filter(|it| ["", namespace].contains(&it["namespace"].as_str().unwrap_or_default()))
+        .filter_map(|it| it["name"].as_str().map(str::to_owned))
+        .collect()
+}
+
+impl DeletionArgs {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.delete.is_empty()
+    }
+
+    /// Removes the objects from the state. Fails if one does not exist, because a misspelled name
+    /// would look like a harmless deletion.
+    pub(crate) fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        for (index, deletion) in self.delete.iter().enumerate() {
+            let is_repeated = self.delete.iter().take(index).any(|it| it == deletion);
+            if is_repeated {
+                continue;
+            }
+            let was_stored = state.remove(deletion.kind, &deletion.name);
+            ensure!(
+                was_stored,
+                "--delete: there is no {} {} in namespace {}",
+                deletion.kind.as_str(),
+                quote(&deletion.name),
+                state.namespace
+            );
+        }
+        Ok(())
+    }
+}
+
+impl Deletion {
+    /// Parses a name, or a kind and a name as `kubectl get -o name` prints them.
+    fn parse(text: &str) -> Result<Self, &'static str> {
+        let (kind, name) = text.split_once('/').unwrap_or(("policy", text));
+        let word = kind.to_ascii_lowercase();
+        let word = word.strip_suffix(&format!(".{GROUP}")).unwrap_or(&word);
+        let known = KINDS.into_iter().find(|(kind, short)| {
+            word == *short || word == plural(*kind) || word.eq_ignore_ascii_case(kind.as_str())
+        });
+        let (kind, _) = known.ok_or(
+            "the kind must be policy, pool, SriovNetworkNodePolicy or SriovNetworkPoolConfig",
+        )?;
+        if name.is_empty() {
+            return Err("the name must not be empty");
+        }
+        Ok(Self {
+            kind,
+            name: name.to_owned(),
+        })
+    }
+}

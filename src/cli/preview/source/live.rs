@@ -1,0 +1,154 @@
+//! Fills a [`ClusterState`] from a running cluster.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use k8s_openapi::api::apps::v1::DaemonSet;
+use serde_json::Value;
+
+use crate::{
+    cli::{
+        input::{
+            cluster::{
+                operator_deployment::{DeploymentChange, describe_unread_variables},
+                operator_settings::FoundSettings,
+                part::Part,
+                pod_networks::networks_of,
+                readable::Readable,
+                reader::{ConnectedCluster, FactReader},
+            },
+            files::{
+                input::Document,
+                workload::{PodTemplate, is_workload},
+            },
+        },
+        preview::{api_server::taken_names, definitions::NETWORK_KINDS, state::ClusterState},
+    },
+    k8s::{apply::Kind, collection::Collection, connect::check_version},
+    rules::{
+        inject::Nad,
+        render::{DEVICE_PLUGIN, plugin_volume::PluginVolume},
+    },
+    settings::GivenSettings,
+};
+
+/// The API group of the IPAM plugin Whereabouts.
+pub(crate) const WHEREABOUTS_GROUP: &str = "whereabouts.cni.cncf.io";
+
+/// Reads the cluster state that is needed to apply these documents, and to check objects of these
+/// kinds.
+pub(crate) async fn read(
+    cluster: &ConnectedCluster,
+    given: &GivenSettings,
+    kinds: &BTreeSet<&str>,
+    documents: &[Document],
+) -> Result<ClusterState> {
+    let found = Box::pin(FoundSettings::read(cluster, given)).await?;
+    let mut state = ClusterState::of_operator(found, documents);
+    let reader = FactReader::new(cluster);
+    let parts = Part::for_kinds(kinds);
+    let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
+    listed.required()?;
+    state.ignored.extend(reader.unreadable());
+    state.knows_config =
+        state.stored_config().is_some() || reader.one::<Value>(Part::Config).await.read().is_some();
+    // The user needs no permission for these parts, so the report does not name them.
+    let has_workload = documents.iter().any(|it| is_workload(&it.object));
+    for part in Part::for_warnings(kinds, has_workload) {
+        if !parts.contains(&part) {
+            let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
+            if part == Part::Nads && listed.read().is_none() {
+                state.unread_definitions = listed.reason().map(str::to_owned);
+                read_workload_networks(cluster, documents, &mut state).await;
+            }
+        }
+    }
+    state.plugin_volume = read_plugin_volume(cluster).await;
+    read_version(cluster, &mut state).await;
+    Ok(state)
+}
+
+/// Reads the networks that [`read`] has not read for these kinds. They only add warnings, so the
+/// user needs no permission to list them.
+pub(crate) async fn read_networks(
+    cluster: &ConnectedCluster,
+    kinds: &BTreeSet<&str>,
+    state: &mut ClusterState,
+) {
+    let reader = FactReader::new(cluster);
+    for kind in NETWORK_KINDS {
+        if kinds.contains(kind.as_str()) {
+            continue;
+        }
+        for part in [Part::Everywhere(kind), Part::Own(kind)] {
+            let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
+            if listed.read().is_some() {
+                break;
+            }
+        }
+    }
+}
+
+/// Reads the networks of the workloads one by one, for a user who may not list all of them. An
+/// unreadable network counts as one without devices, so that no warning calls it missing.
+pub(crate) async fn read_workload_networks(
+    cluster: &ConnectedCluster,
+    documents: &[Document],
+    state: &mut ClusterState,
+) {
+    let multus_namespace = &state.settings.admission.injector.multus_namespace;
+    let mut networks = BTreeSet::new();
+    for template in documents.iter().flat_map(|it| PodTemplate::all(&it.object)) {
+        networks.extend(networks_of(&template.pod(), multus_namespace));
+    }
+    let reader = FactReader::new(cluster);
+    for (namespace, name) in networks {
+        let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(&namespace));
+        match reader.get::<Value>(&nads, &name).await.or_absent() {
+            Readable::Read(Some(nad)) => state.insert(&nad),
+            Readable::Read(None) => {}
+            Readable::Unreadable { unreadable, .. } => {
+                state.nads.insert(&namespace, &name, Nad::default());
+                let note = format!("the network {namespace}/{name} was not checked: {unreadable}");
+                state.ignored.push(note);
+            }
+        }
+    }
+}
+
+/// Reads the version of Kubernetes, which decides if a node can use the DRA driver. Without it, the
+/// last decision of the operator stays.
+pub(crate) async fn read_version(cluster: &ConnectedCluster, state: &mut ClusterState) {
+    if state.node_state_names().next().is_some() {
+        let mut installation = state.cluster.installation().clone();
+        installation.kubernetes_minor = check_version(&cluster.client).await.ok().flatten();
+        state.cluster.set_installation(installation);
+    }
+}
+
+/// Reads the volume of the device plugin. An unknown volume counts as that of the built-in
+/// template.
+pub(crate) async fn read_plugin_volume(cluster: &ConnectedCluster) -> PluginVolume {
+    let plugin = FactReader::new(cluster)
+        .get_own::<DaemonSet>(DEVICE_PLUGIN)
+        .await;
+    PluginVolume::of(plugin.read().and_then(Option::as_ref))
+}
+
+impl ClusterState {
+    /// Returns an empty state for applying these documents. It names the settings that are only
+    /// assumed, and those that the documents change.
+    pub(crate) fn of_operator(found: FoundSettings, documents: &[Document]) -> Self {
+        let stored = found.deployment.as_ref();
+        let mut state = taken_names::expecting(Self::new(found.settings), documents);
+        state.ignored.extend(match found.error {
+            Some(error) => Some(format!(
+                "assuming the default settings of the operator: {error:#}"
+            )),
+            None => stored.and_then(describe_unread_variables),
+        });
+        let change = DeploymentChange::new(stored, documents);
+        state.warnings.extend(change.warnings());
+        state
+    }
+}
