@@ -1,8 +1,9 @@
 //! The running process of the commands `run` and `webhook`: its start, its listeners, its probes,
-//! its logs and its shutdown.
+//! its logs and its shutdown. `operator` joins the parts of `run`.
 
 mod liveness;
 pub(crate) mod missing;
+pub(crate) mod operator;
 mod readiness;
 mod replica_metrics;
 pub(crate) mod serving;
