@@ -56,8 +56,6 @@ mod rules;
 mod server;
 mod settings;
 #[cfg(test)]
-mod simulation;
-#[cfg(test)]
 mod testing;
 
 #[doc(hidden)]

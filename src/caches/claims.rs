@@ -128,9 +128,9 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::{
-        k8s::fake_api::FakeApi,
-        rules::node::dra::testing::{request_of, template},
+    use crate::testing::{
+        claims::{request_of, template},
+        fake_api::FakeApi,
     };
 
     const READ_TIME: Duration = Duration::from_secs(2);

@@ -105,9 +105,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::annotations::RESOURCE_ANNOTATION,
-        k8s::{fake_api::FakeApi, reflectors::Reflectors},
-        rules::inject::Nad,
+        api::annotations::RESOURCE_ANNOTATION, k8s::reflectors::Reflectors, rules::inject::Nad,
+        testing::fake_api::FakeApi,
     };
 
     const WAIT: Duration = Duration::from_secs(7);

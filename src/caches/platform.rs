@@ -35,7 +35,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::k8s::{fake_api::FakeApi, reflectors::Reflectors};
+    use crate::{k8s::reflectors::Reflectors, testing::fake_api::FakeApi};
 
     #[tokio::test(start_paused = true)]
     async fn the_platform_follows_the_objects_of_openshift() {

@@ -148,7 +148,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, rules::model::vf_totals::HeldVfs};
+    use crate::{rules::model::vf_totals::HeldVfs, testing::fake_api::FakeApi};
 
     const PODS: &str = "/api/v1/pods";
 

@@ -283,10 +283,12 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::{
-        apply::{Applier, ObjectRef},
-        fake_api::FakeApi,
-        health::LASTING_AFTER,
+    use crate::{
+        k8s::{
+            apply::{Applier, ObjectRef},
+            health::LASTING_AFTER,
+        },
+        testing::fake_api::FakeApi,
     };
 
     #[tokio::test]

@@ -193,7 +193,7 @@ fn label(kind: SectionKind) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::ca;
+    use crate::testing::certificates::ca;
     use proptest::prelude::*;
 
     fn two() -> (String, String) {

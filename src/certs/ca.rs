@@ -124,9 +124,9 @@ fn date(at: Timestamp) -> Result<OffsetDateTime, CaError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::{
-        certificate::Certificate,
-        testing::{ca, now, operator_service},
+    use crate::{
+        certs::certificate::Certificate,
+        testing::certificates::{ca, now, operator_service},
     };
     use x509_parser::{extensions::ParsedExtension, parse_x509_certificate};
 

@@ -164,7 +164,7 @@ fn can_serve_tls(x509: &X509Certificate<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::{LATER, ca, now, serving_certificate};
+    use crate::testing::certificates::{LATER, ca, now, serving_certificate};
 
     #[test]
     fn facts_are_read_from_the_certificate() {

@@ -89,7 +89,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::certs::testing::ca;
+    use crate::testing::certificates::ca;
 
     fn new_bundle() -> Bundle {
         [ca().certificate().clone()].into_iter().collect()

@@ -34,6 +34,3 @@ use k8s_openapi::ByteString;
 
 /// The data of a Secret.
 pub(crate) type SecretData = BTreeMap<String, ByteString>;
-
-#[cfg(test)]
-pub(crate) mod testing;

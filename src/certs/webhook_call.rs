@@ -195,9 +195,9 @@ mod tests {
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::certs::{
-        key::CertificateWithKey,
-        testing::{HOUR, operator_service},
+    use crate::{
+        certs::key::CertificateWithKey,
+        testing::certificates::{HOUR, operator_service},
     };
 
     /// Serves one call with a certificate of `ca`.

@@ -5,14 +5,12 @@
 //! As `kubectl-sriov`, it is a plugin of kubectl with the commands for administrators, and as
 //! `kubectl_complete-sriov`, it completes them.
 
-mod commands;
+pub(crate) mod commands;
 pub(crate) mod input;
 mod leading_flags;
 mod output;
 pub(crate) mod preview;
-mod reports;
-#[cfg(test)]
-pub(crate) mod testing;
+pub(crate) mod reports;
 
 use std::{env, ffi::OsString, path::Path, process::ExitCode};
 

@@ -91,7 +91,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::testing::fake_api::FakeApi;
 
     const CONFIG_MAPS: &str = "/api/v1/namespaces/sriov/configmaps";
     const X520: &str = "8086 154d 10ed";

@@ -215,7 +215,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::testing::fake_api::FakeApi;
 
     fn object(uid: &str) -> ObjectReference {
         ObjectReference {

@@ -10,8 +10,6 @@ pub(crate) mod collection;
 pub(crate) mod connect;
 pub(crate) mod event_time;
 pub(crate) mod events;
-#[cfg(test)]
-pub(crate) mod fake_api;
 pub(crate) mod health;
 pub(crate) mod lease;
 pub(crate) mod metadata;
@@ -26,7 +24,3 @@ pub(crate) mod shared_call;
 mod transport;
 mod versions;
 pub(crate) mod watch;
-
-// The integration tests compile `fake_api` with their own clock.
-#[cfg(test)]
-use crate::base::time;

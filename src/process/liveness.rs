@@ -97,10 +97,7 @@ async fn list_config(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        caches::Caches,
-        k8s::{fake_api::FakeApi, reflectors::Reflectors},
-    };
+    use crate::{caches::Caches, k8s::reflectors::Reflectors, testing::fake_api::FakeApi};
 
     /// Longer than it takes to notice anything.
     const LONG: Duration = Duration::from_secs(300);

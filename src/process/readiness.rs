@@ -210,8 +210,9 @@ mod tests {
     use super::*;
     use crate::{
         caches::{Caches, ClusterStores, PodStores},
-        k8s::{fake_api::FakeApi, reflectors::Reflectors},
+        k8s::reflectors::Reflectors,
         rules::inject::ControlSwitches,
+        testing::fake_api::FakeApi,
     };
 
     #[test]

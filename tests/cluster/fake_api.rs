@@ -6,7 +6,7 @@
     reason = "the unit tests use the other parts"
 )]
 #[allow(clippy::unwrap_used, reason = "the server is part of a test")]
-#[path = "../../src/k8s/fake_api/mod.rs"]
+#[path = "../../src/testing/fake_api/mod.rs"]
 mod server;
 
 /// The clock of [`server`].

@@ -1,7 +1,7 @@
 //! The limits for size, time and memory, and the shutdown.
 
 use super::*;
-use crate::process::telemetry::testing::{Captured, second_subscriber};
+use crate::testing::logs::{Captured, second_subscriber};
 
 #[tokio::test]
 async fn a_review_that_is_too_large_is_denied() {

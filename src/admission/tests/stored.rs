@@ -8,8 +8,9 @@ use super::*;
 use crate::{
     api::dry_run::{ANSWER, LABEL},
     caches::{Caches, ClusterStores, PodStores},
-    k8s::{fake_api::FakeApi, reflectors::Reflectors},
+    k8s::reflectors::Reflectors,
     rules::{inject::ControlSwitches, validate::ValidationSettings},
+    testing::fake_api::FakeApi,
 };
 
 const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";

@@ -4,8 +4,8 @@ use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::{
-    k8s::{fake_api::FakeApi, object::ObjectKey, reflectors::Reflectors, shared_call},
-    testing::{custom_resource_in, reported_nic},
+    k8s::{object::ObjectKey, reflectors::Reflectors, shared_call},
+    testing::{custom_resource_in, fake_api::FakeApi, reported_nic},
 };
 
 const NS: &str = "sriov";

@@ -5,8 +5,9 @@ use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::{
-    k8s::{fake_api::FakeApi, reflectors::Reflectors},
+    k8s::reflectors::Reflectors,
     rules::{inject::CONFIG_KEY, render::CONTROL_SWITCHES},
+    testing::fake_api::FakeApi,
 };
 
 const ALL: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";

@@ -9,18 +9,22 @@ use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use proptest::prelude::*;
 
-use super::*;
 use super::{
     serving_secret::{SecretAction, ServingSecret},
     state::CaState,
+    *,
 };
-use crate::base::time::after;
-use crate::certs::SecretData;
-use crate::certs::bundle::Bundle;
-use crate::certs::serving::slot::CertificateSlot;
-use crate::certs::serving_certificate::{CA_CRT, TLS_CRT};
-use crate::certs::testing::{endpoints, now};
-use crate::settings::Lifetimes;
+use crate::{
+    base::time::after,
+    certs::{
+        SecretData,
+        bundle::Bundle,
+        serving::slot::CertificateSlot,
+        serving_certificate::{CA_CRT, TLS_CRT},
+    },
+    settings::Lifetimes,
+    testing::certificates::{endpoints, now},
+};
 
 const CA: u64 = 60;
 const CERTIFICATE: u64 = 20;

@@ -137,7 +137,7 @@ fn value<'a>(data: &'a SecretData, key: &str) -> &'a [u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::{at, ca, serving_certificate};
+    use crate::testing::certificates::{at, ca, serving_certificate};
     use proptest::prelude::*;
 
     fn full() -> CaState {

@@ -5,24 +5,23 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 
-use super::*;
+use super::{
+    serving_secret::{IssueReason, SecretAction, ServingSecret},
+    state::CaState,
+    *,
+};
 use crate::{
-    base::time::before,
+    base::time::{before, span},
     certs::{
         SecretData,
         bundle::Bundle,
         key::CertificateWithKey,
         names::TlsEndpoint,
         serving_certificate::{CA_CRT, UnusableCertificate},
-        testing::{at, endpoints, now, operator_service},
     },
+    settings::Lifetimes,
+    testing::certificates::{at, endpoints, now, operator_service},
 };
-
-use super::{
-    serving_secret::{IssueReason, SecretAction, ServingSecret},
-    state::CaState,
-};
-use crate::{base::time::span, settings::Lifetimes};
 
 fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

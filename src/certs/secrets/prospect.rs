@@ -70,11 +70,9 @@ mod tests {
     use crate::{
         api::annotations::CERT_MANAGER_CERTIFICATE,
         base::time::after,
-        certs::{
-            secrets::object::serving_secret,
-            testing::{HOUR, ca, now, operator_service, outlasting_certificate},
-        },
+        certs::secrets::object::serving_secret,
         settings::certificates::ProvidedBundles,
+        testing::certificates::{HOUR, ca, now, operator_service, outlasting_certificate},
     };
 
     #[test]

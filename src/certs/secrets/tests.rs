@@ -9,16 +9,19 @@ use proptest::prelude::*;
 use tokio::{task::yield_now, time::sleep};
 
 use super::*;
-use crate::certs::key::CertificateWithKey;
 use crate::{
     certs::{
         SecretData,
+        key::CertificateWithKey,
         rotation::RotationPhase,
         serving_certificate::{TLS_CRT, TLS_KEY},
-        testing::{at, ca, endpoints, now, operator_service, serving_certificate},
     },
-    k8s::{fake_api::FakeApi, reflectors::Reflectors},
+    k8s::reflectors::Reflectors,
     settings::{INJECTOR_CA_CRT, OPERATOR_CA_CRT},
+    testing::{
+        certificates::{at, ca, endpoints, now, operator_service, serving_certificate},
+        fake_api::FakeApi,
+    },
 };
 
 const SECRETS: &str = "/api/v1/namespaces/sriov/secrets";

@@ -3,12 +3,10 @@
 use super::{slot::ReloadCounts, *};
 use crate::{
     base::time::{self, after},
-    certs::{
-        serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
-        testing::{
-            HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service,
-            outlasting_certificate, serving_certificate,
-        },
+    certs::serving_certificate::{TLS_CRT, TLS_KEY, UnusableCertificate},
+    testing::certificates::{
+        HOUR, LATER, at, ca, endpoints, injector_service, now, operator_service,
+        outlasting_certificate, serving_certificate,
     },
 };
 use slot::UNUSABLE_GRACE;

@@ -12,9 +12,9 @@ use time::OffsetDateTime;
 use super::*;
 use crate::{
     base::time::{after, before},
-    certs::{
-        key::{CertificateWithKey, PrivateKey},
-        testing::{HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate},
+    certs::key::{CertificateWithKey, PrivateKey},
+    testing::certificates::{
+        HOUR, LATER, ca, injector_service, now, operator_service, serving_certificate,
     },
 };
 

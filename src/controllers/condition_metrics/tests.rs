@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::{kind_counts::MAX_NAMED_OBJECTS, *};
 use crate::{
     api::{API_VERSION, Condition},
-    k8s::{fake_api::FakeApi, reflectors::Reflectors},
+    k8s::reflectors::Reflectors,
     rules::rollout::{progress::tracker::RolloutEvent, terms::NodeWait},
-    testing::policy_spec,
+    testing::{fake_api::FakeApi, policy_spec},
 };
 
 const NODES: &str = "/api/v1/nodes";

@@ -33,7 +33,7 @@ pub(crate) async fn change(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::testing::fake_api::FakeApi;
 
     #[tokio::test(start_paused = true)]
     async fn a_write_without_an_answer_ends() {

@@ -91,10 +91,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::annotations::RESOURCE_ANNOTATION,
-        caches::Caches,
-        k8s::{fake_api::FakeApi, reflectors::Reflectors},
-        rules::inject::ControlSwitches,
+        api::annotations::RESOURCE_ANNOTATION, caches::Caches, k8s::reflectors::Reflectors,
+        rules::inject::ControlSwitches, testing::fake_api::FakeApi,
     };
 
     const NADS: &str = "/apis/k8s.cni.cncf.io/v1/network-attachment-definitions";

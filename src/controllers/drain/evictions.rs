@@ -445,10 +445,11 @@ mod tests {
 
     use super::*;
     use crate::{
-        k8s::{apply::Kind, call::CallSlots, fake_api::FakeApi},
-        rules::node::dra::{
-            DRIVER,
-            testing::{GPU, allocated},
+        k8s::{apply::Kind, call::CallSlots},
+        rules::node::dra::DRIVER,
+        testing::{
+            claims::{GPU, allocated},
+            fake_api::FakeApi,
         },
     };
 

@@ -171,7 +171,7 @@ fn described(namespace: &str, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{k8s::fake_api::FakeApi, rules::network::NetworkKind};
+    use crate::{rules::network::NetworkKind, testing::fake_api::FakeApi};
 
     /// The spec is too deep for `serde_json`, so the write fails if the writer decodes it.
     #[tokio::test(start_paused = true)]

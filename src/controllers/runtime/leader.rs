@@ -172,9 +172,11 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::k8s::{
-        cache::Cache, call::CallError as Error, collection::Collection, fake_api::FakeApi,
-        reflectors::Reflectors,
+    use crate::{
+        k8s::{
+            cache::Cache, call::CallError as Error, collection::Collection, reflectors::Reflectors,
+        },
+        testing::fake_api::FakeApi,
     };
 
     const THINGS: &str = "/api/v1/things";

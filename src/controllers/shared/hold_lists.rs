@@ -279,7 +279,10 @@ impl ListRounds {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::k8s::{events::Events, fake_api::FakeApi, reflectors::Reflectors};
+    use crate::{
+        k8s::{events::Events, reflectors::Reflectors},
+        testing::fake_api::FakeApi,
+    };
 
     /// The time of each request.
     const LATENCY: Duration = Duration::from_millis(300);

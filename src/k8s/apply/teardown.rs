@@ -66,9 +66,9 @@ mod tests {
 
     use super::*;
     use crate::{
-        k8s::fake_api::FakeApi,
         rules::render::{Component, inventory},
         settings::ClusterType,
+        testing::fake_api::FakeApi,
     };
 
     const CONFIGURATIONS: &str =

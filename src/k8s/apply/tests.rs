@@ -17,7 +17,10 @@ use super::{
     known::{KnownObject, KnownObjects},
     ownership::ObjectOwner,
 };
-use crate::k8s::{cache::Subscription, fake_api::FakeApi, reflectors::Reflectors};
+use crate::{
+    k8s::{cache::Subscription, reflectors::Reflectors},
+    testing::fake_api::FakeApi,
+};
 
 const SERVICES: &str = "/api/v1/namespaces/sriov/services";
 

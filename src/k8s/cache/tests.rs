@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use super::*;
-use crate::k8s::{fake_api::FakeApi, reflectors::Reflectors};
+use crate::{k8s::reflectors::Reflectors, testing::fake_api::FakeApi};
 
 const NODES: &str = "/api/v1/nodes";
 

@@ -5,7 +5,7 @@ use serde_json::json;
 use tokio::time::{advance, sleep, timeout};
 
 use super::*;
-use crate::k8s::fake_api::FakeApi;
+use crate::testing::fake_api::FakeApi;
 
 const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/ns/leases";
 

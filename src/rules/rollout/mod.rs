@@ -17,6 +17,4 @@ pub(crate) mod progress;
 pub(crate) mod stored;
 pub(crate) mod terms;
 #[cfg(test)]
-pub(crate) mod testing;
-#[cfg(test)]
 mod tests;

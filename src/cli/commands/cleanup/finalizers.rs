@@ -159,7 +159,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::testing::fake_api::FakeApi;
 
     #[tokio::test]
     async fn a_network_of_a_user_does_not_fail_the_cleanup() {

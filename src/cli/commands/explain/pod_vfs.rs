@@ -120,8 +120,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::input::cluster::reader::ConnectedCluster, k8s::fake_api::FakeApi,
-        testing::read_recording,
+        cli::input::cluster::reader::ConnectedCluster,
+        testing::{fake_api::FakeApi, read_recording},
     };
 
     const NOW: &str = "2027-01-15T08:00:00Z";

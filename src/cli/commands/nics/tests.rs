@@ -9,8 +9,9 @@ use super::*;
 use crate::{
     api::annotations::PAUSED,
     cli::{input::cluster::installation::ensure_installed, output::Report},
-    k8s::fake_api::FakeApi,
-    testing::{custom_resource_in, node, node_state, policy_spec, read_recording},
+    testing::{
+        custom_resource_in, fake_api::FakeApi, node, node_state, policy_spec, read_recording,
+    },
 };
 
 const STATES: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";

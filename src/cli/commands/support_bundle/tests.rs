@@ -17,8 +17,8 @@ use super::{
     logs::{LoggingPod, choose},
 };
 use crate::{
-    api::API_VERSION, cli::input::cluster::client::ConnectedCluster, k8s::fake_api::FakeApi,
-    settings::SecretNames,
+    api::API_VERSION, cli::input::cluster::client::ConnectedCluster, settings::SecretNames,
+    testing::fake_api::FakeApi,
 };
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";

@@ -5,8 +5,9 @@ use serde_json::json;
 
 use super::*;
 use crate::{
-    api::annotations::NETWORK_STATUS, cli::output::Report, k8s::fake_api::FakeApi,
-    testing::read_recording,
+    api::annotations::NETWORK_STATUS,
+    cli::output::Report,
+    testing::{fake_api::FakeApi, read_recording},
 };
 
 const OWN: &str = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov";

@@ -101,10 +101,10 @@ mod tests {
     use super::*;
     use crate::{
         cli::input::cluster::reader::ConnectedCluster,
-        k8s::fake_api::FakeApi,
-        rules::node::dra::{
-            DRIVER,
-            testing::{GPU, allocated},
+        rules::node::dra::DRIVER,
+        testing::{
+            claims::{GPU, allocated},
+            fake_api::FakeApi,
         },
     };
 

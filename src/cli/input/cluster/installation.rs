@@ -261,7 +261,7 @@ mod tests {
     use super::*;
     use crate::{
         api::{API_VERSION, OPERATOR_CONFIG_FINALIZER},
-        k8s::fake_api::FakeApi,
+        testing::fake_api::FakeApi,
     };
 
     #[tokio::test]

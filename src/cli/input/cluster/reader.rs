@@ -333,7 +333,7 @@ fn shrink(part: Part, mut object: RawObject) -> RawObject {
 #[cfg(test)]
 impl ConnectedCluster {
     /// Returns a fake cluster whose operator is in the namespace `sriov`.
-    pub(crate) fn fake(api: &crate::k8s::fake_api::FakeApi) -> Self {
+    pub(crate) fn fake(api: &crate::testing::fake_api::FakeApi) -> Self {
         Self {
             client: api.client(),
             namespace: "sriov".to_owned(),
@@ -346,7 +346,7 @@ mod tests {
     use k8s_openapi::api::core::v1::Pod;
 
     use super::*;
-    use crate::k8s::fake_api::FakeApi;
+    use crate::testing::fake_api::FakeApi;
 
     const PODS: &str = "/api/v1/pods";
 

@@ -9,9 +9,8 @@ use crate::{
     rules::rollout::{
         conditions::SelectedNodes,
         terms::{DrainPhase, NodeHold, NodeReadiness},
-        testing::verdict,
     },
-    testing::object,
+    testing::{object, recordings::verdict},
 };
 
 fn readiness(report: &DaemonReport) -> NodeReadiness {

@@ -199,7 +199,7 @@ mod tests {
     use super::*;
     use crate::{
         base::time::after,
-        certs::testing::{self, HOUR, now, outlasting_certificate},
+        testing::certificates::{self, HOUR, now, outlasting_certificate},
     };
 
     #[test]
@@ -209,7 +209,7 @@ mod tests {
             data: Some(certificate.to_secret(&ca)),
             ..Secret::default()
         };
-        let endpoint = &testing::endpoints()[0];
+        let endpoint = &certificates::endpoints()[0];
         let end = ca.certificates()[0].validity();
         for bundles in [vec![ca.clone()], Vec::new()] {
             let before = details(&secret, endpoint, &bundles, now());

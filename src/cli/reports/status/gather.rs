@@ -340,7 +340,7 @@ mod tests {
     use super::*;
     use crate::{
         api::annotations::{OWNER_ANNOTATION, PAUSED},
-        k8s::fake_api::FakeApi,
+        testing::fake_api::FakeApi,
     };
 
     async fn read(api: &FakeApi) -> StatusObjects {

@@ -163,7 +163,9 @@ impl<'a> DeployedWebhook<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::{ca, endpoints, now, outlasting_certificate, serving_certificate};
+    use crate::testing::certificates::{
+        ca, endpoints, now, outlasting_certificate, serving_certificate,
+    };
 
     fn bundle<'a>(cas: impl IntoIterator<Item = &'a CertificateWithKey>) -> Bundle {
         cas.into_iter().map(|ca| ca.certificate().clone()).collect()

@@ -61,7 +61,7 @@ impl WebhookState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certs::testing::ca;
+    use crate::testing::certificates::ca;
 
     #[test]
     fn only_cas_of_an_earlier_issuer_need_the_settle_time() {

@@ -1,12 +1,9 @@
 //! Pods that get VFs from claims.
 
 use super::*;
-use crate::rules::{
-    model::pod_claims::ClaimSource,
-    node::dra::{
-        ClaimObjects,
-        testing::{GPU, claim, objects, request, request_of, template},
-    },
+use crate::{
+    rules::{model::pod_claims::ClaimSource, node::dra::ClaimObjects},
+    testing::claims::{GPU, claim, objects, request, request_of, template},
 };
 
 const FOO: &str = "example.com/foo";

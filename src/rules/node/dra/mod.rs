@@ -19,8 +19,6 @@ mod objects;
 mod selector;
 mod slice;
 #[cfg(test)]
-pub(crate) mod testing;
-#[cfg(test)]
 mod tests;
 
 pub(crate) use self::{

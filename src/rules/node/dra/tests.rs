@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{testing::*, *};
-use crate::rules::model::pod_claims::ClaimSource;
+use super::*;
+use crate::{rules::model::pod_claims::ClaimSource, testing::claims::*};
 
 /// Returns the devices of `a` and `b` that a pod with this claim still needs, if its networks need
 /// two of `a` and `b` of `b`.

@@ -187,9 +187,9 @@ impl SelectedNodes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::rollout::{
-        terms::{DaemonReport, DrainPhase},
-        testing::verdict,
+    use crate::{
+        rules::rollout::terms::{DaemonReport, DrainPhase},
+        testing::recordings::verdict,
     };
 
     const PAUSED: NodeHold<'_> = NodeHold {

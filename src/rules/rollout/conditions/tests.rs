@@ -5,9 +5,9 @@ use mlua::{Lua, LuaSerdeExt as _, Table};
 use serde_json::{Value, json};
 
 use super::{SelectedNodes, StoredConditions};
-use crate::rules::rollout::{
-    terms::{DaemonReport, DrainPhase, NodeHold, WaitReason},
-    testing::verdict,
+use crate::{
+    rules::rollout::terms::{DaemonReport, DrainPhase, NodeHold, WaitReason},
+    testing::recordings::verdict,
 };
 
 fn read(path: &str) -> String {

@@ -16,12 +16,13 @@ use crate::{
     },
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        rollout::{
-            terms::NodePhase,
-            testing::{NODE, Recording},
-        },
+        rollout::terms::NodePhase,
     },
-    testing::{object, reported_nic},
+    testing::{
+        object,
+        recordings::{NODE, Recording},
+        reported_nic,
+    },
 };
 
 const WORKER: &str = "node-role.kubernetes.io/worker";

@@ -146,12 +146,11 @@ mod tests {
             commands::explain::node::tests::{change_node, change_state, facts, problem},
             input::cluster::{readable::Readable, reader::ConnectedCluster},
         },
-        k8s::fake_api::FakeApi,
         rules::{
             drain::{DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED},
             node::config_daemon::VFIO,
         },
-        testing::object,
+        testing::{fake_api::FakeApi, object},
     };
 
     /// Returns the metadata of a pod of a DaemonSet that has this annotation.

@@ -120,7 +120,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::explain::pod::tests::{change_pod, claiming, problem},
-        rules::node::dra::testing::{GPU, allocated, claim, request, request_of},
+        testing::claims::{GPU, allocated, claim, request, request_of},
     };
 
     fn pending(claim: Value) -> PodFacts {

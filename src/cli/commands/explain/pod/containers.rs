@@ -232,11 +232,11 @@ mod tests {
             commands::explain::pod::tests::{attach, change_pod, claiming, facts},
             input::cluster::readable::Readable,
         },
-        rules::node::dra::{
-            DRIVER,
-            testing::{allocated, claim, objects, request},
+        rules::node::dra::DRIVER,
+        testing::{
+            claims::{allocated, claim, objects, request},
+            object, policy_spec,
         },
-        testing::{object, policy_spec},
     };
 
     const FAST: &str = "openshift.io/fast";

@@ -9,13 +9,13 @@ use crate::{
     rules::{
         inject::Nad,
         model::pod_claims::{ClaimSource, PodClaims},
-        node::dra::{
-            ClaimObjects,
-            testing::{claim, objects, request},
-        },
-        rollout::testing::Recording,
+        node::dra::ClaimObjects,
     },
-    testing::{object, read_recording},
+    testing::{
+        claims::{claim, objects, request},
+        object, read_recording,
+        recordings::Recording,
+    },
 };
 
 /// Returns facts about the pod `default/app`, which runs with a virtual function.

@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::*;
 use crate::{
-    cli::input::cluster::reader::ConnectedCluster, k8s::fake_api::FakeApi, testing::merged,
+    cli::input::cluster::reader::ConnectedCluster,
+    testing::{fake_api::FakeApi, merged},
 };
 
 async fn answers(api: &FakeApi, kind: WorkloadKind, patch: &Value) -> Vec<Explanation> {

@@ -28,13 +28,15 @@ use crate::{
         input::cluster::{operator_settings, reader::ConnectedCluster},
         output::Report,
     },
-    k8s::fake_api::FakeApi,
     rules::{
         drain::{DrainRequest, VfResources},
         model::drainer::Drainer,
     },
     settings::GivenSettings,
-    testing::{NAMESPACE, custom_resource, custom_resource_in, merged, node, policy_spec},
+    testing::{
+        NAMESPACE, custom_resource, custom_resource_in, fake_api::FakeApi, merged, node,
+        policy_spec,
+    },
 };
 
 /// Returns the plan as JSON, after these objects are applied.

@@ -11,11 +11,7 @@ use super::{StatusObjects, StatusReport};
 use crate::{
     api::CA_SECRET,
     base::time::after,
-    certs::{
-        bundle::Bundle,
-        published::WebhookConfiguration,
-        testing::{HOUR, ca, now, serving_certificate},
-    },
+    certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::{
         input::cluster::readable::{Readable, UnreadableCause},
         output::Report,
@@ -23,7 +19,10 @@ use crate::{
     k8s::lease::ObservedLease,
     rules::{model::NodeSummary, network::NetworkKind},
     settings::SecretNames,
-    testing::object,
+    testing::{
+        certificates::{HOUR, ca, now, serving_certificate},
+        object,
+    },
 };
 
 mod annotations;

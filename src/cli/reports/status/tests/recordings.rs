@@ -3,10 +3,12 @@
 use k8s_openapi::api::core::v1::Pod;
 
 use super::*;
-use crate::rules::{
-    render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-    rollout::testing::{Moment, NODE, Recording},
-    workload::pod::is_ready,
+use crate::{
+    rules::{
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        workload::pod::is_ready,
+    },
+    testing::recordings::{Moment, NODE, Recording},
 };
 
 /// Returns a DaemonSet with the counts that Kubernetes computes from its pods.

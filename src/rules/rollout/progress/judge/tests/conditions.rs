@@ -2,11 +2,13 @@
 
 use jiff::Timestamp;
 
-use crate::rules::rollout::{
-    conditions::WantedCondition,
-    progress::judge::NodeVerdict,
-    terms::{DaemonReport, DrainPhase, NodeHold, NodePhase},
-    testing::verdict,
+use crate::{
+    rules::rollout::{
+        conditions::WantedCondition,
+        progress::judge::NodeVerdict,
+        terms::{DaemonReport, DrainPhase, NodeHold, NodePhase},
+    },
+    testing::recordings::verdict,
 };
 
 const NAME: &str = "worker-1";

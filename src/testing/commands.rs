@@ -1,0 +1,52 @@
+//! Calls commands in the process of a test, and returns the JSON that they would print.
+
+use anyhow::Result;
+use kube::Client;
+use serde_json::{Value, json};
+
+use crate::{
+    cli::{
+        commands::{explain, plan::PlanCommand, rollout},
+        input::{cluster::client::ConnectedCluster, files::input::Document},
+        reports::status::StatusReport,
+    },
+    settings::SecretNames,
+};
+
+pub(crate) struct Commands(ConnectedCluster);
+
+impl Commands {
+    pub(crate) fn new(client: Client, namespace: &str) -> Self {
+        let namespace = namespace.to_owned();
+        Self(ConnectedCluster { client, namespace })
+    }
+
+    pub(crate) async fn status(&self) -> Value {
+        let secrets = SecretNames {
+            operator: "operator-webhook-cert".to_owned(),
+            injector: "network-resources-injector-cert".to_owned(),
+        };
+        json!(Box::pin(StatusReport::read(&self.0, &secrets)).await)
+    }
+
+    pub(crate) async fn explain_node(&self, name: &str) -> Value {
+        json!(Box::pin(explain::node_report(&self.0, name)).await.unwrap())
+    }
+
+    /// Returns the plan for a file with these objects.
+    pub(crate) async fn plan(&self, flags: &[&str], objects: Vec<Value>) -> Result<Value> {
+        let documents: Vec<Document> = objects
+            .into_iter()
+            .map(|object| Document::new("test", object))
+            .collect();
+        let command = PlanCommand::with_flags(flags)?;
+        Ok(json!(
+            Box::pin(command.report_for(&self.0, &documents)).await?
+        ))
+    }
+
+    /// Returns the report of `rollout status --watch=false`.
+    pub(crate) async fn rollout_status(&self) -> Value {
+        json!(Box::pin(rollout::current_report(&self.0)).await.unwrap())
+    }
+}
