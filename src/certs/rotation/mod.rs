@@ -27,6 +27,4 @@ pub(crate) mod state;
 pub(crate) use plan::{CaChange, RotationInput, RotationPhase, RotationPlan, plan};
 
 #[cfg(test)]
-mod simulation;
-#[cfg(test)]
 mod tests;

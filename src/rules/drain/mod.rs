@@ -37,7 +37,7 @@ pub(crate) mod queue;
 pub(crate) mod reboots;
 pub(crate) mod replicas;
 #[cfg(test)]
-mod simulation;
+mod tests;
 mod time_limit;
 mod vf_resources;
 pub(crate) mod vfio;

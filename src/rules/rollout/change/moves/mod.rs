@@ -12,8 +12,6 @@
 //! the annotations, also for that version. So a leader can stop anywhere, and its late writes fail.
 
 mod choice;
-#[cfg(test)]
-mod simulation;
 mod steps;
 #[cfg(test)]
 mod tests;

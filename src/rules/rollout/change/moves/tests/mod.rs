@@ -1,3 +1,4 @@
+mod random_steps;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};

@@ -3,10 +3,12 @@
 
 use proptest::{prelude::*, test_runner::RngSeed};
 
-use super::{MoveFacts, next_step, redirect};
 use crate::{
     api::{PLUGIN_DRA, PLUGIN_ENABLED},
-    rules::model::allocation::{AllocationMode, MoveStep, NodeAllocation},
+    rules::{
+        model::allocation::{AllocationMode, MoveStep, NodeAllocation},
+        rollout::change::moves::{MoveFacts, next_step, redirect},
+    },
 };
 
 const MODES: [AllocationMode; 2] = [AllocationMode::DevicePlugin, AllocationMode::Dra];

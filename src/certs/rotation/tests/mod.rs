@@ -1,5 +1,7 @@
 //! Tests each phase, each date and each kind of damage separately.
 
+mod random_steps;
+
 use std::time::Duration;
 
 use jiff::Timestamp;

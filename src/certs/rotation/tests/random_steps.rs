@@ -9,16 +9,16 @@ use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use proptest::prelude::*;
 
-use super::{
-    serving_secret::{SecretAction, ServingSecret},
-    state::CaState,
-    *,
-};
 use crate::{
     base::time::after,
     certs::{
         SecretData,
         bundle::Bundle,
+        rotation::{
+            serving_secret::{SecretAction, ServingSecret},
+            state::CaState,
+            *,
+        },
         serving::slot::CertificateSlot,
         serving_certificate::{CA_CRT, TLS_CRT},
     },
