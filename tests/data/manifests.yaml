@@ -172,7 +172,7 @@
     - "trunk: [{minID: 010, maxID: 9}]"
     - "trunk: [{minId: 1, maxId: 9}]"
     - "trunk: [{id: 1, minID: }]"
-- manifest: |
+- manifest: &header |
     $
     apiVersion: sriovnetwork.openshift.io/v1
     kind: SriovNetwork
@@ -180,8 +180,6 @@
     spec: {resourceName: fast}
   variants:
     - "---\n# a\n--- # b"
-    - "--- !!map"
-    - "%YAML 1.1\n---"
     - "kind: Hidden\nspec: {a: b}"
     - "a: b\n---"
     - "apiVersion: sriovnetwork.openshift.io/v1\nkind: SriovNetworks\nmetadata: {name: a}\n---"
@@ -224,6 +222,9 @@
 - manifest: *network
   differs: YAML 1.2
   variants: ['logFile: "\/a"']
+- manifest: *header
+  differs: content after `---`
+  variants: ["--- !!map", "%YAML 1.1\n---"]
 - manifest: $
   differs: The `spec` of a pod
   variants: ["{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, unknown: 1}]}}"]

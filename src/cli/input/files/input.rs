@@ -3,16 +3,16 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Result, anyhow, bail, ensure};
-use serde::de::IgnoredAny;
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
+use serde_saphyr::MergeKeyPolicy;
 
 use super::{
-    budget::{BudgetError, MemoryBudget},
     file::{self, FileLimit},
     invisible,
     lines::Lines,
-    yaml::{self, ParsedDocument},
+    located::{self, ParsedDocument},
+    yaml,
 };
 use crate::base::json_scan::has_more_levels;
 
@@ -20,6 +20,13 @@ use crate::base::json_scan::has_more_levels;
 const MAX_JSON_DEPTH: usize = 127;
 /// The most bytes of the kind and the apiVersion of a List, which each item gets.
 const MAX_TYPE: usize = 400;
+/// The most entries of a file. An entry such as `{"a":1}` needs a hundred times the size of its
+/// text.
+const MAX_ENTRIES: usize = 1_500_000;
+/// The most entries of one object, which the commands copy for its check.
+const MAX_OBJECT_ENTRIES: usize = 200_000;
+/// A dump grows with the cluster, so it may have one entry for this many bytes.
+const DUMP_ENTRY_BYTES: usize = 8;
 
 /// An object and the file that contains it.
 #[derive(Clone, Debug)]
@@ -46,7 +53,7 @@ impl Document {
 
     /// Returns the line of a field in the file, or that of its nearest parent.
     pub(crate) fn line(&self, field: &str) -> Option<usize> {
-        self.lines.find(field)
+        self.lines.nearest(field).line
     }
 
     /// Returns the text of a field that YAML has read as a number or a boolean.
@@ -73,19 +80,10 @@ pub(crate) fn add_documents(
     limit: FileLimit,
     documents: &mut Vec<Document>,
 ) -> Result<()> {
-    // A dump is parsed without line numbers, because they would double its memory.
-    let parsed = match limit {
-        FileLimit::Dump => parse_documents(text, false, MemoryBudget::for_dump(text.len())),
-        _ => parse_documents(text, true, MemoryBudget::for_objects()),
-    };
-    let parsed = parsed.map_err(|error| {
-        let fault = if error.is::<BudgetError>() {
-            "is too large"
-        } else {
-            "must contain YAML or JSON"
-        };
-        error.context(format!("{source} {fault}"))
-    });
+    let max_entries =
+        check_entries(text, limit).with_context(|| format!("{source} is too large"))?;
+    let parsed = parse_documents(text, limit, max_entries)
+        .with_context(|| format!("{source} must contain YAML or JSON"));
     let mut result = Ok(());
     for parsed in parsed? {
         let first = documents.len();
@@ -95,11 +93,9 @@ pub(crate) fn add_documents(
         }
     }
     // An invisible character can hide the key `kind`.
-    result.map_err(|error| {
-        match invisible::describe_first(text.trim_start_matches('\u{feff}'), 0) {
-            Some(slip) => anyhow!("{error}; {slip}"),
-            None => error,
-        }
+    result.map_err(|error| match invisible::describe_first(text, 0) {
+        Some(slip) => anyhow!("{error}; {slip}"),
+        None => error,
     })
 }
 
@@ -112,84 +108,93 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
 
 /// Parses like [`parse`], and also returns the probable mistakes in the text of each document.
 pub(crate) fn parse_with_warnings(text: &str) -> Result<Vec<(Value, Vec<String>)>> {
-    let documents = parse_documents(text, false, MemoryBudget::for_objects())?.into_iter();
+    let limit = FileLimit::Objects;
+    let documents = parse_documents(text, limit, check_entries(text, limit)?)?.into_iter();
     Ok(documents.map(|it| (it.value, it.warnings)).collect())
 }
 
-fn parse_documents(
-    text: &str,
-    keeps_lines: bool,
-    mut budget: MemoryBudget,
-) -> Result<Vec<ParsedDocument>> {
-    if text.trim_start().starts_with('{') {
-        match parse_json(text, keeps_lines, budget.clone()) {
-            Err(error) if error.is::<serde_json::Error>() => {}
-            result => return result,
-        }
+/// Counts the entries before they need any memory, and returns the limit for the file.
+fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
+    let most = match limit {
+        FileLimit::Dump => MAX_ENTRIES.max(text.len() / DUMP_ENTRY_BYTES),
+        _ => MAX_ENTRIES,
+    };
+    let too_many = |subject, most| {
+        format!("{subject} has more than {most} lines, commas and brackets, which is the limit")
+    };
+    let mut total = 0;
+    for object in text.split("metadata") {
+        let entries = object
+            .bytes()
+            .filter(|it| matches!(it, b'\n' | b',' | b'[' | b'{'))
+            .count();
+        total += entries;
         ensure!(
-            !has_more_levels(text, MAX_JSON_DEPTH),
-            "the document has more than {MAX_JSON_DEPTH} levels, which is the limit"
+            entries <= MAX_OBJECT_ENTRIES,
+            too_many("an object", MAX_OBJECT_ENTRIES)
         );
+        ensure!(total <= most, too_many("the file", most));
     }
-    yaml::parse(text, 0, keeps_lines, &mut budget)
+    Ok(most)
 }
 
-fn parse_json(
-    text: &str,
-    keeps_lines: bool,
-    mut budget: MemoryBudget,
-) -> Result<Vec<ParsedDocument>> {
-    let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
-    let mut documents = Vec::new();
-    let mut start = 0;
-    let mut skipped = 0;
-    while values.next().transpose()?.is_some() {
-        let part = &text[start..values.byte_offset()];
-        let with_lines = if keeps_lines {
-            find_lines(part, skipped, &mut budget)?
-        } else {
-            None
-        };
-        if with_lines.is_none() {
-            budget.spend_on_json(part)?;
+fn parse_documents(text: &str, limit: FileLimit, most: usize) -> Result<Vec<ParsedDocument>> {
+    // Files that a user has concatenated keep their byte order marks.
+    let unmarked = text
+        .contains("\n\u{feff}")
+        .then(|| text.replace("\n\u{feff}", "\n"));
+    let text = unmarked.as_deref().unwrap_or(text);
+    // A dump gets no line numbers, because they would double its memory.
+    let has_lines = limit != FileLimit::Dump;
+    let is_json = text.trim_start().starts_with('{');
+    let mut documents = match is_json.then(|| parse_json(text, has_lines, most)) {
+        Some(Ok(documents)) => documents,
+        Some(Err(_)) if has_more_levels(text, MAX_JSON_DEPTH) => {
+            bail!("the document has more than {MAX_JSON_DEPTH} levels, which is the limit")
         }
-        let mut value = serde_json::from_str(part)?;
-        drop_fractions(&mut value);
-        if !value.is_null() {
-            documents.push(ParsedDocument {
+        _ if has_lines => located::parse(text, 0, most)?,
+        _ => {
+            let values = yaml::decode::<Value>(text, most, MergeKeyPolicy::Merge)?;
+            let document = |value| ParsedDocument {
                 value,
-                ..with_lines.unwrap_or_default()
-            });
+                ..ParsedDocument::default()
+            };
+            values.into_iter().map(document).collect()
         }
+    };
+    for document in &mut documents {
+        drop_fractions(&mut document.value);
+    }
+    Ok(documents)
+}
+
+fn parse_json(text: &str, has_lines: bool, most: usize) -> serde_json::Result<Vec<ParsedDocument>> {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    let mut documents = Vec::new();
+    let (mut start, mut skipped) = (0, 0);
+    while let Some(value) = values.next().transpose()? {
+        let part = &text[start..values.byte_offset()];
+        // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
+        let located = has_lines.then(|| located::parse(part, skipped, most).ok()?.pop());
+        documents.push(ParsedDocument {
+            value,
+            ..located.flatten().unwrap_or_default()
+        });
         start += part.len();
         skipped += part.matches('\n').count();
     }
     Ok(documents)
 }
 
-/// Returns the lines and the warnings of a JSON value, and spends the memory for the value. Nearly
-/// all JSON is also YAML, whose parser knows the lines and the repeated keys.
-fn find_lines(
-    json: &str,
-    skipped: usize,
-    budget: &mut MemoryBudget,
-) -> Result<Option<ParsedDocument>> {
-    match yaml::parse(json, skipped, true, budget) {
-        Ok(mut parsed) => Ok(parsed.pop().map(|it| ParsedDocument {
-            value: Value::Null,
-            ..it
-        })),
-        Err(error) if error.is::<BudgetError>() => Err(error),
-        Err(_) => Ok(None),
-    }
-}
-
+/// kubectl sends a whole number without a fraction.
 fn drop_fractions(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(drop_fractions),
         Value::Object(fields) => fields.values_mut().for_each(drop_fractions),
         Value::Number(number) if number.is_f64() => {
-            *value = yaml::as_sent(number.as_f64().unwrap_or_default());
+            if let Some(Ok(whole)) = number.as_f64().map(|it| it.to_string().parse::<i64>()) {
+                *value = whole.into();
+            }
         }
         _ => {}
     }
@@ -315,7 +320,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "slow: make test-all"]
     fn a_dense_file_is_an_error_with_the_limit() {
         let items = vec![r#"{"a":1}"#; 200_000].join(",");
         let aliases = format!(
@@ -323,50 +327,44 @@ mod tests {
             "{a: 1},".repeat(1000),
             "*a,".repeat(200)
         );
-        for text in [
-            format!(r#"{{"kind": "A", "b": [{items}]}}"#),
-            format!("b: [{items}]"),
-            aliases,
+        for (text, said) in [
+            (
+                format!(r#"{{"kind": "A", "b": [{items}]}}"#),
+                "an object has more than 200000",
+            ),
+            (format!("b: [{items}]"), "an object has more than 200000"),
+            (
+                "- metadata: {}\n".repeat(800_000),
+                "the file has more than 1500000",
+            ),
+            (aliases, "or 500000 values"),
         ] {
             let error = parse(&text).unwrap_err().to_string();
-            assert!(error.contains("more than 96 MiB of memory"), "{error}");
+            assert!(error.contains(said), "{error}");
         }
     }
 
     #[test]
-    #[ignore = "slow: make test-all"]
-    fn ordinary_objects_can_need_more_memory_than_dense_ones() {
-        // Each object counts for 66 KiB, so all of them exceed the reserve.
-        let object = |text: &str| {
-            let metadata = serde_json::json!({"name": text});
-            serde_json::json!({"kind": "A", "metadata": metadata, "a": vec![[0; 0]; 90]})
-                .to_string()
-        };
-        for (name, is_read) in [("a".repeat(1_200), true), ("a".to_owned(), false)] {
-            let objects = vec![object(&name); 2_000];
-            let with_items =
-                |kind| format!(r#"{{"kind": "{kind}", "items": [{}]}}"#, objects.join(","));
-            for (text, is_read) in [
-                (objects.join("\n---\n"), is_read),
-                (objects.join("\n"), is_read),
-                (with_items("List"), is_read),
-                (with_items("A"), false),
-            ] {
-                let mut documents = Vec::new();
-                let result = add_documents(&text, "f", FileLimit::Objects, &mut documents);
-                let expected = if is_read {
-                    Ok(2_000)
-                } else {
-                    Err("f is too large".to_owned())
-                };
-                assert_eq!(
-                    result
-                        .map(|()| documents.len())
-                        .map_err(|it| it.to_string()),
-                    expected
-                );
-            }
+    fn many_ordinary_objects_can_have_more_entries_than_one_object() {
+        let object = serde_json::json!({"kind": "A", "metadata": {}, "a": vec![[0; 0]; 90]});
+        let objects = vec![object.to_string(); 2_000];
+        let list = format!(r#"{{"kind": "List", "items": [{}]}}"#, objects.join(","));
+        for text in [objects.join("\n---\n"), objects.join("\n"), list] {
+            check_entries(&text, FileLimit::Objects).unwrap();
         }
+        let dump = "- metadata: {name: worker}\n".repeat(800_000);
+        check_entries(&dump, FileLimit::Dump).unwrap();
+    }
+
+    #[test]
+    fn a_merge_replaces_the_keys_before_it_as_in_kubectl() {
+        let value = &parse("a: 1\nb: 1\n<<: [{a: 2, c: 2}, {a: 3, d: 3}]\nc: 4").unwrap()[0];
+        assert_eq!(*value, serde_json::json!({"a": 2, "b": 1, "c": 4, "d": 3}));
+    }
+
+    #[test]
+    fn concatenated_files_can_keep_their_byte_order_marks() {
+        assert_eq!(kinds("kind: A\n---\n\u{feff}kind: B"), ["A", "B"]);
     }
 
     #[test]
@@ -571,9 +569,6 @@ items:
         ] {
             assert!(findings(text).contains(said), "{}", findings(text));
         }
-        assert_eq!(
-            findings("\u{feff}kind: A #\u{a0}a\nnote: 25\u{a0}Gbit/s"),
-            ""
-        );
+        assert_eq!(findings("kind: A #\u{a0}a\nnote: 25\u{a0}Gbit/s"), "");
     }
 }

@@ -1,6 +1,5 @@
 //! Reads the objects in files, directories, dumps and support bundles.
 
-mod budget;
 mod bundle;
 pub(crate) mod directory;
 pub(crate) mod file;
@@ -8,6 +7,7 @@ pub(crate) mod images;
 pub(crate) mod input;
 mod invisible;
 mod lines;
+mod located;
 mod unrendered;
 pub(crate) mod workload;
 mod yaml;

@@ -1,20 +1,18 @@
 //! Names a template, such as one of a Helm chart, that a user has passed instead of its output.
 //! YAML reads its braces as maps, so the error of the parser does not show the cause.
 
-/// Describes the first action of a template in a text that follows `skipped` lines. The parser has
-/// failed in the line `reached`, so a later action is not the cause.
-pub(super) fn describe_first(text: &str, skipped: usize, reached: usize) -> Option<String> {
+/// Describes the first action of a template in a text. The parser has failed in the line
+/// `reached`, so a later action is not the cause.
+pub(super) fn describe_first(text: &str, reached: u64) -> Option<String> {
     let mut block = None;
-    let (number, _) = (skipped + 1..=reached)
-        .zip(text.lines())
-        .find(|(_, line)| {
-            // A block scalar is a text, even if its lines look like YAML.
-            if block.is_some_and(|parent| line.trim().is_empty() || indentation(line) > parent) {
-                return false;
-            }
-            block = block_parent(line);
-            has_action(line)
-        })?;
+    let (number, _) = (1..=reached).zip(text.lines()).find(|(_, line)| {
+        // A block scalar is a text, even if its lines look like YAML.
+        if block.is_some_and(|parent| line.trim().is_empty() || indentation(line) > parent) {
+            return false;
+        }
+        block = block_parent(line);
+        has_action(line)
+    })?;
     Some(format!(
         "line {number} looks like a part of a template; pass the rendered objects, for example \
          the output of helm template"
