@@ -17,6 +17,12 @@ const MAX_QUOTED: usize = 120;
 
 const ELLIPSIS: &str = "...";
 
+/// Returns the text of a user's file, which is UTF-8, or UTF-16 after a byte order mark. Like
+/// kubectl, replaces invalid bytes.
+pub(crate) fn decode(bytes: &[u8]) -> String {
+    encoding_rs::UTF_8.decode(bytes).0.into_owned()
+}
+
 /// Returns a text, or `None` if it is missing or empty. Both mean "not set" in the fields of a
 /// custom resource.
 pub(crate) fn non_empty(text: Option<&String>) -> Option<&str> {

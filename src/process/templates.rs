@@ -2,7 +2,10 @@
 
 use std::{fmt::Display, fs, io::ErrorKind, path::Path};
 
-use crate::rules::render::{Component, RenderError, Renderer};
+use crate::{
+    base::text::decode,
+    rules::render::{Component, RenderError, Renderer},
+};
 
 /// Returns a renderer with the templates `<component>/NNN-name.yaml` of the directory, or with the
 /// built-in templates without one.
@@ -32,8 +35,8 @@ pub(crate) fn load_renderer(directory: Option<&Path>) -> Result<Renderer, Render
             if name.starts_with('.') || !is_template {
                 continue;
             }
-            let text = fs::read_to_string(&file).map_err(|error| unreadable(&file, &error))?;
-            templates.push((format!("{component}/{name}"), text));
+            let bytes = fs::read(&file).map_err(|error| unreadable(&file, &error))?;
+            templates.push((format!("{component}/{name}"), decode(&bytes)));
         }
         if templates.len() == before {
             return Err(unreadable(&path, &"no file named NNN-name.yaml"));
@@ -53,5 +56,24 @@ fn unreadable(path: &Path, problem: &dyn Display) -> RenderError {
     RenderError::Directory {
         path: path.to_owned(),
         problem: problem.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_template_can_be_in_utf_16() {
+        let directory = tempfile::tempdir().unwrap();
+        fs::create_dir(directory.path().join("injector")).unwrap();
+        let load = |text: &str| {
+            let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            fs::write(directory.path().join("injector/010-a.yaml"), bytes).unwrap();
+            load_renderer(Some(directory.path())).map(drop)
+        };
+        load("\u{feff}{% if true %}\r\n{% endif %}\r\n").unwrap();
+        let error = load("\u{feff}{% misspelled %}").unwrap_err().to_string();
+        assert!(error.contains("misspelled"), "{error}");
     }
 }

@@ -10,6 +10,7 @@ use std::{
 use anyhow::{Context, Result, bail};
 
 use super::bundle::{self, CLUSTER_STATE, GZIP_MAGIC};
+use crate::base::text::decode;
 
 const MIB: u64 = 1 << 20;
 
@@ -101,24 +102,9 @@ fn read_text(input: impl Read, name: &str, limit: FileLimit) -> Result<String> {
         .read_to_end(&mut bytes)
         .with_context(|| format!("failed to read {name}"))?;
     if u64::try_from(size).is_ok_and(|size| size <= limit.bytes()) {
-        Ok(decode(bytes))
+        Ok(decode(&bytes))
     } else {
         too_large(name, limit)
-    }
-}
-
-/// Decodes UTF-8, or UTF-16 after a byte order mark. Like kubectl, replaces invalid bytes.
-fn decode(bytes: Vec<u8>) -> String {
-    let utf16 = |text: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = text.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    match bytes.as_slice() {
-        [0xff, 0xfe, text @ ..] => utf16(text, u16::from_le_bytes),
-        [0xfe, 0xff, text @ ..] => utf16(text, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, text @ ..] => String::from_utf8_lossy(text).into_owned(),
-        _ => String::from_utf8(bytes)
-            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()),
     }
 }
 
