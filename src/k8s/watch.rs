@@ -17,6 +17,7 @@ use std::{
     time::Duration,
 };
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use futures::{TryStreamExt, future::BoxFuture};
 use kube::{Client, api::WatchEvent};
 use parking_lot::Mutex;
@@ -38,42 +39,31 @@ const LIST_INTERVAL: Duration = Duration::from_millis(250);
 const FIRST_BACKOFF: Duration = Duration::from_millis(800);
 /// After this time without a failure, the backoffs begin again with the first one.
 const FORGET_AFTER: Duration = Duration::from_secs(120);
-/// The longest backoff between two attempts, before the jitter.
-const LONGEST_BACKOFF: Duration = Duration::from_secs(4);
+/// The longest backoff between two attempts, before the jitter, which can double it.
+const LONGEST_BACKOFF: Duration = Duration::from_millis(3200);
 /// A watch that ends sooner is short. Proxies that close idle connections wait longer.
 const SHORT_WATCH: Duration = Duration::from_secs(15);
 
 /// The backoffs between attempts. They are short, so that a cache notices the end of a long outage
 /// within seconds.
 #[derive(Default)]
-struct WatchBackoff {
-    attempts: u32,
-    last: Option<Instant>,
-}
+struct WatchBackoff(Option<(ExponentialBackoff, Instant)>);
 
 impl WatchBackoff {
     fn next_delay(&mut self) -> Duration {
-        if self.last.is_some_and(|last| last.elapsed() > FORGET_AFTER) {
-            self.reset();
-        }
-        let backoff = FIRST_BACKOFF * (1 << self.attempts.min(5));
-        self.attempts = self.attempts.saturating_add(1);
-        self.last = Some(Instant::now());
-        // The jitter comes from the clock, so that a test in virtual time can repeat it.
-        let jitter = f64::from(time::now().subsec_microsecond() % 997) / 997.0;
-        limit_backoff(backoff.mul_f64(1.0 + jitter))
-    }
-
-    fn reset(&mut self) {
-        self.attempts = 0;
-    }
-}
-
-/// Limits a backoff. The jitter stays, so that replicas do not all try at the same time.
-fn limit_backoff(backoff: Duration) -> Duration {
-    match backoff.checked_sub(LONGEST_BACKOFF) {
-        Some(above) => LONGEST_BACKOFF + above / 16,
-        None => backoff,
+        self.0.take_if(|(_, last)| last.elapsed() > FORGET_AFTER);
+        let (delays, last) = self.0.get_or_insert_with(|| {
+            let delays = ExponentialBuilder::new()
+                .with_min_delay(FIRST_BACKOFF)
+                .with_max_delay(LONGEST_BACKOFF)
+                .without_max_times()
+                .with_jitter()
+                // The seed comes from the clock, so that a test in virtual time can repeat it.
+                .with_jitter_seed(time::now().subsec_nanosecond().unsigned_abs().into());
+            (delays.build(), Instant::now())
+        });
+        *last = Instant::now();
+        delays.next().unwrap_or(LONGEST_BACKOFF)
     }
 }
 
@@ -218,7 +208,7 @@ impl Reflector {
                     self.cache.end_list(&HashSet::new(), 0);
                     health.set_unknown_kind(true);
                     health.end_list(turn, Ok(()));
-                    backoff.reset();
+                    backoff.0 = None;
                     let missing = missing.get_or_insert_with(|| {
                         info!(
                             what,
@@ -314,7 +304,7 @@ impl Reflector {
             // The API server ends each watch when its time is over. If a watch ends at once,
             // something is wrong, so back off.
             if began.elapsed() >= Duration::from_secs(1) {
-                backoff.reset();
+                backoff.0 = None;
             } else {
                 sleep(backoff.next_delay()).await;
             }
@@ -387,10 +377,8 @@ mod tests {
 
     #[test]
     fn long_backoffs_keep_their_jitter() {
-        assert_eq!(
-            limit_backoff(Duration::from_secs(3)),
-            Duration::from_secs(3)
-        );
-        assert!(limit_backoff(Duration::from_secs(30)) < limit_backoff(Duration::from_secs(60)));
+        let mut backoff = WatchBackoff::default();
+        let delays: Vec<Duration> = (0..20).map(|_| backoff.next_delay()).collect();
+        assert!(delays[10..].iter().any(|delay| *delay != delays[10]));
     }
 }
