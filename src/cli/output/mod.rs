@@ -12,11 +12,11 @@ mod wrap;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{
-    env,
-    io::{self, ErrorKind, IsTerminal, Write},
+    io::{self, ErrorKind, Write},
     process::ExitCode,
 };
 
+use anstream::AutoStream;
 use anyhow::{Context, Result};
 use clap::ColorChoice;
 use serde::Serialize;
@@ -103,14 +103,9 @@ pub(crate) struct ColorArgs {
 
 impl ColorArgs {
     pub(crate) fn is_enabled(self) -> bool {
-        let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
         match self.color {
-            ColorChoice::Always => true,
-            ColorChoice::Never => false,
-            ColorChoice::Auto => {
-                let has_colors = env::var_os("TERM").is_some_and(|terminal| terminal != "dumb");
-                has_colors && !is_set("NO_COLOR") && io::stdout().is_terminal()
-            }
+            ColorChoice::Auto => AutoStream::choice(&io::stdout()) != anstream::ColorChoice::Never,
+            choice => choice == ColorChoice::Always,
         }
     }
 }

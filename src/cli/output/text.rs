@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use anstyle::{AnsiColor, Style};
 use minijinja::{
     AutoEscape, Environment, Error, ErrorKind, Output, State, UndefinedBehavior, Value as Variable,
     syntax::SyntaxConfig, value::Serde,
@@ -11,50 +12,54 @@ use serde::Serialize;
 use super::{shortened::more, table::align_tables};
 use crate::base::text::escape_control;
 
-/// The codes of the colors.
-pub(crate) const GOOD: u8 = 32;
-pub(crate) const BAD: u8 = 31;
-const WARN: u8 = 33;
-pub(crate) const STRONG: u8 = 1;
+pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
+pub(crate) const BAD: Style = AnsiColor::Red.on_default();
+pub(crate) const STRONG: Style = Style::new().bold();
+/// The styles by the names of their filters.
+const STYLES: [(&str, Style); 4] = [
+    ("good", GOOD),
+    ("bad", BAD),
+    ("warn", AnsiColor::Yellow.on_default()),
+    ("strong", STRONG),
+];
 
 /// A text whose color depends on its meaning. A template prints it with the filter `colored`.
 #[derive(Debug, Serialize)]
 pub(crate) struct ColoredText {
     text: String,
-    color: Option<u8>,
+    /// The name of a style, or nothing.
+    style: &'static str,
 }
 
 impl ColoredText {
     pub(crate) fn plain(text: impl Into<String>) -> Self {
-        Self::new(text.into(), None)
+        Self::new(text, "")
     }
 
     pub(crate) fn good(text: impl Into<String>) -> Self {
-        Self::new(text.into(), Some(GOOD))
+        Self::new(text, "good")
     }
 
     pub(crate) fn warn(text: impl Into<String>) -> Self {
-        Self::new(text.into(), Some(WARN))
+        Self::new(text, "warn")
     }
 
     pub(crate) fn bad(text: impl Into<String>) -> Self {
-        Self::new(text.into(), Some(BAD))
+        Self::new(text, "bad")
     }
 
-    fn new(text: String, color: Option<u8>) -> Self {
-        Self { text, color }
+    fn new(text: impl Into<String>, style: &'static str) -> Self {
+        let text = text.into();
+        Self { text, style }
     }
 }
 
 /// Colors the text of each line if `colors` is true. Control characters in the text must be escaped
 /// already.
-pub(crate) fn paint(text: &str, code: u8, colors: bool) -> String {
-    if !colors {
-        return text.to_owned();
-    }
+pub(crate) fn paint(text: &str, style: Style, colors: bool) -> String {
     let lines = text.split('\n').map(|line| match line {
-        "" => String::new(),
-        line => format!("\x1b[{code}m{line}\x1b[0m"),
+        line if line.is_empty() || !colors => line.to_owned(),
+        line => format!("{style}{line}{style:#}"),
     });
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -79,28 +84,23 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);
     environment.set_formatter(write_escaped);
-    for (name, code) in [
-        ("good", GOOD),
-        ("bad", BAD),
-        ("warn", WARN),
-        ("strong", STRONG),
-    ] {
-        environment.add_filter(name, move |text: Variable| -> Result<Variable, Error> {
-            let text = escaped(defined(&text)?);
-            Ok(Variable::from_safe_string(paint(&text, code, colors)))
-        });
+    let painted = move |text: &Variable, name: Option<&str>| -> Result<Variable, Error> {
+        let style = STYLES
+            .into_iter()
+            .find(|it| Some(it.0) == name)
+            .unwrap_or_default();
+        Ok(Variable::from_safe_string(paint(
+            &escaped(defined(text)?),
+            style.1,
+            colors,
+        )))
+    };
+    for (name, _) in STYLES {
+        environment.add_filter(name, move |text: Variable| painted(&text, Some(name)));
     }
-    environment.add_filter(
-        "colored",
-        move |value: Variable| -> Result<Variable, Error> {
-            let text = escaped(defined(&value.get_attr("text")?)?);
-            let painted = match u8::try_from(value.get_attr("color")?) {
-                Ok(code) => paint(&text, code, colors),
-                Err(_) => text.into_owned(),
-            };
-            Ok(Variable::from_safe_string(painted))
-        },
-    );
+    environment.add_filter("colored", move |value: Variable| {
+        painted(&value.get_attr("text")?, value.get_attr("style")?.as_str())
+    });
     environment.add_filter("more", more);
     environment.add_filter("number", |number: usize| format!("{number:>2}"));
     environment.add_filter("json", |value: Variable| -> Result<String, Error> {
