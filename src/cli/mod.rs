@@ -140,7 +140,7 @@ impl AdminCommand {
 /// Reads the flags and the environment variables. Ends the process after help, or after an error
 /// with examples if the usage is wrong.
 fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
-    let command = command::<P>();
+    let command = P::command();
     let arguments = leading_flags::move_behind_command(&command, arguments);
     let arguments = settings::without_empty_flags(arguments);
     let ignore_empty = |command: clap::Command| command.mut_args(settings::ignore_empty_variable);
@@ -177,25 +177,6 @@ fn parse<P: Parser>(arguments: &[OsString]) -> Result<P> {
     std::process::exit(error.exit_code())
 }
 
-/// Returns the definition of a program. The examples of its commands begin with the name by which
-/// the user calls it.
-fn command<P: Parser>() -> clap::Command {
-    let command = P::command();
-    let program = command
-        .get_bin_name()
-        .unwrap_or("sriov-operator")
-        .to_owned();
-    change_commands(command, &|command| {
-        let examples = command.get_after_help().map(ToString::to_string);
-        match examples {
-            Some(examples) => {
-                command.after_help(examples.replace("sriov-operator ", &format!("{program} ")))
-            }
-            None => command,
-        }
-    })
-}
-
 /// Changes the commands of a program, and their own commands.
 fn change_commands(
     program: clap::Command,
@@ -210,7 +191,7 @@ fn complete(arguments: &[OsString]) -> Result<ExitCode> {
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let completions = completion::complete(&command::<KubectlPlugin>(), &words);
+    let completions = completion::complete(&KubectlPlugin::command(), &words);
     output::print(&mut output::stdout(), &completions)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -28,7 +28,7 @@ pub(crate) fn warn_about_images(settings: &Settings) {
             variables = Vec::from_iter(missing).join(","),
             "images are not set, so their components are not deployed. The operator takes no \
              default images, because they could replace those of a production cluster. \
-             `sriov-operator images` prints those of the chart"
+             `kubectl sriov images` prints those of the chart"
         );
     }
 }
@@ -58,7 +58,7 @@ pub(crate) async fn warn_about_crds(client: &Client) {
     if !missing.is_empty() {
         warn!(
             crds = missing.join(","),
-            "CRDs are not installed. Run `sriov-operator crds | kubectl apply --server-side -f -`"
+            "CRDs are not installed. Run `kubectl sriov crds | kubectl apply --server-side -f -`"
         );
     }
 }

@@ -13,9 +13,9 @@ use crate::cli::output;
 /// the PATH.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  source <(sriov-operator completion bash)
-  sriov-operator completion zsh > _sriov-operator
-  sriov-operator completion fish > sriov-operator.fish")]
+  source <(kubectl sriov completion bash)
+  kubectl sriov completion zsh > _sriov-operator
+  kubectl sriov completion fish > sriov-operator.fish")]
 pub(crate) struct CompletionCommand {
     #[arg(value_enum)]
     shell: Shell,

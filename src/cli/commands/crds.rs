@@ -14,7 +14,7 @@ use crate::{
 /// Helm does not upgrade CRDs. Apply them with this command before you upgrade the operator.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Examples:\n  sriov-operator crds | kubectl apply --server-side --force-conflicts -f -"
+    after_help = "Examples:\n  kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -"
 )]
 pub(crate) struct CrdsCommand {
     /// Format of the CRDs.

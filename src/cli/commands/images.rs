@@ -12,7 +12,7 @@ use crate::cli::{
 ///
 /// To use a mirror, copy the images, and set images.* of the chart to the copies.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:\n  sriov-operator images\n  sriov-operator images --output json")]
+#[command(after_help = "Examples:\n  kubectl sriov images\n  kubectl sriov images --output json")]
 pub(crate) struct ImagesCommand {
     /// Format of the list. JSON and YAML contain the repository, the tag and the digest of each
     /// image.

@@ -10,7 +10,7 @@ use crate::cli::output;
 
 /// Print the manual page, or write one for each command.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:\n  sriov-operator man > sriov-operator.1")]
+#[command(after_help = "Examples:\n  kubectl sriov man > sriov-operator.1")]
 pub(crate) struct ManCommand {
     /// Write a page for each command into this directory, such as /usr/local/share/man/man1.
     #[arg(long, value_name = "DIRECTORY")]

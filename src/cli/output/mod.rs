@@ -1,7 +1,6 @@
 //! Prints objects and reports as YAML or JSON, and text for people with tables and colors. Text
 //! from files and from the cluster can neither break a line nor control the terminal.
 
-mod program;
 pub(crate) mod progress;
 mod report;
 mod shortened;
@@ -137,9 +136,7 @@ pub(crate) fn report(
     text: impl FnOnce() -> Result<String>,
 ) -> Result<bool> {
     match format {
-        ReportFormat::Text | ReportFormat::Wide => {
-            print(out, &program::with_name(&text()?, program::name()))
-        }
+        ReportFormat::Text | ReportFormat::Wide => print(out, &text()?),
         format => print(out, &to_text(format, report)?),
     }
 }
@@ -154,14 +151,12 @@ pub(crate) fn print(out: &mut impl Write, text: &str) -> Result<bool> {
 
 /// Prints one line about work in progress. The work continues if nobody reads the line.
 pub(crate) fn print_progress(text: impl std::fmt::Display) {
-    let text = program::with_name(&text.to_string(), program::name());
-    let _ = writeln!(stdout(), "{}", escape_control(&text));
+    let _ = writeln!(stdout(), "{}", escape_control(&text.to_string()));
 }
 
 /// Prints one line to standard error.
 pub(crate) fn print_to_stderr(text: impl std::fmt::Display) {
-    let text = program::with_name(&text.to_string(), program::name());
-    let _ = writeln!(streams::stderr(), "{}", escape_control(&text));
+    let _ = writeln!(streams::stderr(), "{}", escape_control(&text.to_string()));
 }
 
 pub(crate) fn print_warning(text: impl std::fmt::Display) {
@@ -181,7 +176,13 @@ pub(crate) const FOUND: u8 = 3;
 
 pub(crate) fn print_error(error: &anyhow::Error) {
     let error = error_chain(error.as_ref());
-    print_to_stderr(format_args!("{}: {error}", program::name()));
+    let path = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    let program = if path.ends_with("kubectl-sriov") {
+        "kubectl sriov"
+    } else {
+        "sriov-operator"
+    };
+    print_to_stderr(format_args!("{program}: {error}"));
 }
 
 /// Returns the exit code of a command that reports: 0 for a good result, 1 for a bad one, and 2

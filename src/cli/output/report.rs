@@ -6,7 +6,7 @@ use minijinja::{Error, Value as Variable, value::Serde};
 use serde::Serialize;
 use terminal_size::{Width, terminal_size_of};
 
-use super::{program, table::align_tables, text::templates};
+use super::{table::align_tables, text::templates};
 
 /// The look of a text for people.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,8 +16,6 @@ pub(crate) struct TextStyle {
     pub(crate) is_wide: bool,
     /// The width into which the text must fit.
     pub(crate) columns: Option<usize>,
-    /// The name with which hints begin. `None` keeps them as they are.
-    pub(crate) program: Option<&'static str>,
 }
 
 /// The result of a command. Its JSON is also the input of its template.
@@ -35,11 +33,7 @@ pub(crate) trait Report: Serialize + Sized {
         let screen = self.screen(style.is_wide);
         environment.add_global("screen", Variable::from(Serde(&screen)));
         let template = Self::template(style.is_wide);
-        let mut text = environment.render_str(template, Variable::from(Serde(self)))?;
-        // A table can break a hint into lines, and the name changes the width of a cell.
-        if let Some(program) = style.program {
-            text = program::with_name(&text, program);
-        }
+        let text = environment.render_str(template, Variable::from(Serde(self)))?;
         Ok(align_tables(&text, style.columns))
     }
 
@@ -79,7 +73,6 @@ impl TextStyle {
             colors,
             is_wide,
             columns: if is_wide { None } else { columns },
-            program: Some(program::name()),
         }
     }
 }

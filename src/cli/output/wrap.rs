@@ -2,8 +2,6 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::program::begins_command;
-
 /// The additional indentation of the later lines of a paragraph without a marker.
 const HANGING: usize = 2;
 
@@ -50,10 +48,7 @@ pub(super) fn unbreakable_parts(text: &str) -> Vec<String> {
         let last = if first.starts_with('`') && first.matches('`').count() == 1 {
             let end = others.iter().position(|word| word.contains('`'));
             end.map_or(0, |end| end + 1)
-        } else if others
-            .first()
-            .is_some_and(|second| begins_command(first, second))
-        {
+        } else if matches!(*first, "kubectl" | "helm") {
             let end = rest
                 .iter()
                 .position(|word| word.ends_with(['.', ',', ';', ':']));
@@ -104,7 +99,7 @@ mod tests {
         let commands = [
             "kubectl -n sriov get pods,nodes -o wide",
             "`echo 0 > /sys/x`",
-            "sriov-operator crds | kubectl apply -f -",
+            "kubectl sriov crds | kubectl apply -f -",
         ];
         let [first, second, third] = commands;
         let line = format!(

@@ -123,7 +123,7 @@ impl DrainController {
             ),
             MoveWait::OldOffer => format!("{mode} has stopped, but the node still offers its VFs"),
             MoveWait::NewOffer => {
-                format!("{mode} does not offer the VFs; see: sriov-operator explain node/{name}")
+                format!("{mode} does not offer the VFs; see: kubectl sriov explain node/{name}")
             }
         };
         let note = format!("the move to {target} waits, because {cause}");

@@ -138,14 +138,14 @@ impl DrainController {
             RequestWait::Comparison => ReconcileOutcome::RequeueAfter(COMPARISON_CHECK),
             RequestWait::NewSpec => {
                 let note = "the policies have changed, so the drain waits until the config daemon \
-                            has read the new settings; see: sriov-operator status";
+                            has read the new settings; see: kubectl sriov status";
                 hold_for(Reason::DrainWaiting, note);
                 ReconcileOutcome::RequeueAfter(OUTDATED_CHECK)
             }
             RequestWait::RebootLoop(other) => {
                 let note = format!(
                     "node {other} reboots in a loop with the same settings, so this node does not \
-                     begin its reboot; see: sriov-operator explain node/{other}"
+                     begin its reboot; see: kubectl sriov explain node/{other}"
                 );
                 hold_for(Reason::DrainBlocked, &note);
                 until_change

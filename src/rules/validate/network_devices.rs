@@ -25,7 +25,7 @@ const NEEDS_ETHERNET_PLUGIN: &str = "spec.resourceName: the resource has Etherne
     no pod of this network starts; use a SriovNetwork, or set linkType: IB in the policy";
 const NEEDS_HOST_DEVICE: &str = "spec.resourceName: the resource has NICs of virtual machines, but \
     the CNI plugin needs a PF; use a NetworkAttachmentDefinition with the plugin host-device, \
-    see: sriov-operator generate";
+    see: kubectl sriov generate";
 const NEEDS_SWITCHDEV: &str = "spec.resourceName: the resource has VFs without a representor, with \
     which no pod of this network starts; set eSwitchMode: switchdev in the policy";
 pub(crate) const NEEDS_NEWER_PLUGIN: &str = "spec.resourceName: the resource has VFs with vfio-pci, \
@@ -35,10 +35,10 @@ const NEEDS_RDMA_PLUGIN: &str = "spec.metaPlugins: pods get no RDMA device on th
     rdmaMode: exclusive; add {\"type\": \"rdma\"}";
 const NEEDS_ISOLATION: &str = "spec.resourceName: pods get no RDMA device on the nodes with \
     rdmaMode: exclusive; use a NetworkAttachmentDefinition with rdmaIsolation: true, see: \
-    sriov-operator generate";
+    kubectl sriov generate";
 const HAS_ETHERNET_PLUGIN: &str = "spec.metaPlugins: the plugin rdma supports only Ethernet, and \
     can cost a pod its InfiniBand interface; with rdmaMode: exclusive, use a \
-    NetworkAttachmentDefinition with rdmaIsolation: true, see: sriov-operator generate";
+    NetworkAttachmentDefinition with rdmaIsolation: true, see: kubectl sriov generate";
 const NEEDS_EXCLUSIVE_MODE: &str = "spec.metaPlugins: the plugin rdma fails on the nodes with \
     rdmaMode: shared; remove it, or set rdmaMode: exclusive in the pool";
 pub(crate) const REPEATS_ADDRESSES: &str = "spec.ipam: the resource is on several nodes, and \

@@ -52,8 +52,8 @@ use crate::{
 /// usable, and 3 for a warning with --fail-on.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator check policy.yaml
-  sriov-operator check --offline policy.yaml")]
+  kubectl sriov check policy.yaml
+  kubectl sriov check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
     /// YAML or JSON files with objects or Lists, or directories with such files. - means standard
     /// input. Ordinary manifests fit up to 20 MiB per file, and no file can exceed 64 MiB.

@@ -68,8 +68,8 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// namespace.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator cleanup --dry-run
-  sriov-operator cleanup")]
+  kubectl sriov cleanup --dry-run
+  kubectl sriov cleanup")]
 pub(crate) struct CleanupCommand {
     /// Time to wait until everything is deleted.
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = settings::duration)]

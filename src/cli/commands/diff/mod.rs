@@ -66,10 +66,10 @@ use crate::{
 /// if the command fails or an object is invalid.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator diff
-  sriov-operator diff -f config.yaml
-  sriov-operator diff --delete fast
-  helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | sriov-operator diff -f -")]
+  kubectl sriov diff
+  kubectl sriov diff -f config.yaml
+  kubectl sriov diff --delete fast
+  helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | kubectl sriov diff -f -")]
 pub(crate) struct DiffCommand {
     /// YAML or JSON file, or a directory of them, with objects that you want to apply: the
     /// SriovOperatorConfig, policies, pools, networks, or the Deployment of the operator with its

@@ -54,9 +54,9 @@ const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwi
 /// interfaces needs no further check.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator explain node/worker-1
-  sriov-operator explain pod/default/example
-  sriov-operator explain deployment/default/example")]
+  kubectl sriov explain node/worker-1
+  kubectl sriov explain pod/default/example
+  kubectl sriov explain deployment/default/example")]
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
     /// node/NAME, KIND/NAMESPACE/NAME, or KIND/NAME in the namespace that --namespace or the

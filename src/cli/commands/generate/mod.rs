@@ -48,9 +48,9 @@ use crate::{
 /// network, and 2 if a flag is invalid or the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator generate --nic enp1s0 --vfs 4 --subnet 192.0.2.0/24 > fast.yaml
-  sriov-operator generate --nic enp1s0 --vfs 4 --dpdk --node worker-0 --name dpdk
-  sriov-operator generate --nic ens2f0,enp59s0f0 --vfs 8 --rdma --subnet 192.0.2.0/24 --mtu 9000")]
+  kubectl sriov generate --nic enp1s0 --vfs 4 --subnet 192.0.2.0/24 > fast.yaml
+  kubectl sriov generate --nic enp1s0 --vfs 4 --dpdk --node worker-0 --name dpdk
+  kubectl sriov generate --nic ens2f0,enp59s0f0 --vfs 8 --rdma --subnet 192.0.2.0/24 --mtu 9000")]
 pub(crate) struct GenerateCommand {
     #[command(flatten)]
     request: NetworkRequest,

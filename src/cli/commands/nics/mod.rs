@@ -38,9 +38,9 @@ use crate::{
 /// permission, and 2 if the command cannot read the node states.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator nics
-  sriov-operator nics worker-0
-  sriov-operator nics --selector rack=a --output json")]
+  kubectl sriov nics
+  kubectl sriov nics worker-0
+  kubectl sriov nics --selector rack=a --output json")]
 pub(crate) struct NicsCommand {
     #[command(flatten)]
     filter: NodeFilterArgs,

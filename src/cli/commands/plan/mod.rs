@@ -78,10 +78,10 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
 /// command also prints the plan.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator plan
-  sriov-operator plan -f policy.yaml
-  sriov-operator plan --delete fast
-  sriov-operator plan --prune -f policy.yaml")]
+  kubectl sriov plan
+  kubectl sriov plan -f policy.yaml
+  kubectl sriov plan --delete fast
+  kubectl sriov plan --prune -f policy.yaml")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file, or a directory of them, with policies, pools or the
     /// SriovOperatorConfig. - means standard input. You can repeat the flag. Ordinary manifests fit

@@ -33,8 +33,8 @@ use crate::cli::{
 /// not run, and 2 if the command cannot reach the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator preflight
-  sriov-operator preflight --namespace sriov --output json")]
+  kubectl sriov preflight
+  kubectl sriov preflight --namespace sriov --output json")]
 pub(crate) struct PreflightCommand {
     #[command(flatten)]
     report: ReportArgs,

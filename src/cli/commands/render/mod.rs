@@ -43,8 +43,8 @@ use config::ConfigFile;
 #[command(mut_arg("cluster_type", from_platform))]
 #[command(mut_arg("resource_prefix", |prefix| prefix.required(false).default_value(DEFAULT_RESOURCE_PREFIX)))]
 #[command(after_help = "Examples:
-  sriov-operator render --config config.yaml
-  sriov-operator render --config config.yaml --platform openshift --component injector")]
+  kubectl sriov render --config config.yaml
+  kubectl sriov render --config config.yaml --platform openshift --component injector")]
 pub(crate) struct RenderCommand {
     /// YAML or JSON file with the SriovOperatorConfig. - means standard input.
     #[arg(short = 'f', long, visible_alias = "filename", value_name = "FILE")]

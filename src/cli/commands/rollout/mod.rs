@@ -17,9 +17,9 @@ const NO_ACCESS: u8 = 2;
 /// Follow, pause or resume the rollout of policies to the nodes.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator rollout status
-  sriov-operator rollout pause --pool workers
-  sriov-operator rollout resume --pool workers")]
+  kubectl sriov rollout status
+  kubectl sriov rollout pause --pool workers
+  kubectl sriov rollout resume --pool workers")]
 #[command(arg_required_else_help = false)]
 pub(crate) struct RolloutCommand {
     #[command(subcommand)]
@@ -37,8 +37,8 @@ enum RolloutAction {
     ///
     /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
     #[command(after_help = "Examples:
-  sriov-operator rollout pause
-  sriov-operator rollout pause --pool workers")]
+  kubectl sriov rollout pause
+  kubectl sriov rollout pause --pool workers")]
     Pause(PauseArgs),
     /// Resume a paused rollout.
     ///
@@ -48,8 +48,8 @@ enum RolloutAction {
     /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot
     /// remove it.
     #[command(after_help = "Examples:
-  sriov-operator rollout resume
-  sriov-operator rollout resume --pool workers")]
+  kubectl sriov rollout resume
+  kubectl sriov rollout resume --pool workers")]
     Resume(PauseArgs),
 }
 

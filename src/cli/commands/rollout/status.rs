@@ -60,9 +60,9 @@ const NOT_ENDED: u8 = 3;
 /// the cluster, and 3 if the rollout has not ended in time.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator rollout status
-  sriov-operator rollout status fast --timeout 30m
-  sriov-operator rollout status --watch=false --output json")]
+  kubectl sriov rollout status
+  kubectl sriov rollout status fast --timeout 30m
+  kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
     /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
     #[arg(value_name = "POLICY", value_parser = policy_name)]

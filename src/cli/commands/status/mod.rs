@@ -43,9 +43,9 @@ const UNREADABLE: u8 = 2;
 /// Unknown or if the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator status
-  sriov-operator status --output json
-  sriov-operator status --wait --timeout 5m")]
+  kubectl sriov status
+  kubectl sriov status --output json
+  kubectl sriov status --wait --timeout 5m")]
 pub(crate) struct StatusCommand {
     #[command(flatten)]
     report: ReportArgs,

@@ -62,8 +62,8 @@ Not in the archive:
 /// otherwise.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator support-bundle
-  sriov-operator support-bundle --file case.tar.gz --nodes worker-1,worker-2")]
+  kubectl sriov support-bundle
+  kubectl sriov support-bundle --file case.tar.gz --nodes worker-1,worker-2")]
 pub(crate) struct SupportBundleCommand {
     /// Path of the archive. The default is sriov-support-DATE-TIME.tar.gz.
     #[arg(short, long, value_name = "PATH")]

@@ -83,9 +83,9 @@ const NAMESPACE_HELP: &str =
 /// 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator verify fast
-  sriov-operator verify default/fast --nodes worker-1,worker-2
-  sriov-operator verify fast --output json")]
+  kubectl sriov verify fast
+  kubectl sriov verify default/fast --nodes worker-1,worker-2
+  kubectl sriov verify fast --output json")]
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct VerifyCommand {
     /// NAME or NAMESPACE/NAME of the network, as a pod selects it.

@@ -32,8 +32,8 @@ const TEMPLATE: &str = "\
 /// cluster. The output then says why the version of the operator is unknown.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator version
-  sriov-operator version --client --output json")]
+  kubectl sriov version
+  kubectl sriov version --client --output json")]
 pub(crate) struct VersionCommand {
     /// Print only the version of this program, and do not connect to a cluster.
     #[arg(long)]

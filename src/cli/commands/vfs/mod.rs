@@ -48,9 +48,9 @@ const POD_PAGE: u32 = 500;
 /// permission, and 2 if the command cannot read the nodes or the node states.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  sriov-operator vfs
-  sriov-operator vfs worker-0 --output wide
-  sriov-operator vfs --resource fast --output json")]
+  kubectl sriov vfs
+  kubectl sriov vfs worker-0 --output wide
+  kubectl sriov vfs --resource fast --output json")]
 pub(crate) struct VfsCommand {
     #[command(flatten)]
     query: VfQuery,

@@ -226,7 +226,7 @@ pub(super) fn has_daemon_errors(
 }
 
 pub(super) fn explain_command(node: &str) -> String {
-    format!("sriov-operator explain node/{node}")
+    format!("kubectl sriov explain node/{node}")
 }
 
 /// Quotes the error that the config daemon reports, and the errors in its log.

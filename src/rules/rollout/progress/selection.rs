@@ -209,7 +209,7 @@ impl<'a> SelectionSummary<'a> {
             .flat_map(|(_, nics)| *nics)
             .any(|nic| policy.nics().is_match(nic))
         {
-            "other policies have the VFs, or the NICs cannot get them; see: sriov-operator explain node/NAME".to_owned()
+            "other policies have the VFs, or the NICs cannot get them; see: kubectl sriov explain node/NAME".to_owned()
         } else {
             format!(
                 "the config daemon reports no NIC that matches, and reports only the NICs in the ConfigMap {CONFIG_MAP}"

@@ -171,7 +171,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
         return (
             "The device plugin does not run on the node, because the operator has not set the label.",
             Evidence::new(&facts.node_name(), &field, value),
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         );
     }
     let Some(pod) = facts.pod(DEVICE_PLUGIN) else {
@@ -213,7 +213,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
                 &format!("data[{}]", facts.name),
                 format!("without {resource}"),
             ),
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         );
     }
     if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {

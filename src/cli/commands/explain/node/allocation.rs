@@ -29,7 +29,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         Explanation::problem(
             &text,
             vec![show(facts, ALLOCATION_PROBLEM, problem)],
-            "sriov-operator plan".to_owned(),
+            "kubectl sriov plan".to_owned(),
         )
     });
     let state = match allocation.step {

@@ -39,7 +39,7 @@ fn explain_absence(state: &str) -> Explanation {
     Explanation::problem(
         &format!("The node gets no change, because the {OBJECT} is {state}. Create it again."),
         vec![Evidence::new(OBJECT, "metadata", state)],
-        "sriov-operator status".to_owned(),
+        "kubectl sriov status".to_owned(),
     )
 }
 
@@ -64,7 +64,7 @@ fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
         stops_node,
         text,
         vec![Evidence::message(OBJECT, &field, &condition.message)],
-        "sriov-operator status".to_owned(),
+        "kubectl sriov status".to_owned(),
     )
 }
 

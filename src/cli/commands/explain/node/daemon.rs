@@ -33,7 +33,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
         return Some(Explanation::problem(
             "The operator has not deployed the config daemon, which configures the NICs.",
             vec![Evidence::new(&object, "metadata.name", "missing")],
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         ));
     };
     let labels = facts.node()?.labels();
@@ -55,7 +55,7 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
             return Some(Explanation::information(
                 "The config daemon does not run on this node of the control plane, which is normal.",
                 vec![selector],
-                "sriov-operator nics".to_owned(),
+                "kubectl sriov nics".to_owned(),
             ));
         }
         return Some(explain_unselected(facts, &unmatched, selector));
@@ -108,7 +108,7 @@ mod tests {
     fn a_node_without_a_config_daemon_is_explained() {
         let mut none = facts();
         none.daemon_set = Readable::Read(None);
-        problem(&explain(&none), &["not deployed", "sriov-operator status"]);
+        problem(&explain(&none), &["not deployed", "kubectl sriov status"]);
 
         let mut unlabeled = facts();
         unlabeled.node = Readable::Read(Some(object(json!({

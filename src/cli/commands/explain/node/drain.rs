@@ -76,7 +76,7 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         let name = &facts.name;
         format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={name}")
     } else {
-        "sriov-operator status".to_owned()
+        "kubectl sriov status".to_owned()
     };
     let is_problem = judged.blocked_drain.is_some();
     Some(Explanation::new(is_problem, &text, evidence, next))

@@ -53,7 +53,7 @@ fn answer(facts: &NodeFacts, nic: &Nic, settings: &Interface, is_infiniband: boo
              creates the VFs again.",
             nic.pci_address
         );
-        (remedy, format!("sriov-operator vfs {}", facts.name))
+        (remedy, format!("kubectl sriov vfs {}", facts.name))
     };
     let field = format!("status.interfaces[{name}].Vfs[*].guid");
     let effect = if is_infiniband {

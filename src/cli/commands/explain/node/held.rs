@@ -30,7 +30,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
                 "",
                 facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
             ),
-            None => ("", "sriov-operator plan".to_owned()),
+            None => ("", "kubectl sriov plan".to_owned()),
         },
         WaitReason::LabelMissing => (
             ". If this is an accident, label the node again before the wait ends.",

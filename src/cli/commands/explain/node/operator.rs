@@ -20,6 +20,6 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             "spec.holderIdentity",
             "released or expired",
         )],
-        "sriov-operator status".to_owned(),
+        "kubectl sriov status".to_owned(),
     )]
 }

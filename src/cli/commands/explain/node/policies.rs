@@ -231,7 +231,7 @@ fn explain_nic(
                 names(all)
             ),
             evidence,
-            "sriov-operator plan".to_owned(),
+            "kubectl sriov plan".to_owned(),
         )
         .with_wait(&format!("the node waits for the {}", names(all))),
         ([], all) => Explanation::problem(
@@ -240,7 +240,7 @@ fn explain_nic(
                 names(all)
             ),
             evidence,
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         ),
         ([first, ..], []) => Explanation::information(
             &format!(

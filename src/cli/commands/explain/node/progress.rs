@@ -32,7 +32,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
                 "metadata.name",
                 "missing",
             )],
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         )],
         _ => Vec::new(),
     }
@@ -80,7 +80,7 @@ fn answer(facts: &NodeFacts, state: &SriovNetworkNodeState, node: &NodeWithVerdi
     let next = if node.has_daemon_work() {
         facts.show_daemon_log()
     } else {
-        "sriov-operator rollout status".to_owned()
+        "kubectl sriov rollout status".to_owned()
     };
     let answer = Explanation::new(is_problem, &text, evidence, next);
     if is_problem {

@@ -43,7 +43,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
                 "webhooks",
                 "unknown",
             ),
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         )
     });
     let names: Vec<&str> = missing.into_keys().collect();
@@ -111,7 +111,7 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
         return Some((
             "The injector is not registered.".to_owned(),
             Evidence::new(&object, "metadata.name", "missing"),
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         ));
     };
     let webhook = configuration.webhooks.iter().flatten().next();

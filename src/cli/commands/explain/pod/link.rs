@@ -43,7 +43,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
                 &field,
                 speed,
             )],
-            format!("sriov-operator explain node/{node}"),
+            format!("kubectl sriov explain node/{node}"),
         )
     })
     .collect()

@@ -41,9 +41,9 @@ pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, St
         Some(ErrorPlace::Pod) => facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
         Some(ErrorPlace::Network) => show_network(facts, network),
         Some(ErrorPlace::Vfs) | None if facts.has_node_problem => {
-            format!("sriov-operator explain node/{node}")
+            format!("kubectl sriov explain node/{node}")
         }
-        Some(ErrorPlace::Vfs) => format!("sriov-operator vfs {node}"),
+        Some(ErrorPlace::Vfs) => format!("kubectl sriov vfs {node}"),
         None if network.is_some() => show_network(facts, network),
         Some(ErrorPlace::Programs) | None => show_programs,
     };

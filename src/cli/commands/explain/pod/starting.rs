@@ -73,7 +73,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         let text = "The pod does not start on its node, and the node has a problem.";
         (
             text.to_owned(),
-            format!("sriov-operator explain node/{node}"),
+            format!("kubectl sriov explain node/{node}"),
         )
     } else {
         ("The pod does not start on its node.".to_owned(), describe)

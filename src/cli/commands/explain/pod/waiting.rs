@@ -160,7 +160,7 @@ fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, 
                     name,
                 ),
             ],
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         ),
         (Some(_), None) => (
             format!("No node offers {resource}, and no policy creates it."),
@@ -177,7 +177,7 @@ fn explain_missing(facts: &PodFacts, resource: &str) -> (String, Vec<Evidence>, 
         (None, None) => (
             format!("No node offers {resource}."),
             vec![nodes],
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         ),
     }
 }
@@ -362,7 +362,7 @@ mod tests {
         }))]);
         problem(
             &explain(&facts),
-            &["The policy p creates it", "sriov-operator status"],
+            &["The policy p creates it", "kubectl sriov status"],
         );
     }
 

@@ -52,7 +52,7 @@ fn describe(workload: &Workload<'_>, field: &str, message: &str) -> Explanation 
     let (cause, next) = if message.contains("failed calling webhook") {
         (
             "a webhook does not answer",
-            "sriov-operator status".to_owned(),
+            "kubectl sriov status".to_owned(),
         )
     } else {
         let cause = message.split_once("denied the request: ");

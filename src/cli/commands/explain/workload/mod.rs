@@ -91,7 +91,7 @@ pub(super) async fn explain(
                 total - 1
             ),
         };
-        let next = format!("sriov-operator explain pod/{namespace}/{pod}");
+        let next = format!("kubectl sriov explain pod/{namespace}/{pod}");
         answers.push(Explanation::new(failing > 0, &text, evidence, next));
         answers.extend(found);
     } else if groups.is_empty() && answers.is_empty() {

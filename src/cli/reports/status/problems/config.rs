@@ -15,7 +15,7 @@ impl Problems<'_> {
         match &self.report.config {
             Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
                 "the CRD sriovoperatorconfigs.sriovnetwork.openshift.io is not installed",
-                "sriov-operator crds | kubectl apply --server-side --force-conflicts -f -",
+                "kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -",
             ),
             Readable::Unreadable { .. } => {}
             Readable::Read(None) => self.add(
@@ -32,7 +32,7 @@ impl Problems<'_> {
                     let remedy = if leader.is_some_and(|leader| leader.in_force) {
                         "wait for the operator, or read its log".to_owned()
                     } else {
-                        format!("sriov-operator cleanup --namespace {}", self.report.namespace)
+                        format!("kubectl sriov cleanup --namespace {}", self.report.namespace)
                     };
                     self.add(
                         format!("the SriovOperatorConfig is being deleted since {since}, but \

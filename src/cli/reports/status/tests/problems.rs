@@ -6,7 +6,7 @@ use crate::{certs::dry_run::WebhookTest, cli::reports::status::dry_run::WebhookT
 #[test]
 fn the_config() {
     one_problem(
-        &["not installed", "sriov-operator crds | kubectl apply"],
+        &["not installed", "kubectl sriov crds | kubectl apply"],
         |world| world.config = unknown_kind(),
     );
     one_problem(&["there is no SriovOperatorConfig default"], |world| {
@@ -55,7 +55,7 @@ fn a_config_that_is_stuck_in_deletion() {
         world.lease = Readable::Read(None);
     });
     assert!(
-        without_operator[0].contains("sriov-operator cleanup --namespace sriov"),
+        without_operator[0].contains("kubectl sriov cleanup --namespace sriov"),
         "{without_operator:?}"
     );
 }

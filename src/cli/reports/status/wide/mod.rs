@@ -94,7 +94,7 @@ fn ending(report: &StatusReport) -> Vec<ColoredText> {
             ColoredText::good("No problems found.")
         }
         StatusVerdict::Unhealthy => ColoredText::plain(
-            "The rollout has failed. For details, run: sriov-operator rollout status",
+            "The rollout has failed. For details, run: kubectl sriov rollout status",
         ),
         StatusVerdict::Unknown => {
             ColoredText::warn("Unknown: a problem can be in the parts that are not shown.")
@@ -108,7 +108,7 @@ fn ending(report: &StatusReport) -> Vec<ColoredText> {
             .find(|it| it.sync_status == "InProgress")
     {
         lines.push(ColoredText::plain(format!(
-            "Some nodes have not finished. To see why, run: sriov-operator explain node/{}",
+            "Some nodes have not finished. To see why, run: kubectl sriov explain node/{}",
             node.name
         )));
     }

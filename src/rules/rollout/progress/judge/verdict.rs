@@ -322,7 +322,7 @@ impl NodeVerdict {
     /// Returns the text with the command that explains a failure.
     pub(crate) fn text_with_advice(&self, node: &str) -> Cow<'_, str> {
         if self.phase.is_failure() {
-            format!("{}; see: sriov-operator explain node/{node}", self.text).into()
+            format!("{}; see: kubectl sriov explain node/{node}", self.text).into()
         } else {
             Cow::from(&*self.text)
         }
