@@ -7,7 +7,6 @@ mod shortened;
 mod streams;
 mod table;
 mod text;
-mod wrap;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{

@@ -15,7 +15,7 @@ pub(crate) struct TextStyle {
     /// True for all rows and columns. Templates have it as `wide`.
     pub(crate) is_wide: bool,
     /// The width into which the text must fit.
-    pub(crate) columns: Option<usize>,
+    pub(crate) columns: Option<u16>,
 }
 
 /// The result of a command. Its JSON is also the input of its template.
@@ -68,7 +68,7 @@ pub(crate) trait Report: Serialize + Sized {
 impl TextStyle {
     /// Returns the style for the standard output. A pipe and the wide output get whole rows.
     pub(super) fn of_stdout(colors: bool, is_wide: bool) -> Self {
-        let columns = terminal_size_of(stdout()).map(|(Width(columns), _)| columns.into());
+        let columns = terminal_size_of(stdout()).map(|(Width(columns), _)| columns);
         Self {
             colors,
             is_wide,

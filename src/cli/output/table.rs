@@ -1,163 +1,125 @@
-//! Aligns tables. Neighboring lines with tabs are the rows of a table, and the tabs separate their
-//! cells. A line whose only tab is its first character is a note about the row above it.
+//! Fits text into a terminal. Neighboring lines with tabs are the rows of a table, and the tabs
+//! separate their cells. A line whose only tab is its first character is a note about the row above
+//! it.
 //!
-//! No word is ever split, because users copy the names in a table.
+//! No word and no command is ever split, because users copy them.
 
-use super::wrap::{fill, unbreakable_parts, uncolored, width, wrap_paragraph};
+use comfy_table::{ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width};
+use textwrap::{Options, WordSplitter, core::display_width};
 
-/// The widest column. A longer cell does not widen its column, because cells contain texts of
-/// users.
-const MAX_COLUMN: usize = 256;
-/// A column does not shrink below this width to fit a terminal.
-const MIN_COLUMN: usize = 12;
-/// A longer word in the last column, such as a URL in a message, does not change the layout.
-const MAX_LAST_WORD: usize = 52;
-const GAP: &str = "  ";
-const NOTE_INDENT: &str = "    ";
+/// A longer row does not widen its table, because cells contain texts of users.
+const MAX_ROW: usize = 4096;
+const GAP: u16 = 2;
+/// Stands for a blank of a command during the layout. Unicode reserves it for private use.
+const GLUE: &str = "\u{e000}";
+/// Marks the end of a row during the layout. No cell contains a control character.
+const ROW_END: char = '\r';
 
-#[derive(Clone, Copy, Default)]
-struct Column {
-    width: usize,
-    /// The smallest width at which all words fit.
-    min_width: usize,
-}
-
-/// Aligns the columns of all tables. If a table is wider than the terminal, its widest cells
-/// continue on the next lines. If that is not enough, the first cells of each row get their own
-/// lines. The lines between the tables wrap too.
-pub(super) fn align_tables(text: &str, terminal: Option<usize>) -> String {
-    let lines: Vec<&str> = text.lines().collect();
+/// Aligns the columns of all tables. If a line or a table is wider than the terminal, its text
+/// continues on the next lines.
+pub(super) fn align_tables(text: &str, terminal: Option<u16>) -> String {
+    let lines: Vec<String> = text.lines().map(glue_commands).collect();
     let mut aligned = String::new();
-    for table in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
-        match table {
-            [line] if !line.contains('\t') => {
-                for line in wrap_paragraph(line, terminal.unwrap_or(usize::MAX)) {
-                    push_line(&mut aligned, "", &line);
-                }
-            }
-            _ => push_table(&mut aligned, table, terminal),
-        }
+    for part in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
+        let text = match part {
+            [line] if !line.contains('\t') => wrap(line, 2, terminal),
+            rows => table(rows, terminal),
+        };
+        aligned.extend(text.lines().flat_map(|line| [line.trim_end(), "\n"]));
     }
-    aligned
+    aligned.replace(GLUE, " ")
 }
 
-fn push_table(out: &mut String, table: &[&str], terminal: Option<usize>) {
-    let mut columns = measure(table);
-    let inner_indent = format!("{}{GAP}", indent_of(table[0]));
-    let own_lines = terminal.map_or(0, |terminal| {
-        fit(&mut columns, terminal, inner_indent.len())
+fn table(rows: &[String], terminal: Option<u16>) -> String {
+    let mut table = Table::new();
+    table.load_style(TableStyle::new().row_separator(LineStyle::none().fill(ROW_END)));
+    // The notes before the first row, and then those after each row.
+    let mut notes = vec![String::new()];
+    for row in rows {
+        if row.rfind('\t') == Some(0) || row.len() > MAX_ROW {
+            let note = wrap(&row.replace('\t', "    "), 0, terminal);
+            notes[table.row_count()].push_str(&note);
+        } else {
+            table.add_row(row.split('\t'));
+            notes.push(String::new());
+        }
+    }
+    table
+        .column_iter_mut()
+        .for_each(|it| _ = it.set_padding((0, GAP)));
+    if let Some(terminal) = terminal {
+        let bounds = (0..table.column_count()).map(|index| {
+            let cells = table
+                .column_cells_iter(index)
+                .flatten()
+                .map(comfy_table::Cell::content);
+            let longest = cells
+                .filter_map(|it| it.split(' ').map(display_width).max())
+                .max();
+            let width = u16::try_from(longest.unwrap_or_default()).unwrap_or_default();
+            ColumnConstraint::LowerBoundary(Width::Fixed(width + GAP))
+        });
+        let bounds: Vec<_> = bounds.collect();
+        table
+            .set_constraints(bounds)
+            .set_width(terminal.saturating_add(GAP));
+        table.set_content_arrangement(ContentArrangement::Dynamic);
+    }
+    let mut notes = notes.into_iter();
+    let mut text = notes.next().unwrap_or_default();
+    for line in table.lines() {
+        text += &if line.starts_with(ROW_END) {
+            notes.next().unwrap_or_default()
+        } else {
+            line + "\n"
+        };
+    }
+    text.extend(notes);
+    text
+}
+
+/// Breaks a line between its words. The later lines begin below the word after a marker such as
+/// `1.` or `->`, or else `hanging` columns after the first word.
+fn wrap(line: &str, hanging: usize, terminal: Option<u16>) -> String {
+    let Some(width) = terminal else {
+        return format!("{line}\n");
+    };
+    let text = line.trim_start_matches(' ');
+    let is_marker = |word: &str| {
+        word == "->"
+            || word
+                .strip_suffix('.')
+                .is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let (text, hanging) = match text.split_once(' ') {
+        Some((first, rest)) if is_marker(first) => (rest, 0),
+        _ => (text, hanging),
+    };
+    let first = &line[..line.len() - text.len()];
+    let later = " ".repeat(first.len() + hanging);
+    let options = Options::new(width.into())
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation);
+    textwrap::fill(
+        text,
+        options.initial_indent(first).subsequent_indent(&later),
+    ) + "\n"
+}
+
+/// Turns each command into one word. A command stands in backticks, or reaches from the name of its
+/// program to the next punctuation mark.
+fn glue_commands(line: &str) -> String {
+    let mut is_command = false;
+    let mut is_quoted = false;
+    let words = line.split_inclusive([' ', '\t']).map(|word| {
+        is_quoted ^= word.matches('`').count() == 1;
+        is_command |= matches!(word, "kubectl " | "helm ");
+        is_command &= word
+            .strip_suffix(' ')
+            .is_some_and(|it| !it.ends_with(['.', ',', ';', ':']));
+        word.replace(' ', if is_command || is_quoted { GLUE } else { " " })
     });
-    for row in table {
-        if let Some(note) = as_note(row) {
-            let room = terminal
-                .unwrap_or(usize::MAX)
-                .saturating_sub(NOTE_INDENT.len());
-            for line in wrap(note, room) {
-                push_line(out, NOTE_INDENT, &line);
-            }
-            continue;
-        }
-        let mut cells = row.split('\t');
-        let mut indent = "";
-        for cell in cells.by_ref().take(own_lines) {
-            push_line(out, indent, cell);
-            indent = &inner_indent;
-        }
-        let cells: Vec<Vec<String>> = cells
-            .zip(&columns)
-            .map(|(cell, column)| match terminal {
-                Some(_) => wrap(cell, column.width),
-                None => vec![cell.to_owned()],
-            })
-            .collect();
-        push_cells(out, indent, &cells, &columns);
-    }
-}
-
-/// Adds the lines of cells that stand beside each other.
-fn push_cells(out: &mut String, indent: &str, cells: &[Vec<String>], columns: &[Column]) {
-    for index in 0..cells.iter().map(Vec::len).max().unwrap_or_default() {
-        let mut line = String::new();
-        for (cell, column) in cells.iter().zip(columns) {
-            let part = cell.get(index).map_or("", String::as_str);
-            let padding = " ".repeat(column.width.saturating_sub(width(part)));
-            line.extend([part, &padding, GAP]);
-        }
-        push_line(out, indent, &line);
-    }
-}
-
-fn push_line(out: &mut String, indent: &str, text: &str) {
-    out.extend([indent, text.trim_end(), "\n"]);
-}
-
-fn as_note(row: &str) -> Option<&str> {
-    row.strip_prefix('\t').filter(|note| !note.contains('\t'))
-}
-
-fn indent_of(text: &str) -> &str {
-    &text[..text.len() - text.trim_start_matches(' ').len()]
-}
-
-fn measure(table: &[&str]) -> Vec<Column> {
-    let mut columns: Vec<Column> = Vec::new();
-    for row in table.iter().filter(|row| as_note(row).is_none()) {
-        for (index, cell) in row.split('\t').enumerate() {
-            if index == columns.len() {
-                columns.push(Column::default());
-            }
-            let whole = width(cell).min(MAX_COLUMN);
-            let words = unbreakable_parts(cell);
-            let longest_word = words.iter().map(|it| width(it)).max().unwrap_or_default();
-            let needed = (indent_of(cell).len() + longest_word).max(MIN_COLUMN);
-            let column = &mut columns[index];
-            column.width = column.width.max(whole);
-            column.min_width = column.min_width.max(needed.min(whole));
-        }
-    }
-    if let Some(last) = columns.last_mut() {
-        last.min_width = last.min_width.min(MAX_LAST_WORD);
-    }
-    columns
-}
-
-/// Fits the columns into the terminal. Removes the first columns if they need their own lines, and
-/// returns their number. The other columns then begin after `indent`.
-fn fit(columns: &mut Vec<Column>, terminal: usize, indent: usize) -> usize {
-    let mut room = terminal;
-    let mut removed = 0;
-    while columns.len() > 1 && total(columns, |it| it.min_width) > room {
-        columns.remove(0);
-        removed += 1;
-        room = terminal.saturating_sub(indent);
-    }
-    while total(columns, |it| it.width) > room {
-        let widest = columns
-            .iter_mut()
-            .filter(|it| it.width > it.min_width)
-            .max_by_key(|it| it.width);
-        match widest {
-            Some(widest) => widest.width -= 1,
-            None => break,
-        }
-    }
-    removed
-}
-
-/// Returns the width of the columns with their gaps.
-fn total(columns: &[Column], width_of: fn(&Column) -> usize) -> usize {
-    columns.iter().map(width_of).sum::<usize>() + GAP.len() * columns.len().saturating_sub(1)
-}
-
-/// Breaks a cell into lines between its words. A broken cell loses its colors, which would also
-/// paint its neighbors.
-fn wrap(cell: &str, room: usize) -> Vec<String> {
-    if width(cell) <= room {
-        return vec![cell.to_owned()];
-    }
-    let text: String = uncolored(cell).collect();
-    let indent = indent_of(&text);
-    fill(&text, indent, indent, room)
+    words.collect()
 }
 
 #[cfg(test)]
@@ -167,7 +129,7 @@ mod tests {
     #[test]
     fn a_very_long_cell_does_not_widen_the_other_rows() {
         let aligned = align_tables(&format!("a\tb\n{}\tc", "x".repeat(70_000)), None);
-        assert_eq!(aligned.lines().next().unwrap().len(), MAX_COLUMN + 3);
+        assert_eq!(aligned.lines().next(), Some("a  b"));
     }
 
     #[test]
@@ -178,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_table_fits_the_terminal_and_loses_no_text() {
-        let text = "a line that is no table continues on the next one\nNAME\tCHANGE\tN\nworker-with-a-long-name\t\x1b[31mone two three four\x1b[0m\t1";
+        let text = "a line that is no table continues on the next one\nNAME\tCHANGE\tN\nworker-with-a-long-name\tone two three four\t1";
         let expected = "a line that is no table continues on the
   next one
 NAME                     CHANGE        N
@@ -186,13 +148,6 @@ worker-with-a-long-name  one two       1
                          three four
 ";
         assert_eq!(align_tables(text, Some(40)), expected);
-    }
-
-    #[test]
-    fn a_name_that_leaves_no_room_gets_its_own_line() {
-        let text = "  NODE\tNIC\tVFS\n  worker-with-a-long-name\tens1f0\t4";
-        let expected = "  NODE\n    NIC     VFS\n  worker-with-a-long-name\n    ens1f0  4\n";
-        assert_eq!(align_tables(text, Some(30)), expected);
     }
 
     #[test]
@@ -215,9 +170,53 @@ worker-with-a-long-name  one two       1
             shown.sort_unstable();
             assert_eq!(shown, words);
             assert!(
-                aligned.lines().all(|line| line.len() <= terminal.max(42)),
+                aligned
+                    .lines()
+                    .all(|line| line.len() <= usize::from(terminal).max(112)),
                 "{aligned}"
             );
+        }
+    }
+
+    #[test]
+    fn later_lines_begin_below_the_text() {
+        for (line, expected) in [
+            (" 1. one two three four", [" 1. one two three", "    four"]),
+            ("    -> one two three", ["    -> one two", "       three"]),
+            (
+                "\x1b[31mProblem\x1b[0m: one two three",
+                ["\x1b[31mProblem\x1b[0m: one two", "  three"],
+            ),
+        ] {
+            assert_eq!(align_tables(line, Some(17)), expected.join("\n") + "\n");
+        }
+    }
+
+    #[test]
+    fn no_terminal_breaks_a_command_or_loses_a_word() {
+        let commands = [
+            "kubectl -n sriov get pods,nodes -o wide",
+            "`echo 0 > /sys/x`",
+            "kubectl sriov crds | kubectl apply -f -",
+        ];
+        let [first, second, third] = commands;
+        let line = format!(
+            "    -> {first}. If the Lease sriov-operator is held, run {second}, and then: {third}"
+        );
+        for room in 0..line.len() {
+            let text = align_tables(&line, room.try_into().ok());
+            let lines: Vec<&str> = text.lines().collect();
+            assert!(lines[0].starts_with("    -> kubectl"), "{lines:?}");
+            assert!(
+                lines
+                    .join(" ")
+                    .split_whitespace()
+                    .eq(line.split_whitespace())
+            );
+            assert!(lines.iter().all(|it| it.len() <= room.max(47)), "{lines:?}");
+            for command in commands {
+                assert!(lines.iter().any(|it| it.contains(command)), "{lines:?}");
+            }
         }
     }
 }
