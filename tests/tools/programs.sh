@@ -7,7 +7,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/steps.sh"
 
 missing=()
 declare -A found=()
-may_connect=true
 
 is_missing() { [[ " ${missing[*]} " == *" $1 "* ]]; }
 
@@ -28,13 +27,6 @@ look_in() {
   for name in "${missing[@]}"; do take "$name" "$1/$name"; done
 }
 
-# cache_first FUNCTION: calls a function that looks in the downloads, at first without the network.
-# Otherwise, each run would try a failed source again, although the cache has a later source.
-cache_first() {
-  may_connect=false "$1"
-  "$1"
-}
-
 look_in_kubebuilder_assets() {
   [[ -n ${KUBEBUILDER_ASSETS:-} ]] || return 0
   if [[ ! -d $KUBEBUILDER_ASSETS ]]; then
@@ -47,20 +39,10 @@ look_in_kubebuilder_assets() {
 # Returns if Go 1.21 or newer is installed, which can download the toolchain that a module needs.
 has_go() { [[ $(GOTOOLCHAIN=local go version 2>/dev/null) =~ go1\.([0-9]+) ]] && ((BASH_REMATCH[1] >= 21)); }
 
-# go_reads MODULE: returns if Go is new enough for the go.mod in that directory. Without GOTOOLCHAIN
-# in the environment, it downloads nothing.
-go_reads() { GOTOOLCHAIN=${GOTOOLCHAIN:-local} GOWORK=off go list -C "$1" -m; }
-
-# choose_go MODULE: makes the later calls of Go use a version that can build the module.
+# choose_go MODULE: lets Go download the version that the module needs. Some distributions turn that off.
 choose_go() {
-  local needed
-  export GOTOOLCHAIN=${GOTOOLCHAIN:-local}
-  if go_reads "$1" &>/dev/null; then return; fi
-  # Some distributions turn off the download of a toolchain, and the database that verifies it.
-  GOTOOLCHAIN=auto
-  [[ $(GOTOOLCHAIN=local go env GOSUMDB) != off ]] || export GOSUMDB=sum.golang.org
-  needed=$(awk '$1 == "go" { print $2 }' "$1/go.mod")
-  attempt "download a newer Go" go_reads "$1" || exit_without_go "$needed"
+  export GOTOOLCHAIN=auto
+  GOWORK=off go list -C "$1" -m >/dev/null || exit_without_go "$(awk '$1 == "go" { print $2 }' "$1/go.mod")"
 }
 
 # exit_without_go VERSION: names the programs that need this version of Go, and ends the script.
@@ -73,34 +55,6 @@ exit_without_go() {
 has_curl() { command -v curl >/dev/null; }
 
 conda_installer() { command -v micromamba || command -v conda; }
-
-# Fails if curl cannot connect to the address at which the installer looks for conda-forge.
-# micromamba itself can wait for minutes, whatever its time limits are.
-probe_conda_forge() {
-  local installer address handshake_seconds settings untrusted_certificate=60
-  installer=$(conda_installer)
-  address=$(CONDA_CHANNELS=conda-forge "$installer" info --json |
-    sed -n 's|.*"\(http[^"]*/conda-forge/noarch\)".*|\1|p' | sed -n 1p)
-  [[ -n $address ]] || return 0
-  handshake_seconds=$(curl --head --silent --show-error --max-time 8 --output /dev/null \
-    --write-out '%{time_appconnect}' --url "$address/repodata.json")
-  # The installer can have its own CA, proxy or mirror, which curl does not know.
-  case $? in 0 | "$untrusted_certificate") return 0 ;; esac
-  # A mirror that has finished the TLS handshake may need longer, because it fills its own cache.
-  [[ $handshake_seconds != *[1-9]* ]] || return 0
-  settings=$("$installer" config --show-sources 2>/dev/null || "$installer" config list)
-  [[ $settings == *proxy_servers* || $settings == *mirrored_channels* ]]
-}
-
-# Returns if a download from conda-forge can work. Only the first call uses the network.
-conda_connects() {
-  conda_installer >/dev/null || return
-  if [[ -z ${is_conda_online:-} ]]; then
-    is_conda_online=true
-    ! has_curl || attempt "connect to conda-forge" probe_conda_forge || is_conda_online=false
-  fi
-  $is_conda_online
-}
 
 # conda_create ARGUMENT...: creates an environment with packages of conda-forge.
 conda_create() (
@@ -120,23 +74,17 @@ install_package() {
   done
 }
 
-package_directory() { echo "$cache/conda-forge-${1/=/-}"; }
-
 # conda_forge PACKAGE=VERSION PROGRAM...: prints the directory with these programs of the package, and downloads them the first time.
 conda_forge() {
-  local package=$1 directory
-  directory=$(package_directory "$1")
+  local package=$1 directory=$cache/conda-forge-${1/=/-}
   shift
   if [[ ! -d $directory ]]; then
-    conda_connects || return
+    conda_installer >/dev/null || return
     attempt "download ${package/=/ } from conda-forge" \
       fill_cache "$directory" install_package "$package" "$@" || return
   fi
   echo "$directory"
 }
-
-# has_package PACKAGE=VERSION: returns if the package is in the cache, or conda may download it.
-has_package() { [[ -d $(package_directory "$1") ]] || { $may_connect && conda_connects; }; }
 
 # go_build MODULE FILE PACKAGE LDFLAGS: builds a package with the versions that go.mod in the directory MODULE pins.
 go_build() (

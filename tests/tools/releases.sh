@@ -11,25 +11,14 @@ case $HOSTTYPE in
   powerpc64le) architecture=ppc64le ;;
   *) architecture=$HOSTTYPE ;;
 esac
-curl_timeout_code=28
-has_timed_out=false
-
-# pinned NAME: prints the address and the checksum of a release for this machine, if one exists.
-pinned() { sed -n "s/^$1 $architecture //p" "$releases"; }
-
-# fetch ADDRESS FILE SECONDS: downloads a file. A slow transfer may take any time, but fails after
-# that many seconds without data.
-fetch() {
-  curl --fail --silent --show-error --location --globoff --connect-timeout 10 \
-    --speed-limit 1 --speed-time "$3" --output "$2" --url "$1"
-}
 
 # fetch_verified ADDRESS CHECKSUM FILE: downloads a file, and compares its SHA-256 or SHA-512 sum.
 fetch_verified() {
   local tool=sha512sum actual
   ((${#2} != 64)) || tool=sha256sum
-  echo "receiving ${1##*/}"
-  fetch "$1" "$3" 60 || return
+  # A slow transfer may take any time, but fails after a minute without data.
+  curl --fail --silent --show-error --location --globoff --connect-timeout 10 \
+    --speed-limit 1 --speed-time 60 --output "$3" --url "$1" || return
   actual=$("$tool" <"$3" | cut -d' ' -f1) || return
   [[ $actual != "$2" ]] || return 0
   echo "the checksum of $1 is $actual, but must be $2" >&2
@@ -46,22 +35,14 @@ unpack() {
 # keep FILE NAME: adds a program to the result of fill_cache.
 keep() { mkdir -p "$result" && chmod +x "$1" && mv "$1" "$result/$2"; }
 
-# look_in_download NAME COMMAND...: takes the programs that the command of fill_cache downloads.
-look_in_download() {
-  local directory
-  directory=$cache/release-$1-$(sha256sum <<<"$architecture ${*:3}" | cut -c1-12)
-  # After a timeout, each further download would delay the next source by the same time.
-  if [[ ! -d $directory ]] && $may_connect && has_curl && ! $has_timed_out; then
-    attempt "download $1 with curl" fill_cache "$directory" "${@:2}" ||
-      (($? != curl_timeout_code)) || has_timed_out=true
+# look_in_release NAME FUNCTION: takes the programs of a pinned release. The function downloads
+# them for fill_cache, and gets the address, the checksum and the name.
+look_in_release() {
+  local address checksum directory
+  read -r address checksum <<<"$(sed -n "s/^$1 $architecture //p" "$releases")"
+  directory=$cache/release-$1-${checksum:0:12}
+  if [[ -n $address && ! -d $directory ]] && has_curl; then
+    attempt "download $1 with curl" fill_cache "$directory" "$2" "$address" "$checksum" "$1" || true
   fi
   look_in "$directory"
-}
-
-# look_in_release NAME FUNCTION: takes the programs of a pinned release. The function downloads
-# them, and gets the address, the checksum and the name.
-look_in_release() {
-  local address checksum
-  read -r address checksum <<<"$(pinned "$1")"
-  [[ -z $address ]] || look_in_download "$1" "$2" "$address" "$checksum" "$1"
 }

@@ -27,6 +27,4 @@ shift
 ((${#programs[@]} == 0)) || "$here/control-plane/build.sh" --download "${programs[@]}"
 if $needs_helm; then "$here/helm/build.sh" --download >/dev/null; fi
 
-# The last crate that has started can be finished. Only the progress bar names those that still run.
-export CARGO_TERM_PROGRESS_WHEN=always CARGO_TERM_PROGRESS_WIDTH=160 CARGO_TERM_COLOR=never
 step "compile the Rust code (some minutes the first time)" "$@"

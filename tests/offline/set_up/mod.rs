@@ -153,8 +153,7 @@ fn a_program_without_a_source_is_named_before_the_compilation() -> Result<()> {
 /// download of a newer one.
 #[test]
 fn an_old_go_downloads_a_newer_one_or_fails_before_the_compilation() -> Result<()> {
-    let old = "[[ $1 != env ]] || { echo off; exit; }
-        [[ $1 == version || ${GOTOOLCHAIN:-} == auto && ${GOSUMDB:-off} != off && -e ~/online ]] ||
+    let old = "[[ $1 == version || ${GOTOOLCHAIN:-} == auto && -e ~/online ]] ||
           { echo 'go.mod requires a newer go' >&2; exit 1; }";
     for (setting, program) in [("", "etcd"), ("GOTOOLCHAIN=local", "etcd"), ("", "helm")] {
         let tools = StandIns::new()?;
@@ -299,44 +298,6 @@ fn only_the_loop_with_a_subject_compiles_incrementally() -> Result<()> {
         let line = format!("make --assume-old=tools {goal} THREADS=1");
         let said = tools.run(&line, &[])?.failed()?;
         ensure!(said.contains(&format!("incremental={expected}")), "{said}");
-    }
-    Ok(())
-}
-
-#[test]
-fn without_a_terminal_a_long_step_prints_its_progress() -> Result<()> {
-    let tools = tools()?;
-    let until_shown = "echo '  Compiling kube'
-        timeout 60 bash -c 'until grep -q kube ~/said; do sleep 0.1; done'";
-    tools.add("cargo", until_shown)?;
-    // Here, a minute lasts 60 ms.
-    let line = r#"source tests/tools/steps.sh; read() { builtin read "$1" "0.0$2"; }
-        step "compile (slow)" cargo 2>~/said && tail -n 1 ~/said"#;
-    let said = tools.run(line, &[])?.succeeded()?;
-    ensure!(
-        said.starts_with("set-up: compile: ") && said.ends_with(" s: Compiling kube\n"),
-        "{said}"
-    );
-    Ok(())
-}
-
-#[test]
-fn the_progress_names_the_crate_that_still_compiles() -> Result<()> {
-    let tools = tools()?;
-    let cargo = r"[[ $CARGO_TERM_PROGRESS_WHEN == always && $CARGO_TERM_PROGRESS_WIDTH ]] || exit
-        echo '   Compiling tempfile v3.0.0'
-        printf '    Building [===>  ] %s   \r' '7/9: sriov-operator, tempfile' '8/9: sriov-operator'
-        timeout 60 bash -c 'until grep -q 8/9 ~/said; do sleep 0.1; done'
-        printf '\033[Kerror: no memory\n'; exit 101";
-    tools.add("cargo", cargo)?;
-    let line = r#"read() { builtin read "$1" "0.0$2"; }; export -f read
-        tests/tools/set-up.sh -- cargo build 2>~/said; cat ~/said"#;
-    let said = tools.run(line, &[])?.succeeded()?;
-    for expected in [
-        " s: Building 8/9: sriov-operator\n",
-        " Compiling tempfile v3.0.0\n  error: no memory\n",
-    ] {
-        ensure!(said.contains(expected), "{said}");
     }
     Ok(())
 }

@@ -8,14 +8,13 @@
 #   1. the directory KUBEBUILDER_ASSETS
 #   2. an earlier build in the cache
 #   3. with --download: conda-forge, if micromamba or conda is installed. Its Kubernetes is older than that of go.mod.
-#   4. with --download: the releases of ../releases.txt, if curl is installed. ENVTEST_INDEX is the
-#      address of another list of the releases of envtest.
+#   4. with --download: the releases of ../releases.txt, if curl is installed.
 #   5. a build from the Go modules that go.mod pins, which is the newest supported Kubernetes
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/tools/control-plane/envtest.sh
-source "$here/envtest.sh"
+# shellcheck source=tests/tools/releases.sh
+source "$here/../releases.sh"
 
 conda_kubernetes=1.34.3
 conda_etcd=3.4.16
@@ -36,18 +35,20 @@ look_in_package() {
   local program directory
   for program in "${@:2}"; do
     is_missing "$program" || continue
-    if has_package "$1" && directory=$(conda_forge "$@"); then look_in "$directory"; fi
+    if directory=$(conda_forge "$@"); then look_in "$directory"; fi
     return
   done
 }
 
 download_program() { fetch_verified "$1" "$2" "$staging/program" && keep "$staging/program" "$3"; }
 
+download_envtest() { unpack "$1" "$2" && chmod +x "$staging"/files/*/envtest/* && mv "$staging"/files/*/envtest "$result"; }
+
 look_in_downloads() {
   look_in_package "etcd=$conda_etcd" etcd
   look_in_package "kubernetes-server=$conda_kubernetes" kube-apiserver kube-controller-manager
   look_in_package "kubernetes-client=$conda_kubernetes" kubectl
-  look_in_envtest
+  if is_missing etcd || is_missing kube-apiserver || is_missing kubectl; then look_in_release envtest download_envtest; fi
   ! is_missing kube-controller-manager || look_in_release kube-controller-manager download_program
 }
 
@@ -72,6 +73,6 @@ done
 
 look_in_kubebuilder_assets
 look_in "$built"
-if $may_download; then cache_first look_in_downloads; fi
+if $may_download; then look_in_downloads; fi
 build_missing "$here" "$built" build
 print_directory "$built"

@@ -23,12 +23,9 @@ kubernetes=$(awk '$1 == "k8s.io/client-go" { split($2, part, "."); print part[2]
 download_helm() { unpack "$1" "$2" && keep "$staging/files/linux-$architecture/helm" "$3"; }
 
 look_in_downloads() {
-  local name package directory
+  local name directory
   for name in "${missing[@]}"; do
-    package=kubernetes-helm=${conda_version[$name]}
-    if has_package "$package" && directory=$(conda_forge "$package" helm); then
-      take "$name" "$directory/helm"
-    fi
+    if directory=$(conda_forge "kubernetes-helm=${conda_version[$name]}" helm); then take "$name" "$directory/helm"; fi
   done
   for name in "${missing[@]}"; do look_in_release "$name" download_helm; done
 }
@@ -47,7 +44,7 @@ case $* in
   --download)
     look_in_kubebuilder_assets
     look_in "$built"
-    cache_first look_in_downloads
+    look_in_downloads
     ;;
   *)
     say "the argument is $*, but must be --download"
