@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Updates the images in chart/values.yaml and the base images in the Dockerfile. Digests come from
-# the registry, through crane, skopeo or docker buildx. Afterwards, `make generate` writes the
-# images into the generated files.
+# the registry, through crane. Afterwards, `make generate` writes the images into the generated files.
 #
 #   update-images.sh                   Sets each image to the newest release of its project. Needs
 #                                      git, and access to GitHub. If the registry does not answer,
@@ -37,21 +36,6 @@ newest_release() {
     sed -n 's|.*refs/tags/\(v[0-9]*\.[0-9]*\.[0-9]*\)$|\1|p' | sort -V | tail -n 1
 }
 
-# The digest of the manifest list, which is the same on every platform.
-digest() {
-  if command -v crane >/dev/null; then
-    crane digest "$1"
-  elif command -v skopeo >/dev/null; then
-    skopeo inspect --raw "docker://$1" | sha256sum | sed 's/^\([0-9a-f]*\).*/sha256:\1/'
-  elif command -v docker >/dev/null; then
-    # For a format that begins with "{{.Manifest", buildx can print a table instead of the field.
-    docker buildx imagetools inspect --format '{{json .Manifest.Digest}}' "$1" | sed 's/"//g'
-  else
-    echo "failed to find crane, skopeo or docker: install one of them" >&2
-    return 1
-  fi
-}
-
 set_image() {
   local changed
   # sed --in-place differs on macOS.
@@ -68,7 +52,7 @@ base_images() {
 # Sets the default of a build argument to an image with its digest. Fails if the digest is unknown.
 pin_base_image() {
   local found changed
-  found=$(digest "$2") && [[ $found =~ ^sha256:[0-9a-f]{64}$ ]] || return 1
+  found=$(crane digest "$2") && [[ $found =~ ^sha256:[0-9a-f]{64}$ ]] || return 1
   # The callers test the result, which turns off `set -e`.
   changed=$(sed "s|^ARG $1=.*|ARG $1=$2@$found|" "$dockerfile") || exit
   echo "$changed" >"$dockerfile" || exit
@@ -91,16 +75,13 @@ update_base_images() {
 
 # Looks up each image as the chart names it, which can be in a mirror, and adds its digest.
 add_digests() {
-  local value image name found missing=()
+  local value image found missing=()
   while read -r value _; do
     [[ -n $value ]] || continue
     image=$(sed -n "$section s|^  $value: *[\"']\{0,1\}\([^\"' ]*\).*|\1|p" "$values")
     # An empty value turns the component off.
     [[ -n $image ]] || continue
-    # skopeo rejects a name that has both a tag and a digest.
-    name=$image
-    [[ ! $image =~ ^(.+):[^:/]+(@.+)$ ]] || name=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
-    if ! found=$(digest "$name") || [[ ! $found =~ ^sha256:[0-9a-f]{64}$ ]]; then
+    if ! found=$(crane digest "$image") || [[ ! $found =~ ^sha256:[0-9a-f]{64}$ ]]; then
       missing+=("$image")
     elif [[ $image == *@* ]]; then
       echo "$value: $image"
@@ -119,6 +100,7 @@ add_digests() {
   exit 1
 }
 
+command -v crane >/dev/null || { echo "failed to find crane: https://github.com/google/go-containerregistry" >&2; exit 2; }
 case $* in
   "") ;;
   --keep-versions) add_digests; exit ;;
@@ -137,7 +119,7 @@ while read -r value repository project too_old; do
   fi
   [[ $newest == "$current" ]] || known=""
   image=$repository:$newest
-  [[ -n $known ]] || known=$(digest "$image" 2>/dev/null) || known=""
+  [[ -n $known ]] || known=$(crane digest "$image" 2>/dev/null) || known=""
   [[ -n $known ]] || echo "$value: the digest of $image is not known" >&2
   set_image "$value" "$image${known:+@$known}"
 done <<<"$images"

@@ -70,7 +70,7 @@ jobs:
           cache-from: type=gha
           cache-to: type=gha,mode=max
 
-  # Fails unless each default image of the chart is in its registry. The runner has skopeo.
+  # Fails unless each default image of the chart is in its registry.
   default-images:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -80,7 +80,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: make images KEEP_VERSIONS=1
+      - run: go install github.com/google/go-containerregistry/cmd/crane@v0.20.6
+      - run: PATH=$PATH:$(go env GOPATH)/bin make images KEEP_VERSIONS=1
 
   # The command line also runs on macOS.
   macos:

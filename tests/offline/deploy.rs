@@ -382,19 +382,13 @@ fn digests_are_added_without_a_new_version() -> Result<()> {
             r#""example.com/rdma:v1.0.0""#,
             &format!("example.com/rdma:v1.0.0@{DIGEST}"),
         );
-    for (client, answer) in [
-        ("crane", format!("echo {DIGEST}")),
-        ("skopeo", "printf {}".to_owned()),
-        ("docker", format!(r#"printf '"{DIGEST}"'"#)),
-    ] {
-        let tools = StandIns::new()?;
-        tools.add(client, &answer)?;
-        for before in [IMAGES, &expected] {
-            let (outcome, values) = update_images(&tools, "make images KEEP_VERSIONS=1", before)?;
-            outcome.succeeded()?;
-            ensure!(values == expected, "{client}: {values}");
-            call(&tools.take_calls()?, ":5000/cni@sha256:1234")?;
-        }
+    let tools = StandIns::new()?;
+    tools.add("crane", &format!("echo {DIGEST}"))?;
+    for before in [IMAGES, &expected] {
+        let (outcome, values) = update_images(&tools, "make images KEEP_VERSIONS=1", before)?;
+        outcome.succeeded()?;
+        ensure!(values == expected, "{values}");
+        call(&tools.take_calls()?, ":5000/cni:v1.0.0@sha256:1234")?;
     }
     Ok(())
 }
@@ -422,9 +416,9 @@ fn an_image_that_is_not_found_is_an_error() -> Result<()> {
     let only_pinned_fails = format!("[[ $2 != *@* ]] && echo {DIGEST}");
     for (client, answer, said, is_unchanged) in [
         ("crane", "echo denied >&2; exit 1", "denied", true),
-        ("skopeo", "exit 1", "daemon:249e2001", true),
-        ("docker", "echo Name: table", "rdma:v1.0.0", true),
-        ("podman", "", "failed to find crane, skopeo or docker", true),
+        ("crane", "exit 1", "daemon:249e2001", true),
+        ("crane", "echo Name: table", "rdma:v1.0.0", true),
+        ("podman", "", "failed to find crane", true),
         ("crane", &only_pinned_fails, "cni:v1.0.0@sha256:1234", false),
     ] {
         let tools = StandIns::new()?;
@@ -440,6 +434,7 @@ fn an_image_that_is_not_found_is_an_error() -> Result<()> {
 #[test]
 fn a_mistyped_option_upgrades_no_image() -> Result<()> {
     let tools = StandIns::new()?;
+    tools.add("crane", "")?;
     let (outcome, values) = update_images(&tools, "deploy/update-images.sh --keep", IMAGES)?;
     ensure!(outcome.code == Some(2) && values == IMAGES, "{outcome:?}");
     Ok(())
