@@ -21,9 +21,7 @@ fail() {
 # The build takes minutes. If you switch the context meanwhile, the commands must not follow.
 kubectl() { command kubectl --context "$context" "$@"; }
 helm() { command helm --kube-context "$context" --namespace "$namespace" "$@"; }
-
-# shellcheck source=deploy/wait.sh
-source deploy/wait.sh
+rollout_status() { kubectl-sriov rollout status --context "$context" --namespace "$namespace" "$@"; }
 
 choose_context() {
   type -P kubectl >/dev/null || fail "failed to find kubectl: https://kubernetes.io/docs/tasks/tools/" 2
@@ -135,6 +133,7 @@ install() {
   local image=${IMAGE:-} values=(--reset-then-reuse-values) groups existing
   check_image "$image"
   choose_context
+  [[ $(rollout_status --help 2>&1) == *config/default* ]] || fail "failed to find kubectl sriov of this version: run make install" 2
   find_release docs/install/upgrade.md
   check_state
   if [[ -z $chart ]]; then
@@ -149,10 +148,10 @@ install() {
   kubectl label namespace "$namespace" --overwrite pod-security.kubernetes.io/enforce=privileged
   kubectl apply --server-side --force-conflicts -f deploy/chart/crds
   kubectl wait --for=condition=Established --timeout=1m -f deploy/chart/crds >/dev/null
-  remember_failed_nodes
   helm upgrade --install "$release" deploy/chart "${values[@]}" --set-string "images.operator=$image"
-  wait_until_ready
-  say "the operator is ready, with the image $image"
+  say "waiting for the replicas, the config daemon and the device plugin"
+  rollout_status config/default --timeout 20m || fail "the operator is not ready. For details, run kubectl -n $namespace describe pods"
+  say "the operator is ready, with the image $image. To follow the nodes, run kubectl sriov rollout status"
 }
 
 uninstall() {

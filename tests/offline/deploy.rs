@@ -14,31 +14,29 @@ const TAGGED: &str = "registry.example.com:5000/sriov-operator:7";
 const OWN_CHART: (&str, &str) = ("CHART", "sriov-operator-0.1.0");
 const OWN_OPERATOR: (&str, &str) = ("OPERATOR", "sriov-network-operator/op sriov-operator");
 
-/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `NO_CONFIG`, `DRA`,
-/// `NODES`, `PAUSED`, `PROGRESS`, `READY`, `STATE` and `FAILS` describe. `ROWS` has the input of
-/// `deploy/pods.awk`, and `FIRST_ROWS` can replace it for three checks. `CHECKS` in `ROWS` stands
-/// for their number.
-pub(super) fn tools() -> Result<StandIns> {
+/// Returns tools for a cluster that the variables `OPERATOR`, `CHART`, `API`, `DRA`, `NODES`,
+/// `STATE` and `FAILS` describe.
+fn tools() -> Result<StandIns> {
     let tools = StandIns::new()?;
     let fails = r#"[[ -z $FAILS || " $* " != *" $FAILS "* ]] || exit 1"#;
     let kubectl = r#"case $* in
         "config current-context") echo "my lab" ;;
         *--all-namespaces*) echo "=kube-system/dns dns"; [[ -z $OPERATOR ]] || echo "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE=$OPERATOR" ;;
-        *"}pods|"*) if [[ $(grep -c '}pods|' ~/calls) -le 3 ]]; then echo "${FIRST_ROWS:-$ROWS}"; else echo "${ROWS//CHECKS/$(grep -c '}pods|' ~/calls)}"; fi ;;
         *"get nodes"*) printf '%s\n' ${NODES-amd64} ;;
-        *"rollout status"*) echo "$PROGRESS" ;;
-        *.spec.paused*) echo "$PAUSED" ;;
         *api-versions) echo "v1 $API" ;;
         *"daemonset sriov-dra-driver"*) echo "$DRA" ;;
-        *.message*) echo "${READY:-2 pods fail}" ;;
-        *"get sriovoperatorconfig"*) [[ -n $NO_CONFIG ]] || echo default ;;
     esac"#;
     let helm = r#"[[ $* != *" list "* || -z $CHART ]] || printf -- '- app_version: "1"\n  chart: %s\n  revision: "7"\n  status: %s\n' "$CHART" "${STATE:-deployed}""#;
     let docker = r#"[[ $1 != --version ]] || echo "Docker version 28.2.2, build e6534b4""#;
-    for (name, script) in [("kubectl", kubectl), ("helm", helm), ("docker", docker)] {
+    let plugin = ("kubectl-sriov", "echo config/default");
+    for (name, script) in [
+        ("kubectl", kubectl),
+        ("helm", helm),
+        ("docker", docker),
+        plugin,
+    ] {
         tools.add(name, &format!("{fails}\n{script}"))?;
     }
-    tools.add("sleep", "")?;
     Ok(tools)
 }
 
@@ -73,8 +71,7 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
         "enforce=privileged",
         "apply --server-side",
         "upgrade --install",
-        "rollout status",
-        "condition=Ready",
+        "config/default --timeout",
     ];
     let positions = steps.map(|step| call(&calls, step).ok().map(|(position, _)| position));
     ensure!(positions[0].is_some() && positions.is_sorted(), "{calls}");
@@ -84,7 +81,7 @@ fn a_new_installation_gets_the_pushed_image_and_the_recommended_values() -> Resu
     ensure!(image.starts_with(&format!("{REPOSITORY}:{}-", env!("CARGO_PKG_VERSION"))));
     let (_, install) = call(&calls, "upgrade --install")?;
     ensure!(install.contains("values-recommended.yaml") && install.ends_with(image));
-    let is_local = |call: &str| call.starts_with("docker") || call.starts_with("sleep");
+    let is_local = |call: &str| call.starts_with("docker");
     for line in calls.lines().skip(1).filter(|it| !is_local(it)) {
         ensure!(line.contains("context my lab "), "{line}");
     }
@@ -308,13 +305,8 @@ fn a_failed_step_ends_the_installation_with_advice() -> Result<()> {
             true,
         ),
         (("FAILS", "push"), "failed to push", true),
-        (("FAILS", "rollout"), "describe pods", false),
-        (("NO_CONFIG", "1"), "no SriovOperatorConfig", false),
-        (
-            ("FAILS", "--for=condition=Ready"),
-            "not ready: 2 pods fail",
-            false,
-        ),
+        (("FAILS", "--help"), "run make install", true),
+        (("FAILS", "config/default"), "describe pods", false),
     ] {
         let variables = [("IMAGE", REPOSITORY), variable];
         let error = tools.run("make deploy", &variables)?.failed()?;

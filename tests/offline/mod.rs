@@ -3,7 +3,6 @@
 mod argocd;
 pub(crate) mod chart;
 mod deploy;
-mod deploy_wait;
 pub(crate) mod docs;
 mod flux;
 mod image;

@@ -112,7 +112,7 @@ pub(crate) struct ComponentPods {
     lacking: Mutex<BTreeMap<Component, (u64, Timestamp)>>,
     /// The time at which each DaemonSet last got all its pods. Earlier Events explain nothing.
     completed: Mutex<BTreeMap<Component, Timestamp>>,
-    _subscriptions: [Subscription; 2],
+    _subscriptions: [Subscription; 3],
 }
 
 impl ComponentPods {
@@ -130,13 +130,21 @@ impl ComponentPods {
                 }
             }
         });
+        let follow_nodes = caches.nodes().subscribe({
+            let queue = queue.clone();
+            move |change| {
+                if change.has_changed(|node| node.is_down) {
+                    queue.add_after(ConfigKey::Status, BATCH_DELAY);
+                }
+            }
+        });
         let follow_pods = cache.subscribe(move |change| {
             if change.has_changed(|pod| pod) {
                 queue.add_after(ConfigKey::Status, BATCH_DELAY);
             }
         });
         Self {
-            _subscriptions: [follow_daemon_sets, follow_pods],
+            _subscriptions: [follow_daemon_sets, follow_nodes, follow_pods],
             cache,
             daemon_sets,
             nodes: caches.nodes(),
@@ -167,6 +175,7 @@ impl ComponentPods {
             .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED))
             .into_iter()
             .collect();
+        let down = BTreeSet::from_iter(self.nodes.find_names(|node| node.is_down));
         // The conditions of the node state show if a reboot or the start of a device plugin takes
         // too long.
         let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
@@ -178,7 +187,9 @@ impl ComponentPods {
         let has_ignored = Cell::new(false);
         let (failing, changes_at) = self.cache.read(|pods| {
             let pods = pods.iter().filter_map(|(key, pod)| {
-                let health = pod.health.as_ref()?;
+                // A pod keeps its last error while its node is down.
+                let is_down = pod.node.as_ref().is_some_and(|node| down.contains(node));
+                let health = pod.health.as_ref().filter(|_| !is_down)?;
                 let is_ignored = is_ignored(pod, health);
                 has_ignored.set(has_ignored.get() || is_ignored);
                 (!is_ignored).then_some((&*key.name, health))

@@ -104,7 +104,7 @@ impl PluginUpdate<'_> {
 }
 
 impl DaemonWait {
-    /// Describes the awaited event and the way out. `deploy/wait.sh` reads the first four words.
+    /// Describes the awaited event and the way out.
     pub(crate) fn describe(&self) -> String {
         let rest = match self {
             Self::Untested | Self::MissingPod => format!(

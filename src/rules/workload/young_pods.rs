@@ -23,7 +23,7 @@ pub(crate) fn must_wait(live: &DaemonSet, wanted_for: Duration) -> bool {
         && max_unavailable(live).is_some_and(|limit| count_young(live) > limit)
 }
 
-/// Describes the awaited event. `deploy/wait.sh` reads the text up to the name.
+/// Describes the awaited event.
 pub(crate) fn describe_wait(daemon_set: &str) -> String {
     format!(
         "the young pods of DaemonSet {daemon_set} to become available, because Kubernetes would \

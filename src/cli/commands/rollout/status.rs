@@ -46,6 +46,8 @@ const COMPLETE_FOR: Duration = Duration::from_secs(2);
 const FAILED_FOR: Duration = Duration::from_secs(10);
 /// The time after which a step that is neither a drain nor a hold gets its whole message.
 const LONG_STEP: Duration = Duration::from_secs(60);
+/// The argument that names no policy. The config is a part of each rollout.
+const CONFIG: &str = "config/default";
 /// Exit code if the rollout has not ended.
 const NOT_ENDED: u8 = 3;
 
@@ -54,7 +56,8 @@ const NOT_ENDED: u8 = 3;
 /// You can run the command directly after kubectl apply, because it ignores the conditions of
 /// earlier versions. It waits during a pause, for a maintenance window, for canaries and for
 /// drains. After an upgrade, it waits for the new replicas, config daemons and device plugins. It
-/// fails if a node or a canary fails, or if a policy has no effect.
+/// fails if a node or a canary fails, if a policy has no effect, if the operator or a node program
+/// cannot start, or if the Deployment of the operator is paused.
 ///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
 /// the cluster, and 3 if the rollout has not ended in time.
@@ -65,6 +68,7 @@ const NOT_ENDED: u8 = 3;
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
     /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
+    /// With only config/default, it waits for the operator and the node programs.
     #[arg(value_name = "POLICY", value_parser = policy_name)]
     policies: Vec<String>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.
@@ -169,13 +173,14 @@ impl RolloutStatusCommand {
             .required()?;
         let mut report = RolloutReport::default();
         let policies = by_name(&policies);
-        for name in &self.policies {
+        for name in self.policies.iter().filter(|name| *name != CONFIG) {
             ensure!(
                 policies.contains_key(name),
                 "there is no SriovNetworkNodePolicy {name} in namespace {namespace}"
             );
         }
         report.add_config(&config);
+        let waits_for_config = report.state == RolloutPhase::Waiting;
         for (name, policy) in &policies {
             if self.policies.is_empty() || self.policies.contains(name) {
                 report.add_policy(policy);
@@ -205,7 +210,8 @@ impl RolloutStatusCommand {
             }
         }
         report.wait_for_held_daemons();
-        if report.state != RolloutPhase::Waiting {
+        // A pod that cannot start can be the reason why the config is not ready.
+        if report.state != RolloutPhase::Waiting || waits_for_config {
             match add_updates(&mut report, &reader).await {
                 // The permissions for the DaemonSets and the pods are optional.
                 Err(error) if !is_temporary(&error) => {
@@ -301,8 +307,11 @@ fn is_temporary(error: &ReadError) -> bool {
     error.cause == UnreadableCause::Temporary
 }
 
-/// Parses `NAME`, or `policy/NAME` as the report prints it.
+/// Parses `NAME`, or `policy/NAME` or [`CONFIG`] as the report prints them.
 fn policy_name(text: &str) -> Result<String> {
+    if text == CONFIG {
+        return Ok(text.to_owned());
+    }
     dns_subdomain(text.strip_prefix("policy/").unwrap_or(text)).map_err(anyhow::Error::msg)
 }
 

@@ -34,7 +34,8 @@ struct DaemonSetUpdate<'a> {
     states: BTreeMap<&'a str, &'a ListedNodeState>,
 }
 
-pub(super) fn find_row(workloads: &Workloads<'_>, name: &str) -> Option<UpdateRow> {
+/// `is_final` is false while the operator can still give the DaemonSet another template.
+pub(super) fn find_row(workloads: &Workloads<'_>, name: &str, is_final: bool) -> Option<UpdateRow> {
     let live = workloads.daemon_set(name)?;
     let (pods, down) = workloads.pods_of(name);
     let is_daemon = name == CONFIG_DAEMON;
@@ -47,6 +48,13 @@ pub(super) fn find_row(workloads: &Workloads<'_>, name: &str) -> Option<UpdateRo
         states: workloads.states.iter().map(|it| (it.name(), it)).collect(),
     };
     let object = format!("daemonset/{name}");
+    let mut pods = update
+        .pods
+        .iter()
+        .filter(|_| is_final && !has_unread_spec(live));
+    if let Some(row) = pods.find_map(|pod| workloads.find_broken(&object, pod)) {
+        return Some(row);
+    }
     if update.will_continue() || update.has_starting_pod() || update.is_untested() {
         let message = if is_daemon {
             "Kubernetes replaces its pods, and each new one checks its node"

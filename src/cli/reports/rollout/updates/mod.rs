@@ -13,20 +13,31 @@ pub(crate) use self::{
     workloads::{DAEMON_SETS, WorkloadPod, Workloads},
 };
 use super::{RolloutPhase, RolloutReport};
-use crate::{api::condition_reason::TEMPLATE_WAITS, rules::render::CONFIG_DAEMON};
+use crate::{
+    api::condition_reason::{TEMPLATE_WAITS, WAITING_FOR_DEVICE_PLUGIN, WAITING_FOR_YOUNG_PODS},
+    rules::render::CONFIG_DAEMON,
+};
 
 impl Workloads<'_> {
     /// Returns true if an update has not ended. The Nodes and their states can only turn this
     /// answer to false.
     pub(crate) fn has_update(&self) -> bool {
-        self.rows().next().is_some()
+        !self.rows(&[]).is_empty()
     }
 
-    fn rows(&self) -> impl Iterator<Item = UpdateRow> {
-        let of_daemon_sets = DAEMON_SETS
+    /// `reasons` are those of the config, which say if a DaemonSet waits for its new template.
+    fn rows(&self, reasons: &[&str]) -> Vec<UpdateRow> {
+        let operator = operator::find_row(self);
+        let of_daemon_sets = DAEMON_SETS.map(|name| {
+            let waits = operator.is_some()
+                || reasons.contains(&WAITING_FOR_YOUNG_PODS)
+                || name == CONFIG_DAEMON && reasons.contains(&WAITING_FOR_DEVICE_PLUGIN);
+            daemon_sets::find_row(self, name, !waits)
+        });
+        operator
             .into_iter()
-            .filter_map(|name| daemon_sets::find_row(self, name));
-        operator::find_row(self).into_iter().chain(of_daemon_sets)
+            .chain(of_daemon_sets.into_iter().flatten())
+            .collect()
     }
 }
 
@@ -34,9 +45,12 @@ impl RolloutReport {
     /// Adds the updates. Call this after the policies, pools and nodes, because their failures are
     /// not final during an update.
     pub(crate) fn add_updates(&mut self, workloads: Workloads<'_>) {
-        for row in workloads.rows() {
+        let reasons: Vec<&str> = self.objects.iter().map(|it| &*it.reason).collect();
+        let rows = workloads.rows(&reasons);
+        let has_failed = rows.iter().any(|row| row.state == RolloutPhase::Failed);
+        for row in rows {
             self.add(row.object, row.state, row.reason, &row.message);
-            if row.can_repair {
+            if row.can_repair && !has_failed {
                 self.state = RolloutPhase::Waiting;
             }
         }

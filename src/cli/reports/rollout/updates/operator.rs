@@ -48,44 +48,54 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
     let object = format!("deployment/{}", live.name_any());
     if is_held_by_pause(live) {
         let namespace = live.namespace().unwrap_or_default();
-        return Some(UpdateRow {
-            message: format!(
-                "the Deployment is paused, so Kubernetes does not update the replicas of the \
-                 operator. To continue, run kubectl -n {namespace} rollout resume {object}"
-            ),
+        let message = format!(
+            "the Deployment is paused, so Kubernetes does not update the replicas of the \
+             operator. To continue, run kubectl -n {namespace} rollout resume {object}"
+        );
+        return Some(UpdateRow::failed(object, "DeploymentPaused", message));
+    }
+    let is_read = status.observed_generation >= live.metadata.generation;
+    let mut conditions = status.conditions.iter().flatten();
+    if let Some(denial) = conditions.find(|it| is_read && it.type_ == "ReplicaFailure") {
+        return Some(UpdateRow::failed(
             object,
-            state: RolloutPhase::Waiting,
-            reason: "DeploymentPaused",
-            can_repair: false,
-        });
+            "PodCannotStart",
+            denial.message.clone()?,
+        ));
+    }
+    // Only the youngest pod is sure to have the new template, which can repair the others.
+    let youngest = pods
+        .iter()
+        .max_by_key(|pod| pod.created)
+        .filter(|_| is_read);
+    if let Some(row) = youngest.and_then(|pod| workloads.find_broken(&object, pod)) {
+        return Some(row);
     }
     let is_recent = has_recent_step(live, workloads.now);
     let lease = workloads.lease;
     let is_leaderless = lease.is_some_and(|it| !it.is_held);
     // An old replica can lead until it has ended.
-    let (reason, message) = if status.observed_generation < live.metadata.generation
-        || count_outdated(live) > 0
-        || pods.iter().any(|pod| pod.is_deleted)
-    {
-        (
-            REPLACING_PODS,
-            "Kubernetes replaces the replicas of the operator",
-        )
-    } else if status.ready_replicas.unwrap_or_default() == 0
-        && lease.map_or(is_recent, |it| !it.is_held)
-    {
-        ("NotReconciled", "no replica of the operator is ready")
-    } else if is_recent && lease.is_some_and(is_changing_hands)
-        || (is_recent || is_leaderless) && lacks_image(workloads)
-    {
-        // With a leader, this wait has an end, because a policy engine can rewrite the images.
-        (
-            "NotReconciled",
-            "the new leader has not applied its DaemonSets yet",
-        )
-    } else {
-        return None;
-    };
+    let (reason, message) =
+        if !is_read || count_outdated(live) > 0 || pods.iter().any(|pod| pod.is_deleted) {
+            (
+                REPLACING_PODS,
+                "Kubernetes replaces the replicas of the operator",
+            )
+        } else if status.ready_replicas.unwrap_or_default() == 0
+            && lease.map_or(is_recent, |it| !it.is_held)
+        {
+            ("NotReconciled", "no replica of the operator is ready")
+        } else if is_recent && lease.is_some_and(is_changing_hands)
+            || (is_recent || is_leaderless) && lacks_image(workloads)
+        {
+            // With a leader, this wait has an end, because a policy engine can rewrite the images.
+            (
+                "NotReconciled",
+                "the new leader has not applied its DaemonSets yet",
+            )
+        } else {
+            return None;
+        };
     Some(UpdateRow {
         object,
         state: RolloutPhase::Waiting,

@@ -90,6 +90,15 @@ impl Cluster {
         report.step_lines(&NodesByName::new()).concat()
     }
 
+    /// Returns the lines of the objects that fail a rollout without other work.
+    fn failure(&self) -> String {
+        let report = self.report(Complete);
+        let failed = report.deciding().filter(|it| it.state == Failed);
+        failed
+            .map(crate::cli::reports::rollout::ObjectProgress::line)
+            .collect()
+    }
+
     fn report(&self, state: RolloutPhase) -> RolloutReport {
         let mut node = NodeSummary::default();
         node.is_down = self.is_down;
@@ -303,7 +312,7 @@ fn a_paused_deployment_is_named_if_it_holds_a_change() {
         json!({"replicas": null, "updatedReplicas": null, "readyReplicas": null}),
     ] {
         let cluster = paused(status);
-        let line = cluster.awaited();
+        let line = cluster.failure();
         assert!(line.contains("is paused"), "{line}");
         assert!(
             line.ends_with("kubectl -n sriov rollout resume deployment/op"),
@@ -362,4 +371,59 @@ fn a_rollout_waits_until_the_new_leader_has_applied_its_daemon_sets() {
         cluster.deployment["metadata"]["managedFields"][0]["time"] = json!(ago(60));
         assert_eq!(cluster.awaited().contains("the new leader"), lasts);
     }
+}
+
+#[test]
+fn a_wrong_image_fails_the_rollout_after_three_pulls() {
+    for mut cluster in [Cluster::with_plugins(1), Cluster::with_operator(&json!({}))] {
+        cluster.pod.error = Some("ImagePullBackOff: not found".to_owned());
+        (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(30)), None);
+        assert_eq!(cluster.failure(), "");
+        cluster.pod.created = Some(ago(45));
+        assert!(
+            cluster
+                .failure()
+                .ends_with("a pod on a reports ImagePullBackOff: not found")
+        );
+        cluster.is_down = true;
+        assert_eq!(cluster.failure(), "");
+    }
+}
+
+#[test]
+fn only_a_new_pod_fails_the_rollout_with_its_crashes() {
+    let mut cluster = Cluster::with_updated(3);
+    (cluster.pod.error, cluster.pod.is_crashing) = (Some("CrashLoopBackOff".to_owned()), true);
+    assert_eq!(cluster.failure(), "");
+    cluster.pod.created = Some(ago(60));
+    assert!(cluster.failure().contains("CrashLoopBackOff"));
+}
+
+#[test]
+fn a_broken_pod_is_no_failure_while_its_repair_is_on_the_way() {
+    let broken = |mut cluster: Cluster| {
+        cluster.pod.error = Some("ErrImagePull".to_owned());
+        assert_ne!(cluster.failure(), "");
+        cluster
+    };
+    let mut replaced = broken(Cluster::with_operator(&json!({})));
+    replaced.other_pods.push(WorkloadPod {
+        created: Some(ago(5)),
+        error: None,
+        ..replaced.pod.clone()
+    });
+    let mut unread = broken(Cluster::with_updated(3));
+    unread.daemon_set["metadata"]["generation"] = 3.into();
+    let mut upgraded = broken(Cluster::with_updated(3));
+    upgraded.deployment = Cluster::with_operator(&json!({"status": {"replicas": 3}})).deployment;
+    for cluster in [replaced, unread, upgraded] {
+        assert_eq!(cluster.failure(), "");
+    }
+}
+
+#[test]
+fn a_denied_replica_fails_the_rollout_with_the_cause() {
+    let denial = json!({"type": "ReplicaFailure", "status": "True", "message": "failed quota"});
+    let cluster = Cluster::with_operator(&json!({"status": {"conditions": [denial]}}));
+    assert_eq!(cluster.failure(), "deployment/op: failed quota");
 }

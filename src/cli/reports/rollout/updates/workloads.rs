@@ -1,5 +1,7 @@
 //! The facts about the workloads of an installation, and the row that describes an update.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
@@ -10,6 +12,7 @@ use serde::Deserialize;
 
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, WAIT_FOR_CONFIG, labels::DRA_DRIVER_LABEL},
+    base::time::span,
     cli::{
         input::cluster::{listed_state::ListedNodeState, node::NodesByName},
         reports::rollout::RolloutPhase,
@@ -18,13 +21,19 @@ use crate::{
     rules::{
         node::dra::DRIVER_DAEMON_SET,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        workload::pod::{is_creating, node_of, ready_since, why_not_running},
+        workload::{
+            container::{Container, containers},
+            daemon_set::UPDATE_STEP,
+            pod::{is_creating, is_failed_pull, node_of, ready_since, why_not_running},
+        },
     },
 };
 
 /// The DaemonSets whose updates belong to a rollout.
 pub(crate) const DAEMON_SETS: [&str; 3] = [CONFIG_DAEMON, DEVICE_PLUGIN, DRIVER_DAEMON_SET];
 pub(super) const REPLACING_PODS: &str = "ReplacingPods";
+/// The kubelet repeats a failed pull after 10 seconds, and again after 20.
+const THREE_PULLS: Duration = Duration::from_secs(40);
 
 /// A pod in the namespace of the operator.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -40,6 +49,7 @@ pub(crate) struct WorkloadPod {
     pub(super) waits_for_daemon: bool,
     /// The reason why the pod cannot start, or has crashed.
     pub(super) error: Option<String>,
+    pub(super) is_crashing: bool,
 }
 
 impl From<&Pod> for WorkloadPod {
@@ -59,6 +69,7 @@ impl From<&Pod> for WorkloadPod {
             is_deleted: pod.metadata.deletion_timestamp.is_some(),
             waits_for_daemon: pod.annotations().contains_key(WAIT_FOR_CONFIG),
             error: why_not_running(pod).filter(|reason| !is_creating(reason)),
+            is_crashing: containers(pod).any(Container::is_crashing),
         }
     }
 }
@@ -92,7 +103,31 @@ pub(super) struct UpdateRow {
     pub(super) can_repair: bool,
 }
 
+impl UpdateRow {
+    pub(super) fn failed(object: String, reason: &'static str, message: String) -> Self {
+        Self {
+            object,
+            state: RolloutPhase::Failed,
+            reason,
+            message,
+            can_repair: false,
+        }
+    }
+}
+
 impl Workloads<'_> {
+    /// Returns the row of a pod that cannot get its image, or has crashed since its creation. An
+    /// old pod can crash for a while after a reboot.
+    pub(super) fn find_broken(&self, object: &str, pod: &WorkloadPod) -> Option<UpdateRow> {
+        let error = pod.error.as_deref().filter(|_| !pod.is_deleted)?;
+        let age = span(pod.created?, self.now);
+        let is_broken =
+            is_failed_pull(error.split(':').next()?) || pod.is_crashing && age < UPDATE_STEP;
+        let message = format!("a pod on {} reports {error}", pod.node.as_ref()?);
+        (is_broken && age >= THREE_PULLS)
+            .then(|| UpdateRow::failed(object.to_owned(), "PodCannotStart", message))
+    }
+
     pub(super) fn daemon_set(&self, name: &str) -> Option<&DaemonSet> {
         self.daemon_sets
             .iter()
