@@ -23,6 +23,23 @@ macro_rules! custom_resource {
             pub status: Option<$status>,
         }
 
+        #[allow(dead_code, reason = "the operator does not read the conditions of each kind")]
+        impl $kind {
+            pub(crate) fn conditions(&self) -> &[$crate::api::Condition] {
+                self.status.as_ref().map_or(&[], |status| &status.conditions)
+            }
+
+            pub(crate) fn condition(&self, type_: &str) -> Option<&$crate::api::Condition> {
+                self.conditions().iter().find(|it| it.type_ == type_)
+            }
+
+            /// Returns a condition, unless it is about an earlier generation.
+            pub(crate) fn current(&self, type_: &str) -> Option<&$crate::api::Condition> {
+                let condition = self.condition(type_);
+                condition.filter(|it| it.observed_generation == self.metadata.generation)
+            }
+        }
+
         impl kube::Resource for $kind {
             type DynamicType = ();
             type Scope = kube::core::NamespaceResourceScope;

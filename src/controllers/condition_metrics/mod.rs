@@ -71,8 +71,7 @@ impl ConditionMetrics {
         let generation = config.as_ref().and_then(|it| it.metadata.generation);
         let conditions = config
             .as_ref()
-            .and_then(|config| config.status.as_ref())
-            .map_or([].as_slice(), |status| &status.conditions);
+            .map_or(&[][..], |config| config.conditions());
         let health = ObjectHealth::without_rollout(conditions, generation);
         KindCounts::new(metrics, CONFIG.kind).add(DEFAULT_CONFIG_NAME, &health);
     }

@@ -104,7 +104,7 @@ impl ConfigStatusWriter {
         report: &KeyReport,
     ) -> Result<(), CallError> {
         let readiness = report.readiness();
-        let before = stored_conditions(config);
+        let before = config.conditions();
         let generation = config.metadata.generation;
         let now = time::now();
         let unreachable = self.webhook_tester.condition(before, generation, now);
@@ -148,17 +148,9 @@ impl ConfigStatusWriter {
 /// Returns whether the condition `Ready` is True for this generation of the config. The wait of
 /// a new pod template counts too, or each pod that starts during an upgrade would be a failure.
 fn is_ready(config: &SriovOperatorConfig) -> bool {
-    stored_conditions(config).iter().any(|condition| {
-        condition.type_ == READY
-            && (condition.status == "True"
-                || condition_reason::TEMPLATE_WAITS.contains(&&*condition.reason))
-            && condition.observed_generation == config.metadata.generation
+    config.current(READY).is_some_and(|ready| {
+        ready.status == "True" || condition_reason::TEMPLATE_WAITS.contains(&&*ready.reason)
     })
-}
-
-fn stored_conditions(config: &SriovOperatorConfig) -> &[Condition] {
-    let status = config.status.as_ref();
-    status.map_or(&[], |status| &status.conditions)
 }
 
 fn conditions(

@@ -258,12 +258,7 @@ fn has_other_daemon(change: &CacheChange<'_, SriovOperatorConfig>) -> bool {
 /// mode, for example because they wait for a new device plugin.
 fn systemd_mode(config: &SriovOperatorConfig) -> Option<bool> {
     let uses_systemd = DaemonSettings::from(&config.spec).uses_systemd;
-    let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
-    let is_applied = conditions.any(|it| {
-        it.type_ == READY
-            && it.status == "True"
-            && it.observed_generation == config.metadata.generation
-    });
+    let is_applied = config.current(READY).is_some_and(|it| it.status == "True");
     (uses_systemd || is_applied).then_some(uses_systemd)
 }
 

@@ -23,8 +23,8 @@ const LISTED_NODES: usize = 5;
 
 /// Returns true if the stored conditions say that a node cannot drain.
 pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
-    let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| condition.type_ == DRAINING && condition.reason == DRAIN_BLOCKED)
+    let draining = config.condition(DRAINING);
+    draining.is_some_and(|it| it.reason == DRAIN_BLOCKED)
 }
 
 /// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by
@@ -36,10 +36,7 @@ pub(crate) fn changed_conditions(
     stalled: &StalledNodes,
     now: Timestamp,
 ) -> Option<Vec<Condition>> {
-    let before = config
-        .status
-        .as_ref()
-        .map_or([].as_slice(), |status| status.conditions.as_slice());
+    let before = config.conditions();
     let condition = |type_: &str, status: bool, reason: &str, message: &str| {
         let exists = before.iter().any(|condition| condition.type_ == type_);
         let status = if status { "True" } else { "False" };

@@ -23,7 +23,7 @@ use crate::rules::{
         },
     },
     model::vf_use::is_finished,
-    workload::pod::{is_ready, node_of},
+    workload::pod::{is_ready, node_of, unscheduled},
 };
 
 impl DrainController {
@@ -73,7 +73,7 @@ impl DrainController {
             _ if is_stopping => ReplicaPlace::Elsewhere,
             Some(node) if node == draining => ReplicaPlace::Here,
             Some(node) if self.is_in_drain(node) => return None,
-            None if is_unschedulable(pod) => ReplicaPlace::Nowhere,
+            None if unscheduled(pod).is_some() => ReplicaPlace::Nowhere,
             _ => ReplicaPlace::Elsewhere,
         };
         Some(Replica {
@@ -125,11 +125,4 @@ impl DrainController {
             .get(&self.namespace, node)
             .is_some_and(|state| is_draining_or_drained(state.drain_progress()))
     }
-}
-
-fn is_unschedulable(pod: &Pod) -> bool {
-    pod.status
-        .iter()
-        .flat_map(|status| status.conditions.iter().flatten())
-        .any(|it| it.type_ == "PodScheduled" && it.status == "False")
 }

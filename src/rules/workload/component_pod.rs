@@ -7,6 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde::Deserialize;
 
+use super::container::pod_condition;
 use crate::{
     api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message, labels::DRA_DRIVER_LABEL},
     base::time::after,
@@ -79,7 +80,7 @@ impl From<Pod> for ComponentPod {
 fn plugin_pod(pod: &Pod) -> PluginPod {
     let label = |key: &str| pod.labels().get(key).map(|value| value.as_str().into());
     let error = pod.status.as_ref().and_then(|status| {
-        match waiting_cause(status).and_then(|(reason, _)| reason.as_deref()) {
+        match waiting_cause(pod).and_then(|(reason, _)| reason.as_deref()) {
             Some(reason) if !is_creating(reason) => Some(steady_reason(reason)),
             _ if containers(pod).any(Container::has_failed) => Some("CrashLoopBackOff"),
             // The kubelet has rejected the pod.
@@ -138,21 +139,17 @@ impl PodHealth {
         let component = Component::ALL
             .into_iter()
             .find(|component| component.daemon_set() == Some(app))?;
-        let status = pod.status.as_ref()?;
+        pod.status.as_ref()?;
         let waits_for_config =
-            pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(status).is_none();
+            pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(pod).is_none();
         if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
             return None;
         }
-        let ready = status
-            .conditions
-            .iter()
-            .flatten()
-            .find(|condition| condition.type_ == "Ready");
+        let ready = pod_condition(pod, "Ready");
         let is_ready = ready.is_some_and(|ready| ready.status == "True");
         let is_crashing = containers(pod).any(Container::is_crashing);
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
-        let (reason, message) = waiting_cause(status).unwrap_or_else(ready_cause);
+        let (reason, message) = waiting_cause(pod).unwrap_or_else(ready_cause);
         let reason = match reason.as_deref().unwrap_or_default() {
             "" if !is_ready => return None,
             _ if is_crashing => "CrashLoopBackOff",

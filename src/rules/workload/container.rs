@@ -38,12 +38,14 @@ pub(crate) fn containers(pod: &Pod) -> impl Iterator<Item = Container<'_>> {
     })
 }
 
+pub(crate) fn pod_condition<'a>(pod: &'a Pod, type_: &str) -> Option<&'a PodCondition> {
+    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
+    conditions.iter().find(|it| it.type_ == type_)
+}
+
 /// Returns the condition that says if a pod has a sandbox. Older kubelets do not write it.
 pub(super) fn sandbox_condition(pod: &Pod) -> Option<&PodCondition> {
-    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
-    conditions
-        .iter()
-        .find(|it| it.type_ == "PodReadyToStartContainers")
+    pod_condition(pod, "PodReadyToStartContainers")
 }
 
 impl<'a> Container<'a> {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodCondition, PodStatus};
 
-use super::container::{containers, sandbox_condition};
+use super::container::{containers, pod_condition, sandbox_condition};
 use crate::base::text::{one_line, shorten_middle};
 
 /// The longest reason and message of a pod, in bytes.
@@ -70,15 +70,15 @@ pub(crate) fn container_statuses(status: &PodStatus) -> impl Iterator<Item = &Co
         .chain(status.container_statuses.iter().flatten())
 }
 
+/// Returns the condition of a pod that waits for a node.
+pub(crate) fn unscheduled(pod: &Pod) -> Option<&PodCondition> {
+    pod_condition(pod, "PodScheduled").filter(|it| it.status == "False")
+}
+
 /// Returns reason and message of a pod that waits for a node or for the start of a container.
-pub(crate) fn waiting_cause(status: &PodStatus) -> Option<(&Option<String>, &Option<String>)> {
-    let unscheduled = status
-        .conditions
-        .iter()
-        .flatten()
-        .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
-        .map(|condition| (&condition.reason, &condition.message));
-    let waiting = container_statuses(status)
+pub(crate) fn waiting_cause(pod: &Pod) -> Option<(&Option<String>, &Option<String>)> {
+    let unscheduled = unscheduled(pod).map(|it| (&it.reason, &it.message));
+    let waiting = container_statuses(pod.status.as_ref()?)
         .filter_map(|container| container.state.as_ref()?.waiting.as_ref())
         // This container waits for an init container.
         .find(|waiting| waiting.reason.as_deref() != Some("PodInitializing"))
@@ -95,23 +95,14 @@ pub(crate) fn has_labels(pod: &Pod, labels: &BTreeMap<String, String>) -> bool {
 
 /// Returns whether a pod is ready, and not being deleted.
 pub(crate) fn is_ready(pod: &Pod) -> bool {
-    let mut conditions = pod
-        .status
-        .iter()
-        .flat_map(|status| &status.conditions)
-        .flatten();
-    pod.metadata.deletion_timestamp.is_none()
-        && conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+    let ready = pod_condition(pod, "Ready");
+    pod.metadata.deletion_timestamp.is_none() && ready.is_some_and(|it| it.status == "True")
 }
 
 /// Returns the time since which a pod has been [ready](is_ready) without a restart. A missing time
 /// counts as long ago.
 pub(crate) fn ready_since(pod: &Pod) -> Option<Timestamp> {
-    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
-    let ready = conditions
-        .iter()
-        .find(|condition| condition.type_ == "Ready")?;
-    let changed = ready.last_transition_time.as_ref();
+    let changed = pod_condition(pod, "Ready")?.last_transition_time.as_ref();
     let since = changed.map_or(Timestamp::UNIX_EPOCH, |time| time.0);
     // A pod can stay ready during a quick restart.
     is_ready(pod).then(|| container_starts(pod).fold(since, Ord::max))
@@ -119,7 +110,7 @@ pub(crate) fn ready_since(pod: &Pod) -> Option<Timestamp> {
 
 /// Returns why a pod does not run, if its status says so.
 pub(crate) fn why_not_running(pod: &Pod) -> Option<String> {
-    let Some((reason, message)) = waiting_cause(pod.status.as_ref()?) else {
+    let Some((reason, message)) = waiting_cause(pod) else {
         // The kubelet can keep this state during most of the delay before a restart.
         return containers(pod).find_map(|container| {
             let (name, end) = (&container.status.name, container.present_failure()?);

@@ -19,7 +19,7 @@ use crate::{
     rules::{
         model::NodeSummary,
         node::{config_daemon::link::nics_without_link, multus::Attachment},
-        workload::pod::node_of,
+        workload::pod::{node_of, unscheduled},
     },
 };
 
@@ -86,10 +86,8 @@ impl ObservedPod {
 
     /// Returns the message of the scheduler, if it finds no node.
     pub(super) fn scheduler_message(&self) -> Option<&str> {
-        let conditions = self.pod.status.as_ref()?.conditions.as_ref()?;
-        let condition = conditions.iter().find(|it| {
-            it.type_ == "PodScheduled" && it.reason.as_deref() == Some("Unschedulable")
-        })?;
+        let condition =
+            unscheduled(&self.pod).filter(|it| it.reason.as_deref() == Some("Unschedulable"))?;
         let message = condition.message.as_deref().unwrap_or_default();
         self.node().is_empty().then_some(message)
     }

@@ -103,12 +103,6 @@ pub(crate) fn stored_verdict(
     verdict
 }
 
-/// Returns a condition that describes the current spec.
-fn find<'a>(object: &'a SriovNetworkNodeState, type_: &str) -> Option<&'a Condition> {
-    let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    conditions.find(|it| it.type_ == type_ && it.observed_generation == object.metadata.generation)
-}
-
 fn message_of(condition: &Condition) -> String {
     shorten(&one_line(&condition.message), MAX_TEXT).into_owned()
 }
@@ -167,18 +161,21 @@ impl NodeWithVerdict {
             && (has_phase || stored.since.is_none());
         if has_phase
             && verdict.phase.is_failure()
-            && let Some(failure) =
-                find(object, PHASE).or_else(|| find(object, ConditionKind::Degraded.name()))
+            && let Some(failure) = object
+                .current(PHASE)
+                .or_else(|| object.current(ConditionKind::Degraded.name()))
         {
             verdict.text = message_of(failure).into();
         }
-        let hold = find(object, ConditionKind::Progressing.name()).and_then(|condition| {
-            Some(NodeWait {
-                reason: WaitReason::parse(&condition.reason)?,
-                text: message_of(condition).into(),
-            })
-        });
-        let blocked = find(object, ConditionKind::DrainDegraded.name());
+        let hold = object
+            .current(ConditionKind::Progressing.name())
+            .and_then(|condition| {
+                Some(NodeWait {
+                    reason: WaitReason::parse(&condition.reason)?,
+                    text: message_of(condition).into(),
+                })
+            });
+        let blocked = object.current(ConditionKind::DrainDegraded.name());
         Self {
             hold: if verdict.is_in_rollout() { hold } else { None },
             blocked_drain: blocked.filter(|it| it.status == "True").map(message_of),

@@ -5,11 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::api::apps::v1::Deployment;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::operator_deployment::is_operator;
 use crate::{
-    api::{API_VERSION, OPERATOR_CONFIG_FINALIZER, OPERATOR_LABEL, OPERATOR_NAME},
+    api::{API_VERSION, OPERATOR_CONFIG_FINALIZER},
     base::names::check_dns_label,
     cli::input::files::input::Document,
     rules::validate::ResourceKind,
@@ -54,7 +56,7 @@ pub(crate) fn of_dump(dump: &[Document]) -> &str {
     if !used_in_dump(dump).is_empty() {
         return guess;
     }
-    namespaces(dump, is_operator)
+    namespaces(dump, is_own_deployment)
         .min_by_key(|it| *it != guess)
         .unwrap_or(guess)
 }
@@ -66,7 +68,7 @@ pub(crate) fn used_in_dump(dump: &[Document]) -> BTreeSet<&str> {
 
 /// Returns the namespaces of a dump that have any sign of an installation.
 pub(crate) fn possible_in_dump(dump: &[Document]) -> BTreeSet<String> {
-    let found = namespaces(dump, |it| is_of_installation(it) || is_operator(it));
+    let found = namespaces(dump, |it| is_of_installation(it) || is_own_deployment(it));
     found.map(str::to_owned).collect()
 }
 
@@ -110,8 +112,9 @@ fn is_node_state(object: &Value) -> bool {
     object["kind"] == "SriovNetworkNodeState"
 }
 
-fn is_operator(object: &Value) -> bool {
-    object["kind"] == "Deployment" && object["metadata"]["labels"][OPERATOR_LABEL] == OPERATOR_NAME
+fn is_own_deployment(object: &Value) -> bool {
+    let deployment = || Deployment::deserialize(object);
+    object["kind"] == "Deployment" && deployment().is_ok_and(|it| is_operator(&it))
 }
 
 fn namespaces(documents: &[Document], is_sign: fn(&Value) -> bool) -> impl Iterator<Item = &str> {

@@ -108,7 +108,7 @@ pub(crate) async fn read_preview(reader: &FactReader<'_>) -> Result<Option<Clust
 
 /// Returns true if the condition of a policy says that a node does not get it.
 fn is_refused(policy: &SriovNetworkNodePolicy) -> bool {
-    let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
+    let mut conditions = policy.conditions().iter();
     conditions.any(|condition| condition.reason == POLICY_DOES_NOT_FIT)
 }
 

@@ -13,7 +13,7 @@ pub(crate) mod updates;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use kube::{ResourceExt, api::ObjectMeta};
+use kube::ResourceExt;
 use serde::Serialize;
 
 use crate::{
@@ -107,22 +107,6 @@ impl ObjectProgress {
     }
 }
 
-/// The conditions of an object, without those of an earlier generation.
-#[derive(Clone, Copy)]
-struct CurrentConditions<'a>(&'a ObjectMeta, &'a [Condition]);
-
-impl<'a> CurrentConditions<'a> {
-    fn get(self, type_: &str) -> Option<&'a Condition> {
-        self.1
-            .iter()
-            .find(|it| it.type_ == type_ && it.observed_generation == self.0.generation)
-    }
-
-    fn reason(self, kind: ConditionKind) -> Option<&'a str> {
-        self.get(kind.name()).map(|it| it.reason.as_str())
-    }
-}
-
 impl RolloutReport {
     /// Returns the objects that give the rollout its state.
     pub(crate) fn deciding(&self) -> impl Iterator<Item = &ObjectProgress> {
@@ -168,8 +152,7 @@ impl RolloutReport {
 
     pub(crate) fn add_config(&mut self, config: &SriovOperatorConfig) {
         let object = || format!("config/{}", config.name_any());
-        let conditions = config.status.as_ref().map_or(&[][..], |it| &it.conditions);
-        match CurrentConditions(&config.metadata, conditions).get(READY) {
+        match config.current(READY) {
             None => self.add_unreconciled(object()),
             Some(ready) if ready.status == "True" => {}
             Some(ready) => {
@@ -186,21 +169,18 @@ impl RolloutReport {
     /// Returns true if a node that no policy and no pool covers can change the state of the
     /// rollout.
     pub(crate) fn depends_on_nodes(&self, config: &SriovOperatorConfig) -> bool {
-        let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
+        let stalled = config.condition(NODES_STALLED);
         match self.state {
             RolloutPhase::Complete => true,
-            RolloutPhase::Waiting => {
-                conditions.any(|it| it.type_ == NODES_STALLED && it.status == "True")
-            }
+            RolloutPhase::Waiting => stalled.is_some_and(|it| it.status == "True"),
             RolloutPhase::Failed => false,
         }
     }
 
     /// Adds the cause of blocked drains to a rollout that waits.
     pub(crate) fn add_blocked_drains(&mut self, config: &SriovOperatorConfig) {
-        let mut conditions = config.status.iter().flat_map(|status| &status.conditions);
-        let blocked = conditions.find(|it| it.type_ == DRAINING && it.reason == DRAIN_BLOCKED);
-        if let Some(blocked) = blocked
+        if let Some(blocked) = config.condition(DRAINING)
+            && blocked.reason == DRAIN_BLOCKED
             && self.state == RolloutPhase::Waiting
         {
             let object = format!("config/{}", config.name_any());
@@ -215,7 +195,8 @@ impl RolloutReport {
             let is_empty = policy.spec.as_ref().is_some_and(|spec| spec.num_vfs == 0);
             let object = format!("policy/{name}");
             let status = policy.status.as_ref();
-            self.add_selection(object, &policy.metadata, status, |ready, matched| {
+            let current = |type_: &str| policy.current(type_);
+            self.add_selection(object, status, current, |ready, matched| {
                 is_empty && matched > 0 || ready.reason == WAITING_FOR_NODES
             });
             if let Some(spec) = &policy.spec {
@@ -229,7 +210,8 @@ impl RolloutReport {
         // A pool with hardware offload has no conditions.
         if pool.spec.offload_pool().is_none() {
             let object = format!("pool/{}", pool.name_any());
-            self.add_selection(object, &pool.metadata, pool.status.as_ref(), |ready, _| {
+            let current = |type_: &str| pool.current(type_);
+            self.add_selection(object, pool.status.as_ref(), current, |ready, _| {
                 ready.reason == NO_MATCHING_NODES
             });
         }
@@ -237,29 +219,29 @@ impl RolloutReport {
 
     /// Adds a policy or a pool. If no node has work left but `Ready` is false, `is_intended` gets
     /// this condition and the number of nodes.
-    fn add_selection(
+    fn add_selection<'a>(
         &mut self,
         object: String,
-        metadata: &ObjectMeta,
         status: Option<&MatchedNodesStatus>,
+        current: impl Fn(&str) -> Option<&'a Condition>,
         is_intended: impl FnOnce(&Condition, i64) -> bool,
     ) {
-        let conditions = CurrentConditions(metadata, status.map_or(&[], |it| &it.conditions));
-        let Some((status, ready)) = status.zip(conditions.get(READY)) else {
+        let Some((status, ready)) = status.zip(current(READY)) else {
             return self.add_unreconciled(object);
         };
-        let progressing = conditions.reason(ConditionKind::Progressing);
-        let degraded = conditions.get(ConditionKind::Degraded.name());
+        let progressing = current(ConditionKind::Progressing.name());
+        let progress = progressing.map(|it| &*it.reason);
+        let degraded = current(ConditionKind::Degraded.name());
         let matched = status.matched_node_count.unwrap_or_default();
         let has_work = status.ready_node_count.unwrap_or_default() < matched;
         let (state, reason) = if ready.status == "True" {
             (RolloutPhase::Complete, None)
-        } else if progressing == Some(WaitReason::CanaryFailed.as_str()) {
-            (RolloutPhase::Failed, progressing)
+        } else if progress == Some(WaitReason::CanaryFailed.as_str()) {
+            (RolloutPhase::Failed, progress)
         } else if let Some(degraded) = degraded.filter(|it| it.status == "True") {
             (RolloutPhase::Failed, Some(&*degraded.reason))
         } else if has_work {
-            (RolloutPhase::Waiting, progressing)
+            (RolloutPhase::Waiting, progress)
         } else if is_intended(ready, matched) {
             (RolloutPhase::Complete, None)
         } else {
@@ -271,10 +253,7 @@ impl RolloutReport {
             added.nodes = Some(SelectionProgress {
                 ready: status.ready_node_count.unwrap_or_default(),
                 matched,
-                message: conditions
-                    .get(ConditionKind::Progressing.name())
-                    .map(|it| it.message.clone())
-                    .unwrap_or_default(),
+                message: progressing.map(|it| it.message.clone()).unwrap_or_default(),
             });
         }
     }
@@ -397,10 +376,8 @@ fn find_unfinished(
     if is_idle || verdict.readiness().is_ready() {
         return None;
     }
-    let conditions = state.status.as_ref().map_or(&[][..], |it| &it.conditions);
-    let reason = CurrentConditions(&state.metadata, conditions).reason(ConditionKind::Progressing);
-    let reason = match reason {
-        Some(reason) if read.is_current => reason,
+    let reason = match state.current(ConditionKind::Progressing.name()) {
+        Some(condition) if read.is_current => &condition.reason,
         _ => "NotReconciled",
     };
     Some((RolloutPhase::Waiting, reason.to_owned(), text()))

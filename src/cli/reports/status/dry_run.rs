@@ -62,10 +62,7 @@ pub(super) async fn run(
 }
 
 fn read_stored(config: &SriovOperatorConfig) -> Option<WebhookTestStatus> {
-    let conditions = &config.status.as_ref()?.conditions;
-    let condition = conditions
-        .iter()
-        .find(|it| it.type_ == WEBHOOK_UNREACHABLE)?;
+    let condition = config.condition(WEBHOOK_UNREACHABLE)?;
     let result = match condition.status.as_str() {
         "True" => TestResult::Failed,
         "False" => TestResult::Passed,

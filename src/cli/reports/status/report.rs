@@ -270,18 +270,14 @@ impl ConfigStatus {
         let features = config.spec.features();
         let gates = Feature::KNOWN.iter();
         let generation = config.metadata.generation;
-        let conditions = config
-            .status
-            .iter()
-            .flat_map(|status| &status.conditions)
-            .map(|condition| ConditionStatus {
-                type_: condition.type_.clone(),
-                status: condition.status.clone(),
-                reason: condition.reason.clone(),
-                message: condition.message.clone(),
-                since: condition.last_transition_time.clone(),
-                current: condition.observed_generation == generation,
-            });
+        let conditions = config.conditions().iter().map(|condition| ConditionStatus {
+            type_: condition.type_.clone(),
+            status: condition.status.clone(),
+            reason: condition.reason.clone(),
+            message: condition.message.clone(),
+            since: condition.last_transition_time.clone(),
+            current: condition.observed_generation == generation,
+        });
         Self {
             generation,
             deleting_since: config.metadata.deletion_timestamp.as_ref().map(|at| at.0),
@@ -384,12 +380,7 @@ impl PolicyStatus {
                 "" => key.clone(),
                 value => format!("{key}={value}"),
             });
-        let condition = |kind: ConditionKind| {
-            let mut conditions = policy.status.iter().flat_map(|status| &status.conditions);
-            conditions.find(|it| {
-                it.type_ == kind.name() && it.observed_generation == policy.metadata.generation
-            })
-        };
+        let condition = |kind: ConditionKind| policy.current(kind.name());
         let ready = condition(ConditionKind::Ready);
         let is_resting =
             condition(ConditionKind::Progressing).is_some_and(|it| it.reason == NOT_PROGRESSING);

@@ -27,9 +27,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         return vec![explain_absence("being deleted")];
     }
     config
-        .status
+        .conditions()
         .iter()
-        .flat_map(|status| &status.conditions)
         .filter(|it| it.observed_generation == config.metadata.generation && is_problem(it))
         .map(|condition| explain_condition(facts, condition))
         .collect()

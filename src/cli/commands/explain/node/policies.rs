@@ -120,13 +120,7 @@ fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
 fn explain_unreconciled(facts: &NodeFacts, policy: &SriovNetworkNodePolicy) -> Option<Explanation> {
     let name = policy.metadata.name.as_deref()?;
     let generation = policy.metadata.generation?;
-    let observed = policy
-        .status
-        .as_ref()?
-        .conditions
-        .iter()
-        .find(|it| it.type_ == READY)?
-        .observed_generation?;
+    let observed = policy.condition(READY)?.observed_generation?;
     if observed >= generation {
         return None;
     }

@@ -12,7 +12,7 @@ use crate::{
     rules::{
         node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
         workload::{
-            container::containers,
+            container::{containers, pod_condition},
             pod::{CREATING, node_of, sandbox_ready_at},
         },
     },
@@ -31,12 +31,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         return vec![answer];
     }
     let containers = stopped_containers(facts);
-    let mut conditions = facts
-        .pod
-        .status
-        .iter()
-        .flat_map(|it| it.conditions.iter().flatten());
-    let is_unready = conditions.any(|it| it.type_ == "Ready" && it.status == "False");
+    let is_unready = pod_condition(&facts.pod, "Ready").is_some_and(|it| it.status == "False");
     let has_run = facts.phase() == "Running" && (is_unready || !containers.is_empty());
     if !has_run && facts.phase() != "Pending" {
         return Vec::new();

@@ -1,18 +1,20 @@
 //! Explains why the scheduler finds no node for the pod.
 
-use k8s_openapi::api::core::v1::PodCondition;
-
 use super::{
     facts::{OfferingNode, PodFacts, without_prefix},
     fit,
 };
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation, MAX_EVIDENCE},
-    rules::{model::vf_use::requested_devices, node::dra::CLASS_PREFIX, workload::pod::node_of},
+    rules::{
+        model::vf_use::requested_devices,
+        node::dra::CLASS_PREFIX,
+        workload::pod::{node_of, unscheduled},
+    },
 };
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
-    let Some(condition) = unscheduled(facts) else {
+    let Some(condition) = unscheduled(&facts.pod) else {
         return explain_unseen(facts).into_iter().collect();
     };
     let message = condition.message.as_deref().unwrap_or_default();
@@ -57,14 +59,6 @@ fn explain_unseen(facts: &PodFacts) -> Option<Explanation> {
         facts.kubectl(&format!("describe pod {}", facts.name)),
     );
     Some(answer.with_wait("the pod waits for the scheduler"))
-}
-
-/// Returns the condition of a pod that waits for a node.
-fn unscheduled(facts: &PodFacts) -> Option<&PodCondition> {
-    let conditions = facts.pod.status.as_ref()?.conditions.as_ref()?;
-    conditions
-        .iter()
-        .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")
 }
 
 /// Explains why no node offers a resource: the reason, the fields and the next command.
