@@ -40,7 +40,9 @@ fn table(rows: &[String], terminal: Option<u16>) -> String {
             let note = wrap(&row.replace('\t', "    "), 0, terminal);
             notes[table.row_count()].push_str(&note);
         } else {
-            table.add_row(row.split('\t'));
+            // The indentation belongs to the first word.
+            let cells = row.trim_start_matches(' ');
+            table.add_row((GLUE.repeat(row.len() - cells.len()) + cells).split('\t'));
             notes.push(String::new());
         }
     }
@@ -148,6 +150,13 @@ worker-with-a-long-name  one two       1
                          three four
 ";
         assert_eq!(align_tables(text, Some(40)), expected);
+    }
+
+    #[test]
+    fn a_name_that_fills_its_column_keeps_its_indentation() {
+        let text = "  NODE\tTEXT\n  worker-with-a-long-name\tone two";
+        let aligned = align_tables(text, Some(30));
+        assert!(aligned.lines().all(|it| it.starts_with("  ")), "{aligned}");
     }
 
     #[test]
