@@ -273,6 +273,15 @@ mod tests {
             .collect()
     }
 
+    /// Parses with the stack of a main thread. A build without optimization needs it for 64 levels.
+    fn parse_deep(text: &str) -> Result<Vec<Value>> {
+        let (text, thread) = (
+            text.to_owned(),
+            std::thread::Builder::new().stack_size(8 << 20),
+        );
+        thread.spawn(move || parse(&text)).unwrap().join().unwrap()
+    }
+
     #[test]
     fn documents_and_lists_are_taken_apart() {
         for (text, expected) in [
@@ -295,7 +304,7 @@ mod tests {
     #[test]
     fn no_depth_is_too_deep_for_an_answer() {
         for opening in ["[", "{a: ", "- ", "{\"a\":", "[{\"a\":"] {
-            assert!(parse(&opening.repeat(200_000)).is_err(), "{opening}");
+            assert!(parse_deep(&opening.repeat(200_000)).is_err(), "{opening}");
         }
     }
 
@@ -414,12 +423,12 @@ mod tests {
     fn too_many_levels_are_an_error_with_the_limit() {
         let yaml = |levels| "- ".repeat(levels) + "a";
         let json = |levels| format!("{}1{}", "{\"a\":".repeat(levels), "}".repeat(levels));
-        assert!(parse(&yaml(64)).is_ok() && parse(&json(127)).is_ok());
+        assert!(parse_deep(&yaml(64)).is_ok() && parse(&json(127)).is_ok());
         for (text, said) in [
             (yaml(65), "more than 64 levels"),
             (json(128), "more than 127 levels"),
         ] {
-            let error = parse(&text).unwrap_err().to_string();
+            let error = parse_deep(&text).unwrap_err().to_string();
             assert!(error.contains(said), "{error}");
         }
     }
