@@ -15,6 +15,7 @@ use crate::{
     base::time,
     cli::{
         input::cluster::{operator_settings, part::Part, reader::FactReader},
+        output::join_names,
         preview::state::ClusterState,
     },
     rules::{
@@ -37,6 +38,11 @@ pub(crate) struct HeldGroup {
 }
 
 impl HeldGroup {
+    pub(crate) fn summary(&self) -> String {
+        let (count, names) = (self.nodes.len(), join_names(&self.nodes, false));
+        format!("{count} of them ({names}): {}", self.text)
+    }
+
     /// Groups nodes by their holds.
     pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a NodeWait)>) -> Vec<Self> {
         let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();

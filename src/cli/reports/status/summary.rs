@@ -73,7 +73,7 @@ impl<'a> StatusSummary<'a> {
             is_installed: is_installed(report),
             counts: count_rows(report),
             pools: first(report.pool_rows()),
-            waits: first(waits).map(wait_text),
+            waits: first(waits).map(HeldGroup::summary),
             advice: advice_rows(report),
             unfinished: first(unfinished).map(|node| node_row(node, report.observed_at)),
             not_checked: first(&report.not_checked),
@@ -210,16 +210,6 @@ fn phases_text(nodes: &[NodeStatus]) -> String {
         .map(|(phase, count)| format!("{count} {phase}"))
         .collect::<Vec<_>>()
         .join(", ")
-}
-
-fn wait_text(group: &HeldGroup) -> String {
-    let names: ShortList = group.nodes.iter().collect();
-    format!(
-        "{} of them ({}): {}",
-        group.nodes.len(),
-        names.join(", "),
-        group.text
-    )
 }
 
 fn phase_name(node: &NodeStatus) -> &'static str {

@@ -17,7 +17,6 @@ use crate::{
 };
 
 /// The most nodes that a line about a wait names.
-const MAX_NAMES: usize = 3;
 
 /// Returns the headings and a row for each node. The unfinished nodes come first.
 pub(super) fn table(status: &NodesStatus, now: Timestamp) -> Section<Vec<ColoredText>> {
@@ -173,16 +172,7 @@ fn allocation_text(node: &NodeStatus) -> String {
 
 pub(super) fn waits(groups: &Readable<Vec<HeldGroup>>) -> Vec<String> {
     match groups {
-        Readable::Read(groups) => groups.iter().map(wait_text).collect(),
+        Readable::Read(groups) => groups.iter().map(HeldGroup::summary).collect(),
         Readable::Unreadable { unreadable, .. } => vec![not_shown(unreadable)],
     }
-}
-
-fn wait_text(group: &HeldGroup) -> String {
-    let count = group.nodes.len();
-    let mut names = group.nodes[..count.min(MAX_NAMES)].join(", ");
-    if count > MAX_NAMES {
-        names.push_str(", ...");
-    }
-    format!("{count} of them ({names}): {}", group.text)
 }
