@@ -118,32 +118,23 @@ fn judge_sandbox(network: &TestedNetwork, pod: &ObservedPod) -> Option<TestVerdi
     let node = pod.node();
     let is_tested =
         |name: &str| network.name == name || network.config_name.as_deref() == Some(name);
-    if let Some(advice) = sandbox_errors::cluster_network_advice(message, is_tested) {
-        let what = format!("the cluster network failed on node {node}: {message}");
-        let failure = FailureCause::CniError.with(what, advice);
-        return Some(TestVerdict::Failing(failure, PASSING_ERROR_WITHIN));
-    }
-    let what = format!("a CNI plugin failed on node {node}: {message}");
-    let (failure, limit) = if message.contains(WITHOUT_ADDRESS) {
-        let remedy = "if the network has static IPAM, give each pod an address with --ips";
-        (FailureCause::NoAddress.with(what, remedy), Duration::ZERO)
-    } else if let Some(known) = sandbox_errors::find(message) {
-        let failure = FailureCause::CniError.with(what, known.advice());
-        let limit = if known.can_pass {
-            PASSING_ERROR_WITHIN
-        } else {
-            LASTING_ERROR_WITHIN
-        };
-        (failure, limit)
+    let found = sandbox_errors::diagnose(message, is_tested);
+    let culprit = if found.is_cluster_network {
+        "the cluster network"
     } else {
-        let author = sandbox_errors::author(message);
-        let remedy = format!("look up the end of the message in the documentation of {author}");
-        let failure = FailureCause::CniError.with(what, remedy);
-        (failure, PASSING_ERROR_WITHIN)
+        "a CNI plugin"
     };
-    Some(if limit.is_zero() {
-        TestVerdict::Failed(failure)
-    } else {
-        TestVerdict::Failing(failure, limit)
-    })
+    let what = format!("{culprit} failed on node {node}: {message}");
+    if message.contains(WITHOUT_ADDRESS) && !found.is_cluster_network {
+        let remedy = "if the network has static IPAM, give each pod an address with --ips";
+        return Some(TestVerdict::Failed(
+            FailureCause::NoAddress.with(what, remedy),
+        ));
+    }
+    let limit = match found.known {
+        Some(known) if !known.can_pass => LASTING_ERROR_WITHIN,
+        _ => PASSING_ERROR_WITHIN,
+    };
+    let failure = FailureCause::CniError.with(what, found.advice);
+    Some(TestVerdict::Failing(failure, limit))
 }

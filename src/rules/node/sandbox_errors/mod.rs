@@ -16,8 +16,35 @@ pub(crate) const STOP_FAILED: &str = "FailedKillPod";
 /// The reason of the Event about a node without a CNI configuration.
 pub(crate) const NOT_READY: &str = "NetworkNotReady";
 
+/// The cause of a failed sandbox.
+pub(crate) struct Diagnosis {
+    /// The cause and the remedy, without a final period.
+    pub(crate) advice: String,
+    pub(crate) known: Option<&'static SandboxError>,
+    pub(crate) is_cluster_network: bool,
+}
+
+/// Explains the message of an Event. `is_selected` knows the names of the pod's networks, and those
+/// in their configurations.
+pub(crate) fn diagnose(message: &str, is_selected: impl Fn(&str) -> bool) -> Diagnosis {
+    let of_cluster = cluster_network_advice(message, is_selected);
+    let known = find(message).filter(|_| of_cluster.is_none());
+    Diagnosis {
+        is_cluster_network: of_cluster.is_some(),
+        advice: of_cluster
+            .or(known.map(SandboxError::advice))
+            .unwrap_or_else(|| {
+                let author = author(message);
+                format!(
+                    "The error is from {author}, so look it up in the documentation of that program"
+                )
+            }),
+        known,
+    }
+}
+
 /// Returns the known error that the message of an Event contains.
-pub(crate) fn find(message: &str) -> Option<&'static SandboxError> {
+fn find(message: &str) -> Option<&'static SandboxError> {
     SANDBOX_ERRORS
         .iter()
         .find(|known| known.texts.iter().any(|text| message.contains(text)))
@@ -36,11 +63,7 @@ pub(crate) fn config_name(config: &str) -> Option<String> {
 }
 
 /// Returns the advice for an error of the cluster network, to which no row of the table applies.
-/// `is_selected` knows the names of the pod's networks, and those in their configurations.
-pub(crate) fn cluster_network_advice(
-    message: &str,
-    is_selected: impl Fn(&str) -> bool,
-) -> Option<String> {
+fn cluster_network_advice(message: &str, is_selected: impl Fn(&str) -> bool) -> Option<String> {
     let name = match network(message) {
         Some(name) if is_selected(name) => return None,
         Some(name) => name,
@@ -57,7 +80,7 @@ pub(crate) fn cluster_network_advice(
 }
 
 /// Names the innermost program that a message shows, which has written the error.
-pub(crate) fn author(message: &str) -> String {
+fn author(message: &str) -> String {
     if let Some(ipam) = name_after(message, "IPAM plugin type ") {
         return format!("the IPAM plugin {ipam}");
     }

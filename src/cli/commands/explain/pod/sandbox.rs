@@ -11,9 +11,9 @@ pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, St
         let mut networks = facts.networks.iter();
         networks.find(|it| it.name == name || it.config_name.as_deref() == Some(name))
     };
-    if let Some(advice) =
-        sandbox_errors::cluster_network_advice(message, |it| selected(it).is_some())
-    {
+    let found = sandbox_errors::diagnose(message, |it| selected(it).is_some());
+    let advice = found.advice + ".";
+    if found.is_cluster_network {
         let is_unread = |it: &&PodNetwork| !matches!(it.nad.read(), Some(Some(_)));
         let doubt = facts.networks.iter().find(is_unread).map(|it| {
             format!(
@@ -21,23 +21,10 @@ pub(super) fn advise(facts: &PodFacts, node: &str, message: &str) -> (String, St
                 it.namespace, it.name
             )
         });
-        return (
-            format!("{advice}.{}", doubt.unwrap_or_default()),
-            show_programs,
-        );
+        return (advice + &doubt.unwrap_or_default(), show_programs);
     }
-    let known = sandbox_errors::find(message);
-    let advice = known.map_or_else(
-        || {
-            let author = sandbox_errors::author(message);
-            format!(
-                "The error is from {author}, so look it up in the documentation of that program."
-            )
-        },
-        |known| format!("{}.", known.advice()),
-    );
     let network = sandbox_errors::network(message).and_then(selected);
-    let next = match known.map(|known| known.place) {
+    let next = match found.known.map(|known| known.place) {
         Some(ErrorPlace::Pod) => facts.kubectl(&format!("get pod {} -o yaml", facts.name)),
         Some(ErrorPlace::Network) => show_network(facts, network),
         Some(ErrorPlace::Vfs) | None if facts.has_node_problem => {
