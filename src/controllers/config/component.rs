@@ -28,8 +28,8 @@ use crate::{
     rules::{
         model::daemon_nodes::default_daemon_nodes,
         render::{
-            CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owner, Owners, RenderInput,
-            RenderedComponent, inventory, plugin_volume::extend_plugin_volume,
+            CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owners, RenderInput,
+            RenderedComponent, inventory,
         },
         workload::{daemon_update::DaemonWait, young_pods},
     },
@@ -232,34 +232,21 @@ impl ComponentDeployer {
             control_switches: &loaded.control_switches,
             vf_networks: &vf_networks.unwrap_or_default(),
         };
-        let mut desired = component.render(renderer, &input, &self.owners(config))?;
-        if let (DesiredComponent::On(rendered), Some(namespace)) =
-            (&mut desired, self.caches.namespace())
-        {
-            rendered.use_reserved_cpus(&namespace);
-        }
-        if let DesiredComponent::On(rendered) = &mut desired
-            && caches.needs_all_plugin_maps()
-        {
-            extend_plugin_volume(&mut rendered.objects);
-        }
+        let namespace = self.caches.namespace();
+        let owners = Owners::new(
+            config,
+            caches.namespace(),
+            namespace.as_ref().map(|it| &*it.uid),
+        );
+        let mut desired = component.render(renderer, &input, &owners)?;
         if let DesiredComponent::On(rendered) = &mut desired {
+            let namespace = namespace.as_ref().map(|it| &it.body);
+            rendered.adapt(namespace, caches.needs_all_plugin_maps());
             rendered.ignore_entries_without_bundle(|configuration, entry| {
                 self.webhooks.has_live_bundle(configuration, entry)
             });
         }
         Ok(desired)
-    }
-
-    fn owners(&self, config: &SriovOperatorConfig) -> Owners {
-        let namespace = self.caches.namespace();
-        Owners {
-            config_uid: config.metadata.uid.clone(),
-            namespace: namespace.map(|namespace| Owner {
-                name: self.context.caches.namespace().to_owned(),
-                uid: namespace.uid.to_string(),
-            }),
-        }
     }
 
     /// Applies the objects of an enabled component, and deletes those that it no longer has.

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::ComponentError;
 use crate::{
-    api::{SriovOperatorConfigSpec, features::Feature},
+    api::{SriovOperatorConfig, SriovOperatorConfigSpec, features::Feature},
     rules::inject::{ControlSwitches, VfNetworks},
     settings::{AdmissionServing, ClusterType, FailurePolicy, Settings, tls::TlsOptions},
 };
@@ -70,6 +70,19 @@ pub struct Owners {
     pub(crate) config_uid: Option<String>,
     /// The namespace of the operator, which owns cluster-scoped objects.
     pub namespace: Option<Owner>,
+}
+
+impl Owners {
+    pub(crate) fn new(config: &SriovOperatorConfig, namespace: &str, uid: Option<&str>) -> Self {
+        let owner = |uid: &str| Owner {
+            name: namespace.to_owned(),
+            uid: uid.to_owned(),
+        };
+        Self {
+            config_uid: config.metadata.uid.clone(),
+            namespace: uid.map(owner),
+        }
+    }
 }
 
 /// Returns the value of a template variable.

@@ -97,13 +97,20 @@ impl RenderedComponent {
         }
     }
 
-    /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves, if the
-    /// operator's namespace allows it. Elsewhere, the annotation would replace the pods without an
-    /// effect.
-    pub(crate) fn use_reserved_cpus(&mut self, namespace: &NamespaceSummary) {
-        if !namespace.allows_reserved_cpus() {
-            return;
+    /// Adds the parts that depend on the operator's namespace, and on the number of the ConfigMaps
+    /// of the device plugin.
+    pub(crate) fn adapt(&mut self, namespace: Option<&NamespaceSummary>, needs_all_maps: bool) {
+        if namespace.is_some_and(NamespaceSummary::allows_reserved_cpus) {
+            self.use_reserved_cpus();
         }
+        if needs_all_maps {
+            plugin_volume::extend_plugin_volume(&mut self.objects);
+        }
+    }
+
+    /// Asks OpenShift to run the pods on the CPUs that workload partitioning reserves. In a
+    /// namespace that does not allow this, the annotation would replace the pods without an effect.
+    fn use_reserved_cpus(&mut self) {
         let annotations = json!({RESERVED_CPUS: r#"{"effect": "PreferredDuringScheduling"}"#});
         let patch = json!({"spec": {"template": {"metadata": {"annotations": annotations}}}});
         for object in self

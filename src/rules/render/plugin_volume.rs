@@ -93,7 +93,7 @@ fn has_all_maps(volume: &Volume) -> bool {
 }
 
 /// Lets the device plugin among these rendered objects mount all ConfigMaps.
-pub(crate) fn extend_plugin_volume(objects: &mut [Value]) {
+pub(super) fn extend_plugin_volume(objects: &mut [Value]) {
     let volumes = objects
         .iter_mut()
         .filter(|it| it["kind"] == "DaemonSet" && it["metadata"]["name"] == DEVICE_PLUGIN)

@@ -21,8 +21,8 @@ use crate::{
         inject::VfNetworks,
         model::daemon_nodes::default_daemon_nodes,
         render::{
-            self, Component, DesiredComponent, Owner, Owners, RenderInput, WebhookRegistration,
-            inventory, plugin_volume::extend_plugin_volume, private_path,
+            self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration, inventory,
+            private_path,
         },
     },
     settings::CertificateMode,
@@ -65,12 +65,11 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
             "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME:?} in namespace {}, so the operator deploys nothing",
             cluster.connected.namespace
         ));
-        let objects = Component::ALL.into_iter().flat_map(|component| {
-            ObjectRef::all(inventory::all_objects(
-                component,
-                settings.components.cluster_type,
-            ))
-        });
+        let objects = |it| inventory::all_objects(it, settings.components.cluster_type);
+        let objects = Component::ALL
+            .map(objects)
+            .into_iter()
+            .flat_map(ObjectRef::all);
         objects.map(ObjectAction::Remove).collect()
     };
     let previews = steps.into_iter().map(async |step| match &step {
@@ -125,12 +124,19 @@ async fn deployment_steps(
         ),
     };
     let renderer = load_renderer(settings.components.templates_dir.as_deref())?;
-    let namespace = cluster
-        .live("Namespace", "", &cluster.connected.namespace)
-        .and_then(|it| serde_json::from_value(it.clone()).ok())
-        .unwrap_or_default();
+    let name = &cluster.connected.namespace;
+    let live = cluster.live("Namespace", "", name);
+    let owners = Owners::new(
+        config,
+        name,
+        live.and_then(|it| it["metadata"]["uid"].as_str()),
+    );
+    let namespace = live.and_then(|it| serde_json::from_value(it.clone()).ok());
+    let volume = &cluster.state.plugin_volume;
+    let needs_all_maps = volume.needs_all_maps(cluster.plugins.first());
+    let cluster_type = settings.components.cluster_type;
     let mut steps = Vec::new();
-    for (component, desired) in render::all(&renderer, &input, &owners(cluster, config)) {
+    for (component, desired) in render::all(&renderer, &input, &owners) {
         let mut rendered = match desired {
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
@@ -139,51 +145,20 @@ async fn deployment_steps(
                 continue;
             }
         };
-        rendered.use_reserved_cpus(&namespace);
-        if cluster
-            .state
-            .plugin_volume
-            .needs_all_maps(cluster.plugins.first())
-        {
-            extend_plugin_volume(&mut rendered.objects);
-        }
+        rendered.adapt(namespace.as_ref(), needs_all_maps);
         let warnings = rendered.warnings.iter();
         report.warnings.extend(warnings.map(ToString::to_string));
-        let kept: Vec<ObjectRef> = rendered
-            .objects
-            .iter()
-            .chain(&rendered.created_once)
-            .filter_map(|object| ObjectRef::of(object).ok())
-            .collect();
-        steps.extend(
-            rendered
-                .created_once
-                .into_iter()
-                .map(ObjectAction::CreateOnce),
-        );
+        let mut others = ObjectRef::all(inventory::objects(component, cluster_type));
+        let all = rendered.objects.iter().chain(&rendered.created_once);
+        for kept in all.flat_map(ObjectRef::of) {
+            others.retain(|object| *object != kept);
+        }
+        let once = rendered.created_once.into_iter();
+        steps.extend(once.map(ObjectAction::CreateOnce));
         steps.extend(rendered.objects.into_iter().map(ObjectAction::Apply));
-        let mut others = ObjectRef::all(inventory::objects(
-            component,
-            settings.components.cluster_type,
-        ));
-        others.retain(|object| !kept.contains(object));
         steps.extend(others.into_iter().map(ObjectAction::Remove));
     }
     Ok(steps)
-}
-
-fn owners(cluster: &DiffCluster, config: &SriovOperatorConfig) -> Owners {
-    let owner = |name: &str, uid: &str| Owner {
-        name: name.to_owned(),
-        uid: uid.to_owned(),
-    };
-    let namespace = cluster
-        .live("Namespace", "", &cluster.connected.namespace)
-        .and_then(|namespace| namespace["metadata"]["uid"].as_str());
-    Owners {
-        config_uid: config.metadata.uid.clone(),
-        namespace: namespace.map(|uid| owner(&cluster.connected.namespace, uid)),
-    }
 }
 
 /// Returns how the operator registers each webhook after all steps of a migration or a rotation.

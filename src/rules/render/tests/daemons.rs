@@ -201,7 +201,10 @@ fn pods_ask_for_reserved_cpus_only_if_the_namespace_allows_them() {
         for component in [Component::ConfigDaemon, Component::DevicePlugin] {
             let mut rendered = world.rendered(component);
             let mut expected = world.rendered(component);
-            rendered.use_reserved_cpus(&serde_json::from_value(namespace.clone()).unwrap());
+            rendered.adapt(
+                Some(&serde_json::from_value(namespace.clone()).unwrap()),
+                false,
+            );
             let daemon_set = expected.objects.last_mut().unwrap();
             let key = "target.workload.openshift.io/management";
             if asks {
