@@ -18,7 +18,7 @@ use std::{
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::api::API_VERSION;
+use crate::{api::API_VERSION, rules::model::Cluster};
 // The integration tests compile `fake_api` with their own clock.
 use crate::base::time;
 
@@ -128,4 +128,13 @@ pub(crate) fn released_hashes(subject: &str) -> Value {
 /// Returns the objects of the recorded cluster in `world.json`.
 pub(crate) fn world_objects() -> Vec<Value> {
     object(read_conformance("world.json")["objects"].take())
+}
+
+impl Cluster {
+    /// Adds a node state with this status, and without a spec.
+    pub(crate) fn insert_state(&mut self, name: &str, status: Value) {
+        let mut state = json!({});
+        state["status"] = status;
+        self.add_state(name, &state).unwrap();
+    }
 }

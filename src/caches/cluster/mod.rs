@@ -26,17 +26,12 @@ use crate::{
     rules::{
         model::{
             Cluster, ClusterView, NodeSummary, ParsedPolicy,
-            daemon_settings::DaemonSettings,
             installation::Installation,
             nics::USABLE_NICS,
             supported_nics::{NicIds, SupportedNics},
         },
         network::NetworkSettings,
-        rollout::{
-            hold::rollout_settings,
-            stored::{NodeStateSummary, StoredPolicy, StoredPool},
-            terms::DaemonReport,
-        },
+        rollout::stored::{NodeStateSummary, StoredPolicy, StoredPool},
         validate::{self, ResourceKind, Validation, ValidationSettings, ValidationSubject},
     },
 };
@@ -254,10 +249,7 @@ fn follow_nodes(nodes: &Cache<NodeSummary>, cluster: SharedIndex<Cluster>) -> Su
             return;
         }
         cluster.update(|cluster| match change.after {
-            Some(node) => {
-                cluster.set_node(name, node.labels.clone(), &node.provider_id);
-                cluster.set_operating_system(name, node.operating_system);
-            }
+            Some(node) => cluster.set_node(name, node),
             None => cluster.remove_node(name),
         });
     })
@@ -269,20 +261,7 @@ fn follow_states(states: &Cache<NodeStateSummary>, cluster: SharedIndex<Cluster>
         let name = &change.key.name;
         match change.after {
             Some(state) => {
-                let has_succeeded = matches!(
-                    state.report,
-                    DaemonReport::Applied | DaemonReport::Differing(_)
-                );
-                // The last report of a config daemon that is gone would deny `disableDrain`
-                // forever.
-                let has_daemon = state.written.keep_until.is_none() || state.is_daemon_away();
-                cluster.update(|cluster| {
-                    cluster.set_nics(name, &state.nics, state.is_in_progress && has_daemon);
-                    cluster.set_succeeded(name, has_succeeded);
-                    cluster.set_host(name, &state.details.host);
-                    cluster.set_kept_spec(name, state.kept_spec());
-                    cluster.set_externally_drained(name, state.view().external);
-                });
+                cluster.update(|cluster| cluster.set_state(name, state));
                 if state.ignored_nics > 0 && change.has_changed(|state| state.ignored_nics) {
                     let ignored = state.ignored_nics;
                     let reason = format!("{ignored} NICs are ignored, because {USABLE_NICS}");
@@ -351,16 +330,9 @@ fn follow_config(
     cluster: SharedIndex<Cluster>,
 ) -> Subscription {
     config.subscribe(move |change| {
-        let config = change
-            .after
-            .map(|config| DaemonSettings::from(&config.spec));
-        let has_canaries = change
-            .after
-            .is_some_and(|it| rollout_settings(Some(it)).canary.is_some());
-        cluster.update(|cluster| {
-            cluster.set_daemon_settings(config.unwrap_or_default());
-            cluster.set_config_canaries(has_canaries);
-        });
+        let missing = SriovOperatorConfig::default();
+        let config = change.after.map_or(&missing, |config| &config.body);
+        cluster.update(|cluster| cluster.set_config(config));
     })
 }
 

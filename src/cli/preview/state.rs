@@ -22,10 +22,7 @@ use crate::{
     rules::{
         drain::VfResources,
         inject::{CONFIG_KEY, ControlSwitches, LoadedControlSwitches, Nad, Nads},
-        model::{
-            Cluster, NodeSummary, ReportedState, installation::Installation, pool::Pool,
-            vf_users::VfUsers,
-        },
+        model::{Cluster, NodeSummary, installation::Installation, pool::Pool, vf_users::VfUsers},
         network::NetworkRef,
         node::{config_daemon::ReportedNode, dra::ClaimObjects},
         render::{
@@ -167,7 +164,7 @@ impl ClusterState {
                 .collect();
             let node = format!("{ANY_NODE}{labels:?}");
             state.cluster.insert_node(&node, labels, "");
-            state.cluster.insert_state(&node, ReportedState::default());
+            state.cluster.set_nics(&node, &Arc::default(), false);
         }
         state
     }
@@ -211,7 +208,9 @@ impl ClusterState {
             "ResourceClaim" | "ResourceClaimTemplate" | "DeviceClass" => self.claims.insert(object),
             "Node" => {
                 if let Ok(node) = NodeSummary::deserialize(object) {
+                    self.cluster.set_node(name, &node);
                     self.nodes.insert(name.to_owned(), node);
+                    return;
                 }
             }
             "ConfigMap" if namespace == self.namespace && name == CONTROL_SWITCHES.name => {
@@ -238,6 +237,7 @@ impl ClusterState {
             "SriovNetworkNodeState" if namespace == self.namespace => {
                 let decoded = self.decode_node_state(name, object);
                 self.node_states.insert(name.to_owned(), decoded);
+                return;
             }
             "ConfigMap" if namespace == self.namespace => {}
             kind => match resource_id(kind, object) {
@@ -261,11 +261,16 @@ impl ClusterState {
             ));
         }
         let mut repaired = None;
-        let status = status.unwrap_or_else(|_| {
+        if status.is_err() || spec.is_err() {
             let object = repaired.insert(object.clone());
-            json_patch::merge(object, &json!({"status": {"conditions": null}}));
-            Deserialize::deserialize(&object["status"]).ok()
-        });
+            let kept = spec.as_ref().ok().map(|_| object["spec"].take());
+            json_patch::merge(
+                object,
+                &json!({"spec": kept, "status": {"conditions": null}}),
+            );
+        }
+        let object = repaired.as_ref().unwrap_or(object);
+        let status = status.unwrap_or_else(|_| Deserialize::deserialize(&object["status"]).ok());
         let generation = object["metadata"]["generation"].as_i64();
         let reported = status.map(|status| {
             let mut reported = ReportedNode::from(&status);
@@ -275,7 +280,7 @@ impl ClusterState {
         DecodedNodeState {
             spec: spec.unwrap_or_default(),
             reported,
-            summary: NodeStateSummary::of(repaired.as_ref().unwrap_or(object)).ok(),
+            summary: self.cluster.add_state(name, object),
         }
     }
 

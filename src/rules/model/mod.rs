@@ -10,7 +10,6 @@ pub(crate) mod daemon_nodes;
 pub(crate) mod daemon_settings;
 pub(crate) mod drain_timeout;
 pub(crate) mod drainer;
-pub(crate) mod from_objects;
 pub(crate) mod host_report;
 mod ignored_object;
 pub(crate) mod installation;
@@ -49,15 +48,13 @@ use std::{
     sync::Arc,
 };
 
-use serde::Deserialize;
-
 #[cfg(test)]
 pub(crate) use self::nodes::work;
+use self::rollout_settings::RolloutSettings;
 use self::{
     daemon_settings::DaemonSettings, drainer::Drainer, host_report::HostReport,
-    installation::Installation, nic_search::NicSearches, nic_selector::Nic,
-    operating_system::OperatingSystem, policies::Policies, pool::Pool, pools::Pools,
-    supported_nics::NicIds,
+    installation::Installation, nic_search::NicSearches, nic_selector::Nic, policies::Policies,
+    pool::Pool, pools::Pools, supported_nics::NicIds,
 };
 pub(crate) use self::{
     ignored_object::IgnoredObject,
@@ -68,33 +65,11 @@ pub(crate) use self::{
     nodes::{Node, Nodes, SelectionIndex},
 };
 use crate::{
-    api::{SriovNetworkNodePolicy, node_policy::DEFAULT_POLICY_NAME},
+    api::{SriovNetworkNodePolicy, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
     base::field_error::FieldError,
     settings::ClusterType,
 };
-
-/// The `syncStatus` of a node that the config daemon configures.
-const IN_PROGRESS: &str = "InProgress";
-/// The `syncStatus` of a node that the config daemon has configured.
-const SUCCEEDED: &str = "Succeeded";
-
-/// The parts of the status of a node state that admission needs. The default is the status before
-/// the first report of the config daemon.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub(crate) struct ReportedState {
-    /// The NICs of the node.
-    pub interfaces: Vec<Nic>,
-    /// `Succeeded`, `Failed` or `InProgress`.
-    pub(crate) sync_status: Box<str>,
-}
-
-impl ReportedState {
-    /// Returns true if the config daemon configures the node, which can include a drain.
-    pub(crate) fn is_in_progress(&self) -> bool {
-        &*self.sync_status == IN_PROGRESS
-    }
-}
+use kube::ResourceExt as _;
 
 /// The spec that a node has applied, and keeps during a wait.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -147,18 +122,16 @@ impl Cluster {
         labels: impl IntoIterator<Item = (&'a str, &'a str)>,
         provider_id: &str,
     ) {
-        self.set_node(name, labels.into_iter().collect(), provider_id);
-    }
-
-    /// Adds or replaces a node, and shares the text of its labels.
-    pub(crate) fn set_node(&mut self, name: &str, labels: LabelList, provider_id: &str) {
-        Arc::make_mut(&mut self.nodes).insert(name, labels, provider_id);
+        Arc::make_mut(&mut self.nodes).insert(name, labels.into_iter().collect(), provider_id);
         self.update_searches(name);
     }
 
-    /// Records the operating system of a node. Call this after [`Self::set_node`].
-    pub(crate) fn set_operating_system(&mut self, name: &str, system: OperatingSystem) {
-        Arc::make_mut(&mut self.nodes).set_operating_system(name, system);
+    /// Adds or replaces a node, and shares the text of its labels.
+    pub(crate) fn set_node(&mut self, name: &str, node: &NodeSummary) {
+        let nodes = Arc::make_mut(&mut self.nodes);
+        nodes.insert(name, node.labels.clone(), &node.provider_id);
+        nodes.set_operating_system(name, node.operating_system);
+        self.update_searches(name);
     }
 
     pub(crate) fn remove_node(&mut self, name: &str) {
@@ -166,18 +139,13 @@ impl Cluster {
         self.update_searches(name);
     }
 
-    /// Adds or replaces a node state.
-    pub(crate) fn insert_state(&mut self, name: &str, mut state: ReportedState) {
-        nics::retain_usable(&mut state.interfaces);
-        let is_in_progress = state.is_in_progress();
-        let nics = nics::sorted(state.interfaces);
-        // Nodes with similar names usually have the same NICs, and a shared list is cheap to
-        // compare.
+    /// Sorts the NICs of a node. Nodes with similar names usually have the same NICs, and a shared
+    /// list is cheap to compare.
+    pub(crate) fn share_nics(&self, name: &str, nics: Vec<Nic>) -> Arc<[Nic]> {
+        let nics = nics::sorted(nics);
         let neighbor = self.states.range::<str, _>((Unbounded, Excluded(name)));
         let equal = neighbor.map(|(_, known)| known).next_back();
-        let nics = equal.filter(|it| **it == nics).cloned().unwrap_or(nics);
-        self.set_nics(name, &nics, is_in_progress);
-        self.set_succeeded(name, &*state.sync_status == SUCCEEDED);
+        equal.filter(|it| **it == nics).cloned().unwrap_or(nics)
     }
 
     /// Records if the config daemon of a node reports success. Call this after [`Self::set_nics`].
@@ -289,10 +257,10 @@ impl Cluster {
     ) -> Result<(), IgnoredObject> {
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let parsed = ParsedPolicy::new(policy).map(Arc::new);
-        let result = parsed.as_ref().map(|_| ()).map_err(|error| IgnoredObject {
-            kind: "SriovNetworkNodePolicy",
+        let result = parsed.clone().map(drop).map_err(|error| IgnoredObject {
+            kind: "SriovNetworkNodePolicy".into(),
             name: name.into(),
-            error: error.clone(),
+            error,
         });
         self.set_policy(name, parsed);
         result
@@ -345,9 +313,10 @@ impl Cluster {
         self.daemon_settings = settings;
     }
 
-    /// Records if the config has canaries, which apply to the nodes without a pool.
-    pub(crate) fn set_config_canaries(&mut self, has_canaries: bool) {
-        self.has_config_canaries = has_canaries;
+    pub(crate) fn set_config(&mut self, config: &SriovOperatorConfig) {
+        self.set_daemon_settings((&config.spec).into());
+        let annotation = |key: &str| config.annotations().get(key).map(String::as_str);
+        self.has_config_canaries = RolloutSettings::of_config(annotation).canary.is_some();
     }
 
     pub(crate) fn has_config_canaries(&self) -> bool {

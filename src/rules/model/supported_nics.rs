@@ -41,7 +41,7 @@ impl NicIds {
                     devices.vfs.entry(vf.into()).or_default().insert(pf.into());
                 }
                 Err(reason) => ignored.push(IgnoredObject {
-                    kind: "ConfigMap",
+                    kind: "ConfigMap".into(),
                     name: CONFIG_MAP.into(),
                     error: FieldError::invalid(entry_path("data", key), line, reason),
                 }),

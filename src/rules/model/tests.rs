@@ -68,21 +68,22 @@ fn nodes_are_selected_by_all_labels() {
 #[test]
 fn a_deleted_or_changed_node_state_is_no_longer_in_progress() {
     let mut cluster = Cluster::default();
-    let in_progress =
-        || serde_json::from_value::<ReportedState>(json!({"syncStatus": "InProgress"})).unwrap();
+    let in_progress = || {
+        serde_json::from_value::<serde_json::Value>(json!({"syncStatus": "InProgress"})).unwrap()
+    };
     cluster.insert_state("a", in_progress());
     cluster.insert_state("b", in_progress());
     cluster.remove_state("a");
     assert!(cluster.nics("a").is_none());
     assert_eq!(cluster.nics("b"), Some(&[][..]));
     assert_eq!(cluster.in_progress().collect::<Vec<_>>(), ["b"]);
-    cluster.insert_state("b", ReportedState::default());
+    cluster.insert_state("b", json!({}));
     assert_eq!(cluster.in_progress().len(), 0);
 }
 
 #[test]
 fn node_states_decode_without_unused_fields() {
-    let state: ReportedState = serde_json::from_value(json!({
+    let state: serde_json::Value = serde_json::from_value(json!({
         "lastSyncError": "", "syncStatus": "Succeeded", "bridges": {},
         "interfaces": [
             {"pciAddress": "0000:02:00.0", "Vfs": [{"vfID": 0, "pciAddress": "0000:02:00.1"}], "unknown": {}},

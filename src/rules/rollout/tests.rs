@@ -43,7 +43,7 @@ fn write_state(case: &Value, nics: &[Value], stored_state: Option<&Value>) -> (V
     let node: NodeSummary = object(node("a", &labels));
     let status = json!({"interfaces": nics, "syncStatus": "Succeeded"});
     let mut cluster = Cluster::default();
-    cluster.set_node("a", node.labels.clone(), "");
+    cluster.set_node("a", &node);
     cluster.insert_state("a", object(status.clone()));
     for (_, policy) in policies(case) {
         assert!(cluster.insert_object(&policy, NAMESPACE).is_empty());

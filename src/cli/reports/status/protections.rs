@@ -1,5 +1,7 @@
 //! Compares the pools and the holds with the nodes, by the rules of admission.
 
+use std::sync::Arc;
+
 use kube::ResourceExt;
 use serde_json::json;
 
@@ -7,8 +9,8 @@ use super::gather::StatusObjects;
 use crate::{
     cli::input::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
     rules::{
-        model::{Cluster, ReportedState, installation::Installation},
-        rollout::{hold::rollout_settings, stored::StoredPool},
+        model::{Cluster, installation::Installation},
+        rollout::stored::StoredPool,
         validate::{
             ResourceKind::{NodePolicy, OperatorConfig, PoolConfig},
             protection_gap::GapKind,
@@ -39,19 +41,18 @@ pub(super) fn cluster_of(gathered: &StatusObjects) -> Readable<Cluster> {
         }),
         gathered.nodes.as_ref().map(|nodes| {
             for (name, node) in nodes {
-                cluster.set_node(name, node.labels.clone(), "");
+                cluster.set_node(name, node);
             }
         }),
         gathered.node_states.as_ref().map(|states| {
             for state in states {
-                cluster.insert_state(state.name(), ReportedState::default());
+                cluster.set_nics(state.name(), &Arc::default(), false);
                 cluster.set_externally_drained(state.name(), state.has_external_drainer());
             }
         }),
         gathered.config.as_ref().map(|config| {
             if let Some(config) = config {
-                cluster.set_daemon_settings((&config.spec).into());
-                cluster.set_config_canaries(rollout_settings(Some(config)).canary.is_some());
+                cluster.set_config(config);
             }
         }),
     ];

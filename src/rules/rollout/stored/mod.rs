@@ -1,6 +1,7 @@
 //! Node states, policies and pools as they are stored in the cluster, cut down to the fields that
 //! the rules use.
 
+mod cluster;
 mod drain_annotations;
 mod node_state;
 mod node_state_decoding;

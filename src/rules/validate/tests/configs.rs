@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
 use crate::{
     rules::{
-        model::{Cluster, ReportedState, installation::Installation},
+        model::{Cluster, installation::Installation},
         validate::ResourceKind,
     },
     settings::ClusterType,
@@ -88,7 +88,7 @@ fn drains_cannot_be_disabled_while_a_node_is_configured() {
     );
 
     let mut cluster = in_progress(&["bm-1"]);
-    cluster.insert_state("bm-1", ReportedState::default());
+    cluster.insert_state("bm-1", json!({}));
     assert_allowed(&switch(&cluster, off(), on()), &[]);
     let mut cluster = in_progress(&["bm-1"]);
     cluster.remove_state("bm-1");

@@ -16,8 +16,6 @@ use crate::{
     },
 };
 
-/// The most nodes that a line about a wait names.
-
 /// Returns the headings and a row for each node. The unfinished nodes come first.
 pub(super) fn table(status: &NodesStatus, now: Timestamp) -> Section<Vec<ColoredText>> {
     let mut nodes: Vec<&NodeStatus> = status.states.iter().collect();

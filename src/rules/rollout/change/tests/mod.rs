@@ -70,7 +70,7 @@ impl TestNode {
 
     fn label(&mut self, patch: &Value) {
         json_patch::merge(&mut self.labels, patch);
-        self.cluster.set_node("a", self.node().labels, "");
+        self.cluster.set_node("a", &self.node());
     }
 
     fn policy(&mut self, name: &str, patch: &Value) {

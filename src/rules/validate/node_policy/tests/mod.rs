@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 
 use crate::{
     rules::{
-        model::{Cluster, ReportedState},
+        model::Cluster,
         validate::{
             ResourceKind, Validation, ValidationSettings,
             tests::support::{TestObject, rules, world},
@@ -97,7 +97,7 @@ fn add_node(cluster: &mut Cluster, name: &str, interfaces: Option<Value>) {
         "",
     );
     if let Some(interfaces) = interfaces {
-        let state: ReportedState =
+        let state: serde_json::Value =
             serde_json::from_value(json!({"interfaces": interfaces})).unwrap();
         cluster.insert_state(name, state);
     }
