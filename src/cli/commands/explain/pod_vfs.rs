@@ -87,12 +87,7 @@ pub(super) fn explain(
 
 /// Returns true if a pod requests a resource that the spec of its node has, or has had.
 fn has_our_resource(requested: &DeviceCounts, node: &NodeWithVerdict) -> bool {
-    let state = &node.state;
-    let mut ours = state
-        .written
-        .resources
-        .with_former(&state.origin.former_resources);
-    ours.any(|name| {
+    node.state.resource_names(&node.node).any(|name| {
         requested
             .keys()
             .any(|it| it.rsplit('/').next() == Some(name))

@@ -145,10 +145,7 @@ fn present_vfs<'a>(state: &'a ClusterState, name: &str) -> CountsByResource<'a> 
         return CountsByResource::new();
     };
     let prefix = state.settings.components.resource_prefix.as_str();
-    let resources = stored
-        .written
-        .resources
-        .with_former(node.former_resources());
+    let resources = stored.resource_names(node);
     let offers: Vec<(&str, u32)> = resources
         .filter_map(|resource| Some((resource, node.offered(Some(prefix), resource)?)))
         .filter(|(_, count)| *count > 0)
