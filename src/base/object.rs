@@ -10,6 +10,35 @@ pub(crate) const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 /// The finalizer with which the garbage collector deletes the dependents of an object first.
 pub(crate) const FOREGROUND_DELETION: &str = "foregroundDeletion";
 
+/// Reads an object whose metadata can be invalid, such as that of a file. A missing text is empty.
+pub(crate) trait ObjectTexts {
+    fn kind(&self) -> &str;
+    fn metadata(&self, field: &str) -> &str;
+    fn annotation(&self, key: &str) -> Option<&str>;
+
+    fn name(&self) -> &str {
+        self.metadata("name")
+    }
+
+    fn namespace(&self) -> &str {
+        self.metadata("namespace")
+    }
+}
+
+impl ObjectTexts for Value {
+    fn kind(&self) -> &str {
+        self["kind"].as_str().unwrap_or_default()
+    }
+
+    fn metadata(&self, field: &str) -> &str {
+        self["metadata"][field].as_str().unwrap_or_default()
+    }
+
+    fn annotation(&self, key: &str) -> Option<&str> {
+        self["metadata"]["annotations"][key].as_str()
+    }
+}
+
 /// Returns true if an object is terminating, and only waits for the garbage collector.
 pub(crate) fn is_deleted_in_foreground(object: &Value) -> bool {
     let metadata = &object["metadata"];

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::{
     api::annotations::OWNER_ANNOTATION,
+    base::object::ObjectTexts as _,
     rules::{
         network::{NetworkKind, NetworkRef},
         validate::ResourceKind,
@@ -76,11 +77,7 @@ impl Definitions {
 
 /// Returns the reference to an object if it is a network. `namespace` is the default.
 pub(crate) fn network_of(object: &Value, namespace: &str) -> Option<NetworkRef> {
-    let text = |field: &str| {
-        object["metadata"][field]
-            .as_str()
-            .filter(|it| !it.is_empty())
-    };
+    let text = |field: &str| Some(object.metadata(field)).filter(|it| !it.is_empty());
     Some(NetworkRef {
         kind: NetworkKind::parse(object["kind"].as_str()?)?,
         namespace: text("namespace").unwrap_or(namespace).to_owned(),

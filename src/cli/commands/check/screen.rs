@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{node_states::NodeStatePreview, report::CheckReport};
 use crate::{
     api::{annotations::RESOURCE_ANNOTATION, node_state::Interface},
-    base::text::non_empty,
+    base::{object::ObjectTexts as _, text::non_empty},
     cli::{
         input::files::directory::IgnoredFile,
         output::{ColoredText, Report, Shortened},
@@ -170,12 +170,8 @@ fn claim_cells(claim: &NicClaim) -> [String; 4] {
 }
 
 fn definition_text(nad: &Value) -> String {
-    let metadata = &nad["metadata"];
-    let namespace = metadata["namespace"].as_str().unwrap_or_default();
-    let name = metadata["name"].as_str().unwrap_or_default();
-    let resource = metadata["annotations"][RESOURCE_ANNOTATION]
-        .as_str()
-        .unwrap_or_default();
+    let (namespace, name) = (nad.namespace(), nad.name());
+    let resource = nad.annotation(RESOURCE_ANNOTATION).unwrap_or_default();
     format!("NetworkAttachmentDefinition {namespace}/{name}, resource {resource}")
 }
 

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::stored_fields::StoredFields;
 use crate::{
     api::SriovOperatorConfig,
+    base::object::ObjectTexts as _,
     cli::{
         input::{
             cluster::{
@@ -113,12 +114,10 @@ impl DiffCluster {
         if let Some(fields) = object.as_object_mut() {
             fields.remove("status");
         }
-        let text = |field: &Value| field.as_str().unwrap_or_default().to_owned();
-        let metadata = &object["metadata"];
         let key = (
-            text(&object["kind"]),
-            text(&metadata["namespace"]),
-            text(&metadata["name"]),
+            object.kind().to_owned(),
+            object.namespace().to_owned(),
+            object.name().to_owned(),
         );
         if ResourceKind::parse(&key.0).is_none() {
             self.live.insert(key, object);

@@ -8,22 +8,21 @@ use std::{
 
 use anyhow::Result;
 use kube::api::DynamicObject;
-use serde::de::DeserializeOwned;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{NETWORK_FINALIZER, annotations::LAST_NAMESPACE_ANNOTATION},
-    base::object::Cached,
+    base::object::{Cached, ObjectTexts as _},
     k8s::apply::{AdoptedFields, Preview},
     rules::{
         model::NamespaceSummary,
         network::{
-            NetworkKind, NetworkRef, NetworkSettings, StoredNad,
+            NetworkRef, NetworkSettings, StoredNad,
             plan::{LastNamespaceChange, NadWrite, NetworkPlan, NetworkView, plan},
             stored_network::StoredNetwork,
         },
-        validate::ResourceKind,
     },
 };
 
@@ -52,14 +51,18 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<
         nads.insert((namespace, name), Arc::new(cached(live, nad)));
     }
     let is_installed = cluster.config().is_some();
-    let stored = stored_networks(cluster);
+    let stored: BTreeMap<NetworkRef, &Value> = cluster.state.networks().collect();
     let networks: BTreeSet<&NetworkRef> = stored.keys().chain(marked.keys()).collect();
     for network in networks {
         let object = stored.get(network).copied();
-        let view = object.map(read_network).transpose()?;
+        let read = |it: &Value| StoredNetwork::decode(&it.to_string()).map(|body| cached(it, body));
+        let view = object.map(read).transpose()?;
         let namespace = |name: &str| {
             let live = cluster.live("Namespace", "", name)?;
-            read::<NamespaceSummary>(live).ok().map(Arc::new)
+            Some(Arc::new(cached(
+                live,
+                NamespaceSummary::deserialize(live).ok()?,
+            )))
         };
         let plan = plan(&NetworkView {
             network,
@@ -86,45 +89,15 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<
     Ok(())
 }
 
-/// Returns the networks of all kinds, also those of the files.
-fn stored_networks(cluster: &DiffCluster) -> BTreeMap<NetworkRef, &Value> {
-    let mut networks = BTreeMap::new();
-    for kind in NetworkKind::ALL {
-        let objects = ResourceKind::parse(kind.as_str());
-        let objects = objects.into_iter().flat_map(|kind| cluster.state.all(kind));
-        for object in objects {
-            let text = |field: &str| {
-                object["metadata"][field]
-                    .as_str()
-                    .unwrap_or_default()
-                    .into()
-            };
-            let network = NetworkRef {
-                kind,
-                namespace: text("namespace"),
-                name: text("name"),
-            };
-            networks.insert(network, object);
-        }
-    }
-    networks
-}
-
 fn cached<T>(object: &Value, body: T) -> Cached<T> {
-    let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
     Cached {
-        uid: text("uid").into(),
-        version: text("resourceVersion").parse().unwrap_or_default(),
+        uid: object.metadata("uid").into(),
+        version: object
+            .metadata("resourceVersion")
+            .parse()
+            .unwrap_or_default(),
         body,
     }
-}
-
-fn read_network(object: &Value) -> Result<Cached<StoredNetwork>> {
-    Ok(cached(object, StoredNetwork::decode(&object.to_string())?))
-}
-
-fn read<T: DeserializeOwned>(object: &Value) -> Result<Cached<T>> {
-    Ok(cached(object, serde_json::from_value(object.clone())?))
 }
 
 /// Adds the `NetworkAttachmentDefinition`s that the operator creates, changes or deletes for a

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
-    base::{text::ShortList, time},
+    base::{object::ObjectTexts as _, text::ShortList, time},
     cli::preview::operator::{
         cluster_preview::{ClusterPreview, NodeOutcome, PlannedState},
         held_nodes::HeldGroup,
@@ -135,7 +135,7 @@ fn with_spec(
         });
     };
     let state = NodeStateSummary::of(live)?;
-    let uid = live["metadata"]["uid"].as_str().unwrap_or_default();
+    let uid = live.metadata("uid");
     let written = WrittenState {
         canary: state.written.canary,
         ..WrittenState::new(spec, hash_spec(spec), Some(owner.into()))

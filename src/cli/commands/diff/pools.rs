@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
-    base::finalizers::FinalizerChange,
+    base::{finalizers::FinalizerChange, object::ObjectTexts as _},
     cli::input::cluster::reader::FactReader,
     k8s::{
         apply::{AdoptedFields, Kind, Preview, is_managed},
@@ -33,7 +33,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         if object["metadata"]["namespace"] != cluster.connected.namespace {
             continue;
         }
-        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let name = object.name();
         let pool: SriovNetworkPoolConfig = serde_json::from_value(object.clone())
             .with_context(|| format!("failed to decode SriovNetworkPoolConfig {name}"))?;
         pools.insert(name.to_owned(), (pool.into(), object));

@@ -12,7 +12,7 @@ use super::{
     targets::Targets,
 };
 use crate::{
-    base::text::ShortList,
+    base::{object::ObjectTexts as _, text::ShortList},
     rules::{model::ClusterView, validate::ResourceKind},
 };
 
@@ -134,13 +134,17 @@ fn warn_about_overlaps(
     let mut users = BTreeSet::new();
     for kind in [ResourceKind::Network, ResourceKind::IbNetwork] {
         for network in known.state.all(kind) {
-            let text = |field: &str| network["metadata"][field].as_str().unwrap_or_default();
-            let is_replaced = text("name") == name && text("namespace") == known.state.namespace;
+            let is_replaced =
+                network.name() == name && network.namespace() == known.state.namespace;
             let ipam = network["spec"]["ipam"]
                 .as_str()
                 .and_then(|it| serde_json::from_str(it).ok());
             if !is_replaced && ipam.is_some_and(|ipam: Value| subnets(&ipam).iter().any(overlaps)) {
-                users.insert(format!("network {}/{}", text("namespace"), text("name")));
+                users.insert(format!(
+                    "network {}/{}",
+                    network.namespace(),
+                    network.name()
+                ));
             }
         }
     }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::{hosts::HostNetwork, request::NetworkRequest};
 use crate::{
+    base::object::ObjectTexts as _,
     cli::{
         input::cluster::{
             client::ConnectedCluster, operator_settings, part::Part, readable::Readable,
@@ -102,7 +103,7 @@ impl KnownCluster {
 
     pub(super) fn insert(&mut self, object: &Value) {
         self.state.insert(object);
-        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let name = object.name();
         match object["kind"].as_str() {
             Some("Node") => self
                 .hosts

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     api::annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
+    base::object::ObjectTexts as _,
     cli::{
         input::{
             cluster::readable::Readable,
@@ -92,8 +93,8 @@ fn check_replacement(
     object: &Value,
     warnings: &mut Vec<String>,
 ) -> Result<()> {
-    let kind = object["kind"].as_str().unwrap_or_default();
-    let name = object["metadata"]["name"].as_str().unwrap_or_default();
+    let kind = object.kind();
+    let name = object.name();
     let stored = match (kind, &known.nad) {
         ("NetworkAttachmentDefinition", Readable::Read(nad)) => nad.as_ref(),
         ("NetworkAttachmentDefinition", Readable::Unreadable { unreadable, .. })

@@ -6,7 +6,10 @@ use ipnet::IpNet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::cli::input::cluster::node::{LinkState, NicStatus, links};
+use crate::{
+    base::object::ObjectTexts as _,
+    cli::input::cluster::node::{LinkState, NicStatus, links},
+};
 
 /// The annotation in which OVN-Kubernetes describes the interface to the default gateway.
 const OVN_GATEWAY: &str = "k8s.ovn.org/l3-gateway-config";
@@ -72,8 +75,8 @@ impl HostNetwork {
         let pod_ranges =
             items("/spec/podCIDRs").filter_map(|it| it.as_str()?.parse::<IpNet>().ok());
         self.ranges.extend(pod_ranges);
-        let gateway: Value = node["metadata"]["annotations"][OVN_GATEWAY]
-            .as_str()
+        let gateway: Value = node
+            .annotation(OVN_GATEWAY)
             .and_then(|it| serde_json::from_str(it).ok())
             .unwrap_or_default();
         self.used_macs.extend(

@@ -1,9 +1,6 @@
 //! Writes the objects as YAML with comments.
 
-use minijinja::{
-    AutoEscape, Environment, Error, UndefinedBehavior, Value as Variable, syntax::SyntaxConfig,
-    value::Serde,
-};
+use minijinja::{Error, Value as Variable, value::Serde};
 use serde_json::{Value, json};
 
 use super::{
@@ -13,7 +10,10 @@ use super::{
     targets::Targets,
     vfs::{NicChoice, VfDevice, VfSettings},
 };
-use crate::{api::API_VERSION, base::text::escape_control, rules::node::cni::RdmaMove};
+use crate::{
+    api::API_VERSION, base::text::escape_control, cli::output::templates,
+    rules::node::cni::RdmaMove,
+};
 
 /// The words that YAML 1.1, or a parser of numbers, does not read as text.
 const KEYWORDS: [&str; 12] = [
@@ -80,14 +80,7 @@ pub(super) fn write(
         "repeatsAddresses": ipam.is_some_and(|ipam| ipam.repeats),
         "nadConfig": nad_config(&name, vfs, config.as_deref()),
     });
-    let mut environment = Environment::new();
-    let syntax = SyntaxConfig::builder()
-        .trim_blocks(true)
-        .lstrip_blocks(true)
-        .build()?;
-    environment.set_syntax(syntax);
-    environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    environment.set_auto_escape_callback(|_| AutoEscape::None);
+    let mut environment = templates(false)?;
     // Each value passes through `scalar`, so that the template cannot forget one.
     environment.set_formatter(|out, _, value| {
         match value.as_str() {

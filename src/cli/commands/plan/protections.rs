@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::nodes::PlannedNode;
 use crate::{
     api::{API_VERSION, DEFAULT_CONFIG_NAME},
+    base::object::ObjectTexts as _,
     cli::{
         input::{
             cluster::{misplaced, reader::ConnectedCluster},
@@ -122,11 +123,10 @@ fn config_id(state: &ClusterState) -> ObjectId<'_> {
 }
 
 fn id_of<'a>(object: &'a Value, state: &'a ClusterState) -> ObjectId<'a> {
-    let metadata = &object["metadata"];
-    let namespace = metadata["namespace"].as_str().filter(|it| !it.is_empty());
+    let namespace = Some(object.namespace()).filter(|it| !it.is_empty());
     [
-        object["kind"].as_str().unwrap_or_default(),
+        object.kind(),
         namespace.unwrap_or(&state.namespace),
-        metadata["name"].as_str().unwrap_or_default(),
+        object.name(),
     ]
 }

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::{
+    base::object::ObjectTexts as _,
     cli::{
         input::{cluster::reader::FactReader, files::input::Document},
         preview::state::ClusterState,
@@ -30,7 +31,7 @@ pub(super) async fn read(
     deletes: bool,
 ) {
     let changes_selector = |Document { object, .. }: &Document| {
-        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let name = object.name();
         let selector = &object["spec"]["nodeSelector"];
         let stored = state.cluster.policy(name);
         object["kind"] == ResourceKind::NodePolicy.as_str()

@@ -13,6 +13,7 @@ use crate::{
     },
     base::{
         names::check_dns_subdomain,
+        object::ObjectTexts as _,
         text::{ShortList, quote},
     },
     caches::nad_collection,
@@ -94,7 +95,7 @@ impl TestedNetwork {
         let object = find_nad(cluster, wanted, preferred).await?;
         let settings = operator_settings::read(cluster, &GivenSettings::default()).await?;
         let nad = Nad::new(&settings.admission.injector.resource_name_keys, |key| {
-            object["metadata"]["annotations"][key].as_str()
+            object.annotation(key)
         });
         let settings = NetworkSettings::new(&settings, &cluster.namespace);
         let networks = read_networks(cluster, &wanted.name).await;
@@ -102,7 +103,7 @@ impl TestedNetwork {
             .iter()
             .filter_map(|it| it.conflict_warning(&object, &settings));
         let network = Self {
-            namespace: namespace_of(&object).to_owned(),
+            namespace: object.namespace().to_owned(),
             name: wanted.name.clone(),
             resources: nad.resources().map(str::to_owned).collect(),
             warnings: warnings.collect(),
@@ -201,7 +202,7 @@ async fn find_nad(
         if wanted.namespace.is_none() && nads.len() == 1 {
             return Ok(nads.remove(0));
         }
-        let namespaces = nads.iter().map(namespace_of);
+        let namespaces = nads.iter().map(Value::namespace);
         let names: ShortList = namespaces.map(|it| format!("{it}/{name}")).collect();
         if !names.is_empty() {
             bail!("{reason}. Name one of these: {}", names.join(", "));
@@ -214,10 +215,6 @@ async fn find_nad(
             "{reason}. To list the networks, run: kubectl get network-attachment-definitions -A"
         ),
     }
-}
-
-fn namespace_of(nad: &Value) -> &str {
-    nad["metadata"]["namespace"].as_str().unwrap_or_default()
 }
 
 /// Returns the networks of the operator with this name, as far as the user may list them.
@@ -276,7 +273,7 @@ impl NamedNetwork {
     fn conflict_warning(&self, nad: &Value, settings: &NetworkSettings) -> Option<String> {
         let NetworkObject { metadata, spec, .. } = &self.object;
         let wanted = WantedNad::new(&self.network, metadata.uid.as_deref(), spec, settings).ok();
-        let wanted = wanted.filter(|wanted| wanted.namespace == namespace_of(nad))?;
+        let wanted = wanted.filter(|wanted| wanted.namespace == nad.namespace())?;
         let conflict = taken_names::conflict_with(nad, &wanted, settings)?;
         Some(format!(
             "the command tests another definition than that of {}, because {conflict}",

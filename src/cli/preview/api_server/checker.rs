@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     api,
-    base::field_error::FieldError,
+    base::{field_error::FieldError, object::ObjectTexts as _},
     cli::{
         input::files::{
             input::Document,
@@ -149,8 +149,7 @@ impl Checker {
                 || nic_list::is_list(object, &self.state.namespace))
                 && let Some(warning) = repeated.add(document)
             {
-                let [kind, name] = [&object["kind"], &object["metadata"]["name"]]
-                    .map(|it| it.as_str().unwrap_or_default());
+                let (kind, name) = (object.kind(), object.name());
                 print_warning(format_args!("{source}: {kind} {name}: {warning}"));
             }
         }
@@ -352,13 +351,8 @@ impl Checker {
         let mut completed = file.clone();
         Schema::of(kind).complete(&mut completed);
         let mut errors = server_side::null_errors("", file, &completed);
-        let uid = file["metadata"]["uid"]
-            .as_str()
-            .filter(|uid| !uid.is_empty());
-        if let Some(uid) = uid
-            && stored.is_none()
-            && self.state.is_complete
-        {
+        let uid = file.metadata("uid");
+        if !uid.is_empty() && stored.is_none() && self.state.is_complete {
             let detail = "the object does not exist; remove the field from the file";
             errors.push(FieldError::invalid("metadata.uid", uid, detail));
         }
@@ -441,7 +435,7 @@ impl Checker {
 /// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of
 /// the operator.
 fn is_reviewed(object: &Value) -> bool {
-    let kind = object["kind"].as_str().unwrap_or_default();
+    let kind = object.kind();
     ResourceKind::parse(kind).is_some()
         || (object["apiVersion"] == "v1" && kind == "Pod")
         || (object["apiVersion"] == api::API_VERSION && kind != "SriovNetworkNodeState")

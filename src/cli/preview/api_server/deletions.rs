@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::lost_networks;
 use crate::{
     api::GROUP,
-    base::text::quote,
+    base::{object::ObjectTexts as _, text::quote},
     cli::{
         input::{cluster::part::plural, files::input::Document},
         preview::state::ClusterState,
@@ -99,9 +99,8 @@ fn own_names<'a>(
 ) -> BTreeSet<String> {
     objects
         .filter(|object| object["kind"] == kind.as_str())
-        .map(|object| &object["metadata"])
-        .filter(|it| ["", namespace].contains(&it["namespace"].as_str().unwrap_or_default()))
-        .filter_map(|it| it["name"].as_str().map(str::to_owned))
+        .filter(|it| ["", namespace].contains(&it.namespace()))
+        .map(|it| it.name().to_owned())
         .collect()
 }
 

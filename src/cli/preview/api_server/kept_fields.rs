@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::{operator_webhook::OperatorWebhook, resource_check::with_defaults, schema::Schema};
 use crate::{
     api::{API_VERSION, GROUP, annotations::PAUSED},
+    base::object::ObjectTexts as _,
     cli::{
         input::cluster::{part::NODE_KINDS, pause_owners::PauseOwners},
         preview::state::ClusterState,
@@ -70,7 +71,7 @@ pub(super) fn find(state: &ClusterState, file: &Value, webhook: OperatorWebhook)
     if found.is_empty() || !Schema::of(kind).errors(&alone).is_empty() {
         return Vec::new();
     }
-    let name = file["metadata"]["name"].as_str().unwrap_or_default();
+    let name = file.name();
     let field = |(path, default)| KeptField {
         kind: kind.as_str(),
         name: name.to_owned(),

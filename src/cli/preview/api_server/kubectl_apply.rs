@@ -7,7 +7,7 @@ use super::{
     server_side::{self, DEFAULT_MANAGER, LAST_APPLIED, last_applied},
 };
 use crate::{
-    base::{field_error::FieldError, text::quote},
+    base::{field_error::FieldError, object::ObjectTexts as _, text::quote},
     cli::{
         input::{
             cluster::client::ConnectedCluster,
@@ -71,9 +71,7 @@ impl ApplyArgs {
 /// `kubectl get` has these fields.
 fn outdated_fields(stored: &Value, file: &Value) -> Vec<FieldError> {
     let outdated = ["resourceVersion", "uid"].into_iter().filter_map(|field| {
-        let given = file["metadata"][field]
-            .as_str()
-            .filter(|it| !it.is_empty())?;
+        let given = Some(file.metadata(field)).filter(|it| !it.is_empty())?;
         let stored = stored["metadata"][field]
             .as_str()
             .filter(|it| *it != given)?;
@@ -145,9 +143,7 @@ fn warn_about_namespace(cluster: &ConnectedCluster, documents: &[Document]) {
             .as_str()
             .and_then(ResourceKind::parse)
             .is_some()
-            && object["metadata"]["namespace"]
-                .as_str()
-                .is_none_or(str::is_empty)
+            && object.namespace().is_empty()
     });
     if let Some(document) = without_namespace
         && of_context != cluster.namespace

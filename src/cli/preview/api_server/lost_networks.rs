@@ -8,7 +8,7 @@ use std::{
 use serde_json::Value;
 
 use crate::{
-    base::text::ShortList,
+    base::{object::ObjectTexts as _, text::ShortList},
     cli::{
         input::{
             cluster::pod_networks::networks_of,
@@ -115,8 +115,7 @@ fn find_users<'a>(
                 .get(&namespace, &name)
                 .filter(|it| is_wanted(it));
             if let Some(network) = definition.and_then(|it| it.network.as_ref()) {
-                let [kind, name] = [&object["kind"], &object["metadata"]["name"]]
-                    .map(|it| it.as_str().unwrap_or_default());
+                let (kind, name) = (object.kind(), object.name());
                 let user = || format!("{kind} {}/{name}", workload::namespace_of(object));
                 users.entry((namespace, network)).or_default().add(user);
             }

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME, node_policy::DEFAULT_POLICY_NAME},
-    base::text::non_empty,
+    base::{object::ObjectTexts as _, text::non_empty},
     cli::{output::print_warning, preview::state::ClusterState},
     rules::{
         model::{
@@ -51,10 +51,7 @@ impl NicListEffects {
 
 /// Returns true if an object is the list of the operator in this namespace.
 pub(super) fn is_list(object: &Value, namespace: &str) -> bool {
-    let metadata = &object["metadata"];
-    object["kind"] == "ConfigMap"
-        && metadata["name"] == CONFIG_MAP
-        && metadata["namespace"] == namespace
+    [object.kind(), object.namespace(), object.name()] == ["ConfigMap", namespace, CONFIG_MAP]
 }
 
 /// Removes the entries of the former release from the merged list, if the file comes from the

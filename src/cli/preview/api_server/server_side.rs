@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::schema::child;
 use crate::{
-    base::{field_error::FieldError, text::quote},
+    base::{field_error::FieldError, object::ObjectTexts as _, text::quote},
     k8s::apply::{apply_fields, union},
 };
 
@@ -16,7 +16,7 @@ pub(super) const DEFAULT_MANAGER: &str = "kubectl";
 
 /// Returns the file of the last client-side apply, or null.
 pub(super) fn last_applied(stored: &Value) -> Value {
-    let text = stored["metadata"]["annotations"][LAST_APPLIED].as_str();
+    let text = stored.annotation(LAST_APPLIED);
     serde_json::from_str(text.unwrap_or_default()).unwrap_or_default()
 }
 
@@ -93,7 +93,7 @@ pub(super) fn merge(
         after["metadata"]["annotations"],
         Value::Null | Value::Object(_)
     );
-    if let Some(text) = before["metadata"]["annotations"][LAST_APPLIED].as_str()
+    if let Some(text) = before.annotation(LAST_APPLIED)
         && is_valid
     {
         let text = if manager == DEFAULT_MANAGER {

@@ -2,7 +2,10 @@
 //! write or edit a dump, and the decoders ignore an unknown field and accept each text.
 
 use crate::{
-    base::text::{MAX_LINE, ShortList, shorten},
+    base::{
+        object::ObjectTexts as _,
+        text::{MAX_LINE, ShortList, shorten},
+    },
     cli::{
         input::{cluster::misplaced::ALL_KINDS, files::input::Document},
         preview::api_server::{resource_check::schema_errors, schema::Schema},
@@ -42,7 +45,7 @@ impl InvalidObjects {
             self.unnamed += 1;
             return;
         }
-        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let name = object.name();
         self.warnings.push(format!(
             "{source}: {} {} in --cluster-state is invalid, so the result can be wrong: {}",
             kind.as_str(),

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::gather::StatusObjects;
 use crate::{
+    base::object::ObjectTexts as _,
     cli::input::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
     rules::{
         model::{Cluster, installation::Installation},
@@ -74,7 +75,7 @@ pub(super) fn warnings(gathered: &StatusObjects, cluster: &Cluster) -> Vec<(Stri
         .chain(pools.map(|it| (PoolConfig, json!(it))))
         .chain(policies.map(|it| (NodePolicy, json!(it))));
     for (kind, object) in objects {
-        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let name = object.name();
         for gap in Protections::new(cluster.into()).of_stored(kind, &object, namespace) {
             // The row of a pool shows its limit, and the annotations have their own warnings.
             let is_repeated = matches!(
