@@ -62,7 +62,7 @@ impl<I: PodIndex> PodWatch<I> {
     }
 }
 
-type OnChange = Box<dyn Fn(Option<&str>) + Send + Sync>;
+type OnPodChange = Box<dyn Fn(Option<&str>) + Send + Sync>;
 
 struct PodStore<I> {
     prefix: String,
@@ -71,7 +71,7 @@ struct PodStore<I> {
     /// The pods of the running list. They replace `held` at its end, so that the index is never
     /// incomplete.
     listed: Mutex<I>,
-    on_change: OnChange,
+    on_change: OnPodChange,
 }
 
 impl<I: PodIndex> PodStore<I> {

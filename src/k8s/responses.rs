@@ -125,7 +125,7 @@ fn is_decodable(entry: &str) -> bool {
 struct UsualEntry<'a> {
     api_version: Option<&'a str>,
     fields_type: Option<&'a str>,
-    fields_v1: Option<FieldSet>,
+    fields_v1: Option<ValidFieldSet>,
     manager: Option<&'a str>,
     operation: Option<&'a str>,
     subresource: Option<&'a str>,
@@ -133,15 +133,15 @@ struct UsualEntry<'a> {
 }
 
 /// Nested objects with valid keys, and without other values.
-struct FieldSet;
+struct ValidFieldSet;
 
-impl<'de> Deserialize<'de> for FieldSet {
+impl<'de> Deserialize<'de> for ValidFieldSet {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         from.deserialize_map(Self)
     }
 }
 
-impl<'de> Visitor<'de> for FieldSet {
+impl<'de> Visitor<'de> for ValidFieldSet {
     type Value = Self;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -7,7 +7,7 @@ use crate::{
     controllers::ReconcileOutcome,
     k8s::call::CallError as Error,
     rules::{
-        drain::{CordonAction, DRAIN_COMPLETE, DrainStep, NodeView, find_next_step, protocol},
+        drain::{CordonAction, DRAIN_COMPLETE, DrainStep, NodeDrainView, find_next_step, protocol},
         model::NodeSummary,
         rollout::stored::NodeStateSummary,
     },
@@ -25,7 +25,7 @@ impl DrainController {
             Some(state) if node.daemon_request().is_some() => state.drain_request(Some(&node)),
             _ => node.drain_request(),
         };
-        let view = NodeView {
+        let view = NodeDrainView {
             wanted,
             ..node.view()
         };

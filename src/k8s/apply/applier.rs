@@ -15,7 +15,7 @@ use super::{
     damage::Damage,
     immutable::{is_immutable_change, with_live_selector},
     known::{KnownObject, KnownObjects},
-    ownership::{AdoptedFields, Installation, ObjectOwner, full_adoption, last_other_manager},
+    ownership::{AdoptedFields, ObjectOwner, OwnInstallation, full_adoption, last_other_manager},
     webhook_configuration::removal_of_entries,
 };
 use crate::k8s::{
@@ -72,7 +72,7 @@ enum Write {
 /// Applies and deletes objects in the cluster and in the operator's namespace.
 pub(crate) struct Applier {
     calls: ApplierCalls,
-    installation: Mutex<Installation>,
+    installation: Mutex<OwnInstallation>,
     known: Arc<KnownObjects>,
     /// The backoff of each kind of damage to an object. If another program keeps changing one
     /// field, the operator still repairs the other fields at once.
@@ -110,7 +110,7 @@ impl Applier {
     ) -> Self {
         let namespace = namespace.to_owned();
         Self {
-            installation: Mutex::new(Installation {
+            installation: Mutex::new(OwnInstallation {
                 namespace: namespace.clone(),
                 config_uid: None,
             }),

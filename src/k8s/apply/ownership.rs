@@ -21,7 +21,7 @@ use crate::api::{MANAGED_BY, MANAGED_BY_LABEL, UPSTREAM_FIELD_MANAGER};
 
 /// The installation of this operator.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Installation {
+pub(super) struct OwnInstallation {
     pub(super) namespace: String,
     /// The uid of the `SriovOperatorConfig`.
     pub(super) config_uid: Option<String>,
@@ -38,7 +38,7 @@ pub(super) enum ObjectOwner {
     Others,
 }
 
-impl Installation {
+impl OwnInstallation {
     /// Returns the owner of a live object that has the name of a component's object.
     pub(super) fn owner_of(&self, live: &DynamicObject) -> ObjectOwner {
         let is_managed = is_managed(&live.metadata);
@@ -268,8 +268,8 @@ mod tests {
         )
     }
 
-    fn installation() -> Installation {
-        Installation {
+    fn installation() -> OwnInstallation {
+        OwnInstallation {
             namespace: "ns".into(),
             config_uid: Some("u1".into()),
         }

@@ -46,7 +46,7 @@ use crate::rules::model::pool::Pool;
 pub(crate) use budget::{DrainBudget, DrainDenial, NodeResult};
 pub(crate) use machine_pool::MachinePool;
 pub(crate) use protocol::{
-    CordonAction, DrainRequest, DrainStep, NodeView, StateView, find_next_step,
+    CordonAction, DrainRequest, DrainStep, NodeDrainView, StateView, find_next_step,
 };
 pub(crate) use time_limit::TimeLimit;
 pub(crate) use vf_resources::VfResources;

@@ -1,6 +1,6 @@
 //! The parts of a Node that decide about its drain.
 
-use super::{DRAIN_REQUIRED, IDLE, protocol::NodeView};
+use super::{DRAIN_REQUIRED, IDLE, protocol::NodeDrainView};
 use crate::rules::model::NodeSummary;
 
 impl NodeSummary {
@@ -14,8 +14,8 @@ impl NodeSummary {
     }
 
     /// The node as the rules for drains see it.
-    pub(crate) fn view(&self) -> NodeView<'_> {
-        NodeView {
+    pub(crate) fn view(&self) -> NodeDrainView<'_> {
+        NodeDrainView {
             wanted: self.drain_request(),
             unschedulable: self.is_cordoned(),
             cordoned_by_operator: self.is_cordoned_by_operator(),

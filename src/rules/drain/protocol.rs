@@ -14,7 +14,7 @@ pub(crate) enum DrainRequest {
 
 /// The parts of a Node that the protocol uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct NodeView<'a> {
+pub(crate) struct NodeDrainView<'a> {
     /// The request of the config daemon.
     pub(crate) wanted: Option<&'a str>,
     /// `spec.unschedulable`.
@@ -94,7 +94,7 @@ pub(crate) fn has_drain_request(wanted: Option<&str>) -> bool {
 
 /// Returns the next step for a node. An unknown `current-state` counts as Idle.
 pub(crate) fn find_next_step<'a>(
-    node: NodeView<'a>,
+    node: NodeDrainView<'a>,
     state: Option<StateView<'a>>,
 ) -> DrainStep<'a> {
     let Some(state) = state else {
@@ -146,7 +146,7 @@ pub(crate) fn find_next_step<'a>(
 }
 
 /// Returns what to do about the cordon of a node if the operator gives up the drain.
-pub(crate) fn cordon_after_giving_up(node: NodeView<'_>) -> CordonAction {
+pub(crate) fn cordon_after_giving_up(node: NodeDrainView<'_>) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else {
@@ -154,7 +154,7 @@ pub(crate) fn cordon_after_giving_up(node: NodeView<'_>) -> CordonAction {
     }
 }
 
-fn recorded(node: NodeView<'_>) -> CordonAction {
+fn recorded(node: NodeDrainView<'_>) -> CordonAction {
     if node.unschedulable {
         CordonAction::Lift
     } else {
@@ -162,7 +162,7 @@ fn recorded(node: NodeView<'_>) -> CordonAction {
     }
 }
 
-fn cordon_of(node: NodeView<'_>, state: StateView<'_>, busy: bool) -> CordonAction {
+fn cordon_of(node: NodeDrainView<'_>, state: StateView<'_>, busy: bool) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else if busy && !state.started_by_operator && node.unschedulable {
@@ -176,30 +176,30 @@ fn cordon_of(node: NodeView<'_>, state: StateView<'_>, busy: bool) -> CordonActi
 mod tests {
     use super::*;
 
-    fn node(wanted: &str) -> NodeView<'_> {
-        NodeView {
+    fn node(wanted: &str) -> NodeDrainView<'_> {
+        NodeDrainView {
             wanted: Some(wanted),
-            ..NodeView::default()
+            ..NodeDrainView::default()
         }
     }
 
-    fn cordoned_by_operator(wanted: &str) -> NodeView<'_> {
-        NodeView {
+    fn cordoned_by_operator(wanted: &str) -> NodeDrainView<'_> {
+        NodeDrainView {
             unschedulable: true,
             cordoned_by_operator: true,
             ..node(wanted)
         }
     }
 
-    fn cordoned_by_others(wanted: &str) -> NodeView<'_> {
-        NodeView {
+    fn cordoned_by_others(wanted: &str) -> NodeDrainView<'_> {
+        NodeDrainView {
             unschedulable: true,
             ..node(wanted)
         }
     }
 
-    fn lifted(wanted: &str) -> NodeView<'_> {
-        NodeView {
+    fn lifted(wanted: &str) -> NodeDrainView<'_> {
+        NodeDrainView {
             cordoned_by_operator: true,
             ..node(wanted)
         }
@@ -307,7 +307,7 @@ mod tests {
                 desired,
             };
             assert_eq!(
-                find_next_step(NodeView::default(), Some(bare)),
+                find_next_step(NodeDrainView::default(), Some(bare)),
                 step(true, true, true)
             );
             assert_eq!(
@@ -319,7 +319,7 @@ mod tests {
                 ..state(IDLE)
             };
             assert_eq!(
-                find_next_step(NodeView::default(), Some(complete)),
+                find_next_step(NodeDrainView::default(), Some(complete)),
                 step(true, false, false)
             );
             let no_desired = StateView {

@@ -308,7 +308,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::rules::drain::NodeView;
+    use crate::rules::drain::NodeDrainView;
 
     #[test]
     fn a_node_is_read_from_labels_and_annotations() {
@@ -324,7 +324,7 @@ mod tests {
             "spec": {"unschedulable": true, "providerID": "p://a"},
         }))
         .unwrap();
-        let expected = NodeView {
+        let expected = NodeDrainView {
             wanted: Some("Drain_Required"),
             unschedulable: true,
             cordoned_by_operator: true,

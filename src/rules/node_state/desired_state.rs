@@ -8,7 +8,7 @@ use crate::{
 
 /// The input of [`plan`](super::plan) for one node.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct NodeView<'a> {
+pub(crate) struct NodePlanInput<'a> {
     /// The NICs, by PCI address. The list is empty if the config daemon has not reported yet, or is
     /// starting.
     pub nics: &'a [Nic],

@@ -7,7 +7,7 @@
 
 use super::{
     comparison::hash_spec,
-    desired_state::{NodePlan, NodeView},
+    desired_state::{NodePlan, NodePlanInput},
     spec_resources::spec_resources,
     unreported_node::selected_interfaces,
     waiting::waiting_nics,
@@ -194,7 +194,7 @@ pub(super) struct IncompleteReport<'a> {
 
 impl<'a> IncompleteReport<'a> {
     /// Returns `None` if the report is complete or empty, or if the view has no stored spec.
-    pub(super) fn find(view: &NodeView<'a>) -> Option<Self> {
+    pub(super) fn find(view: &NodePlanInput<'a>) -> Option<Self> {
         let stored = view.stored?;
         if view.nics.is_empty() || !ConfiguredNics::new(stored).has_gaps(view.nics) {
             return None;
@@ -216,7 +216,7 @@ impl<'a> IncompleteReport<'a> {
     }
 
     /// Adds the kept settings to the plan for [`Self::nics`].
-    pub(super) fn complete(self, mut plan: NodePlan, view: &NodeView<'_>) -> NodePlan {
+    pub(super) fn complete(self, mut plan: NodePlan, view: &NodePlanInput<'_>) -> NodePlan {
         plan.waiting = waiting_nics(view.nics, view.policies);
         if self.kept.is_empty() {
             return plan;

@@ -67,7 +67,7 @@ use crate::{
     },
 };
 pub(crate) use comparison::{hash_spec, is_same_plugin_config};
-pub(crate) use desired_state::{NodePlan, NodeView};
+pub(crate) use desired_state::{NodePlan, NodePlanInput};
 use incomplete_report::IncompleteReport;
 pub(crate) use incomplete_report::{ConfiguredNics, ExpectedNic};
 use merge::MergedNic;
@@ -77,11 +77,11 @@ pub(crate) use resource_names::ResourceNames;
 pub(crate) use waiting::waiting_nics;
 
 /// Computes the desired state of a node.
-pub(crate) fn plan(view: &NodeView<'_>) -> NodePlan {
+pub(crate) fn plan(view: &NodePlanInput<'_>) -> NodePlan {
     let Some(report) = IncompleteReport::find(view) else {
         return plan_reported(view);
     };
-    let plan = plan_reported(&NodeView {
+    let plan = plan_reported(&NodePlanInput {
         nics: &report.nics,
         stored: None,
         ..*view
@@ -90,7 +90,7 @@ pub(crate) fn plan(view: &NodeView<'_>) -> NodePlan {
 }
 
 /// Computes the desired state of a node whose report is complete or empty.
-fn plan_reported(view: &NodeView<'_>) -> NodePlan {
+fn plan_reported(view: &NodePlanInput<'_>) -> NodePlan {
     let policies = refusal::applied(view.policies);
     let system = System {
         rdma_mode: view.rdma_mode.map(str::to_owned),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    desired_state::{NodePlan, NodeView},
+    desired_state::{NodePlan, NodePlanInput},
     incomplete_report::ConfiguredNics,
     plan,
     plugin::Resource,
@@ -80,7 +80,7 @@ impl SelectedNode {
     pub(crate) fn plan(&self, stored: Option<&SriovNetworkNodeStateSpec>) -> NodePlan {
         let mut policies: Vec<&ParsedPolicy> = self.policies.iter().map(AsRef::as_ref).collect();
         let refused = remove_refused(&mut policies, &self.nics, self.settings);
-        let mut plan = plan(&NodeView {
+        let mut plan = plan(&NodePlanInput {
             nics: &self.nics,
             policies: &policies,
             nic_ids: &self.nic_ids,

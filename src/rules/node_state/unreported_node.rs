@@ -1,7 +1,7 @@
 //! The desired state of a node that has not reported its NICs: the parts of the stored spec that
 //! belong to policies that still select the node.
 
-use super::desired_state::{NodePlan, NodeView};
+use super::desired_state::{NodePlan, NodePlanInput};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec,
@@ -12,7 +12,11 @@ use crate::{
 
 /// Computes the desired state without the NICs, because the config daemon lists none while it
 /// starts.
-pub(super) fn plan(view: &NodeView<'_>, policies: &[&ParsedPolicy], system: System) -> NodePlan {
+pub(super) fn plan(
+    view: &NodePlanInput<'_>,
+    policies: &[&ParsedPolicy],
+    system: System,
+) -> NodePlan {
     let (interfaces, bridges) = stored_parts(view.stored, policies, view.bridges);
     let enabled = !interfaces.is_empty();
     NodePlan {

@@ -41,9 +41,9 @@ pub struct PodSettings {
     pub tolerations: Option<Vec<Toleration>>,
     pub(crate) priority_class_name: Option<String>,
     /// The resources of the main container.
-    pub resources: Option<ResourceSettings>,
+    pub resources: Option<ContainerResources>,
     /// The resources of each other container, such as the init containers that install CNI plugins.
-    pub(crate) other_resources: Option<ResourceSettings>,
+    pub(crate) other_resources: Option<ContainerResources>,
 }
 
 /// A toleration, with the fields of Kubernetes.
@@ -62,7 +62,7 @@ pub struct Toleration {
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct ResourceSettings {
+pub struct ContainerResources {
     requests: Option<BTreeMap<String, Quantity>>,
     limits: Option<BTreeMap<String, Quantity>>,
 }
@@ -178,7 +178,7 @@ impl Toleration {
     }
 }
 
-impl ResourceSettings {
+impl ContainerResources {
     fn check(&self, path: &str) -> Result<(), FieldError> {
         for (field, amounts) in [("requests", &self.requests), ("limits", &self.limits)] {
             for (name, amount) in amounts.iter().flatten() {

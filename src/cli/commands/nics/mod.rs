@@ -15,7 +15,7 @@ use anyhow::Result;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PartialObjectMeta;
 
-use self::report::{ListedState, NicReport, NodeGroups};
+use self::report::{ListedState, NicReport, NodesByNics};
 use crate::{
     api::SriovNetworkNodeState,
     cli::{
@@ -65,7 +65,7 @@ async fn read(cluster: &ConnectedCluster, filter: &NodeFilterArgs) -> Result<Nic
     let reader = FactReader::new(cluster);
     let supported = reader.one::<ConfigMap>(Part::SupportedNics).await;
     let supported = supported.map(|map| map.and_then(|map| map.data).unwrap_or_default());
-    let mut groups = NodeGroups::new(supported.read());
+    let mut groups = NodesByNics::new(supported.read());
     let mut nodes = BTreeSet::new();
     let mut may_be_held = false;
     let all_nodes = filter.nodes().metadata_only();

@@ -31,7 +31,7 @@ pub(super) struct ListedState {
 #[serde(rename_all = "camelCase")]
 pub(super) struct NicReport {
     /// The largest group comes first.
-    pub(super) groups: Vec<NodeGroup>,
+    pub(super) groups: Vec<SimilarNodes>,
     /// The nodes whose config daemon has found no NIC.
     pub(super) nodes_without_nics: Vec<String>,
     /// The nodes whose config daemon has not reported yet.
@@ -43,7 +43,7 @@ pub(super) struct NicReport {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct NodeGroup {
+pub(super) struct SimilarNodes {
     pub(super) nodes: Vec<String>,
     pub(super) nics: Vec<ListedNic>,
 }
@@ -94,14 +94,14 @@ enum NodeNics {
 }
 
 /// The nodes, by their NICs.
-pub(super) struct NodeGroups {
+pub(super) struct NodesByNics {
     /// The data of the ConfigMap with the supported NICs.
     listed: BTreeMap<String, String>,
     supported: Option<NicIds>,
     groups: BTreeMap<NodeNics, BTreeSet<String>>,
 }
 
-impl NodeGroups {
+impl NodesByNics {
     /// `supported` is the data of the ConfigMap with the supported NICs, if it can be read.
     pub(super) fn new(supported: Option<&BTreeMap<String, String>>) -> Self {
         Self {
@@ -217,13 +217,14 @@ impl NodeGroups {
             let nodes: Vec<String> = nodes.into_iter().filter(|node| is_shown(node)).collect();
             match nics {
                 _ if nodes.is_empty() => {}
-                NodeNics::Reported(nics) => report.groups.push(NodeGroup { nodes, nics }),
+                NodeNics::Reported(nics) => report.groups.push(SimilarNodes { nodes, nics }),
                 NodeNics::NoNic => report.nodes_without_nics = nodes,
                 NodeNics::NoReport => report.nodes_without_report = nodes,
                 NodeNics::NoDaemon => report.nodes_without_daemon = nodes,
             }
         }
-        let order = |group: &NodeGroup| (Reverse(group.nodes.len()), group.nodes.first().cloned());
+        let order =
+            |group: &SimilarNodes| (Reverse(group.nodes.len()), group.nodes.first().cloned());
         report.groups.sort_by_cached_key(order);
         report
     }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::report::{ListedNic, NicReport, NodeGroup};
+use super::report::{ListedNic, NicReport, SimilarNodes};
 use crate::{
     base::text::node_count,
     cli::{
@@ -49,7 +49,7 @@ impl Report for NicReport {
     }
 
     fn screen(&self, is_wide: bool) -> impl Serialize {
-        let mut groups: Vec<&NodeGroup> = self.groups.iter().collect();
+        let mut groups: Vec<&SimilarNodes> = self.groups.iter().collect();
         // A node with a problem differs from the others, so its group is among the smallest.
         if !is_wide && groups.len() > MAX_GROUPS {
             groups.sort_by_key(|group| {
@@ -104,7 +104,7 @@ fn other_nodes(report: &NicReport, is_wide: bool) -> Vec<String> {
     lines
 }
 
-fn group_table(group: &NodeGroup, is_wide: bool) -> GroupTable<'_> {
+fn group_table(group: &SimilarNodes, is_wide: bool) -> GroupTable<'_> {
     GroupTable {
         title: format!(
             "{}: {}",

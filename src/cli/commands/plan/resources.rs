@@ -51,14 +51,14 @@ pub(super) struct ShrinkingNode {
 
 /// The VFs of one resource on one node.
 #[derive(Clone, Copy, Default)]
-struct VfCounts {
+struct VfChange {
     before: u64,
     after: u64,
     /// The part of `after` that the device plugin may omit, for example on a NIC without RDMA.
     unproven: u64,
 }
 
-type CountsByResource<'a> = BTreeMap<&'a str, VfCounts>;
+type CountsByResource<'a> = BTreeMap<&'a str, VfChange>;
 
 /// Records that VFs leave each resource that shrinks without a drain. The specs do not show this
 /// for the spare VFs of an externally managed NIC.
@@ -79,7 +79,7 @@ pub(super) fn find_shrinking(
     preview: &ClusterPreview,
     nodes: &[PlannedNode],
 ) -> Vec<ShrinkingResource> {
-    let mut resources: BTreeMap<&str, Vec<(&str, VfCounts)>> = BTreeMap::new();
+    let mut resources: BTreeMap<&str, Vec<(&str, VfChange)>> = BTreeMap::new();
     for node in nodes {
         let mut counts = present_vfs(state, &node.name);
         match preview.nodes.get(&node.name).map(|it| &it.outcome) {
@@ -111,7 +111,7 @@ pub(super) fn find_shrinking(
 }
 
 impl ShrinkingResource {
-    fn new(resource: &str, nodes: &[(&str, VfCounts)], is_certain: bool) -> Option<Self> {
+    fn new(resource: &str, nodes: &[(&str, VfChange)], is_certain: bool) -> Option<Self> {
         let mut sum = Self {
             resource: resource.to_owned(),
             is_certain,

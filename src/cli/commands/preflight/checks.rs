@@ -3,9 +3,8 @@
 use super::{
     facts::{ClusterFacts, FoundDaemonSet, FoundOperator},
     report::{
-        Check,
-        CheckResult::{Failed, Passed, Unknown, Warning},
-        Finding, PreflightReport,
+        Check, Finding, PreflightReport,
+        PreflightResult::{Failed, Passed, Unknown, Warning},
     },
 };
 use crate::{

@@ -23,7 +23,7 @@ pub(super) struct Check {
 
 #[derive(Debug, Serialize)]
 pub(super) struct Finding {
-    pub(super) result: CheckResult,
+    pub(super) result: PreflightResult,
     pub(super) message: String,
     /// The steps that the user should take.
     pub(super) fix: Vec<String>,
@@ -31,7 +31,7 @@ pub(super) struct Finding {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum CheckResult {
+pub(super) enum PreflightResult {
     Passed,
     Warning,
     Failed,
@@ -39,7 +39,7 @@ pub(super) enum CheckResult {
     Unknown,
 }
 
-impl CheckResult {
+impl PreflightResult {
     pub(super) fn because(self, message: impl Into<String>) -> Finding {
         Finding {
             result: self,
@@ -54,14 +54,14 @@ impl Finding {
     pub(super) fn of<T>(part: &Readable<T>, check: impl FnOnce(&T) -> Self) -> Self {
         match part {
             Readable::Read(read) => check(read),
-            Readable::Unreadable { unreadable, .. } => CheckResult::Unknown.because(unreadable),
+            Readable::Unreadable { unreadable, .. } => PreflightResult::Unknown.because(unreadable),
         }
     }
 
     /// Adds a problem that does not prevent the installation, with the step that solves it.
     pub(super) fn add_warning(&mut self, problem: &str, step: impl Into<String>) {
-        if self.result == CheckResult::Passed {
-            self.result = CheckResult::Warning;
+        if self.result == PreflightResult::Passed {
+            self.result = PreflightResult::Warning;
         }
         self.message = format!("{}. {problem}", self.message);
         self.fix.push(step.into());

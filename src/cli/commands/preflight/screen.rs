@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::report::{Check, CheckResult, PreflightReport};
+use super::report::{Check, PreflightReport, PreflightResult};
 use crate::cli::output::{ColoredText, Report};
 
 #[derive(Serialize)]
@@ -29,7 +29,7 @@ impl Report for PreflightReport {
         let has_failed = self
             .checks
             .iter()
-            .any(|check| check.finding.result == CheckResult::Failed);
+            .any(|check| check.finding.result == PreflightResult::Failed);
         let verdict = if self.ready {
             ColoredText::good("The cluster is ready")
         } else if has_failed {
@@ -47,10 +47,10 @@ impl Report for PreflightReport {
 fn check_row(check: &Check) -> CheckRow<'_> {
     CheckRow {
         result: match check.finding.result {
-            CheckResult::Passed => ColoredText::good("passed "),
-            CheckResult::Warning => ColoredText::warn("warning"),
-            CheckResult::Failed => ColoredText::bad("failed "),
-            CheckResult::Unknown => ColoredText::warn("unknown"),
+            PreflightResult::Passed => ColoredText::good("passed "),
+            PreflightResult::Warning => ColoredText::warn("warning"),
+            PreflightResult::Failed => ColoredText::bad("failed "),
+            PreflightResult::Unknown => ColoredText::warn("unknown"),
         },
         title: format!("{:<14}", check.title),
         message: &check.finding.message,

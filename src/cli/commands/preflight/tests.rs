@@ -8,7 +8,7 @@ use super::{
     checks::{self, DEFAULT_CNI_DIRECTORY, OLDEST_KUBERNETES},
     facts::{ClusterFacts, FoundOperator, NetworkDaemonSets},
     permissions::{IN_CLUSTER, IN_NAMESPACE},
-    report::CheckResult::{self, Failed, Passed, Unknown, Warning},
+    report::PreflightResult::{self, Failed, Passed, Unknown, Warning},
 };
 use crate::{
     cli::{
@@ -79,7 +79,7 @@ fn ready_cluster() -> ClusterFacts {
 /// Fails unless a change of a ready cluster gives one check this result, and the report contains
 /// the text.
 #[track_caller]
-fn finds(name: &str, result: CheckResult, said: &str, change: impl FnOnce(&mut ClusterFacts)) {
+fn finds(name: &str, result: PreflightResult, said: &str, change: impl FnOnce(&mut ClusterFacts)) {
     let mut facts = ready_cluster();
     change(&mut facts);
     let report = checks::run(&facts);

@@ -15,9 +15,9 @@ const CARRIER_WITHIN: Duration = Duration::from_secs(15);
 const POLL_PERIOD: Duration = Duration::from_millis(250);
 
 /// The directory of an interface in sysfs.
-pub(super) struct Interface(PathBuf);
+pub(super) struct SysfsInterface(PathBuf);
 
-impl Interface {
+impl SysfsInterface {
     pub(super) fn new(interfaces: &Path, name: &str) -> Self {
         Self(interfaces.join(name))
     }

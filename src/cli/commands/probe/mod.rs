@@ -23,7 +23,7 @@ use std::{
 use anyhow::{Context, Result};
 use tokio::time::sleep;
 
-use self::{interface::Interface, responder::Responder, sender::Sender, socket::ProbeSocket};
+use self::{interface::SysfsInterface, responder::Responder, sender::Sender, socket::ProbeSocket};
 use crate::{
     base::text::error_chain,
     cli::{
@@ -83,7 +83,7 @@ impl ProbeCommand {
     async fn observe(&self) -> Result<ProbeReport> {
         // The first process of a container ignores a signal for which it has no handler.
         let mut signals = stop_signals().context("failed to handle signals")?;
-        let interface = Interface::new(Path::new("/sys/class/net"), &self.interface);
+        let interface = SysfsInterface::new(Path::new("/sys/class/net"), &self.interface);
         let mut report = ProbeReport::default();
         let result = tokio::select! {
             result = self.exchange(&interface, &mut report) => result,
@@ -96,7 +96,7 @@ impl ProbeCommand {
         Ok(report)
     }
 
-    async fn exchange(&self, interface: &Interface, report: &mut ProbeReport) -> Result<()> {
+    async fn exchange(&self, interface: &SysfsInterface, report: &mut ProbeReport) -> Result<()> {
         let Some(mtu) = interface.wait_for_carrier().await else {
             return Ok(());
         };

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::{
-    interface::Interface,
+    interface::SysfsInterface,
     packet::{Packet, PacketKind},
     sender::find_largest,
 };
@@ -39,7 +39,7 @@ async fn the_largest_size_that_a_path_carries_is_found() {
 #[tokio::test(start_paused = true)]
 async fn an_interface_without_a_carrier_ends_the_probe() {
     let root = tempfile::tempdir().unwrap();
-    let interface = Interface::new(root.path(), "net1");
+    let interface = SysfsInterface::new(root.path(), "net1");
     assert_eq!(interface.wait_for_carrier().await, None);
     let directory = root.path().join("net1");
     fs::create_dir(&directory).unwrap();

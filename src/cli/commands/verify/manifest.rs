@@ -30,7 +30,7 @@ pub(super) enum PodPlacement {
 
 /// The settings that both pods share.
 #[derive(Clone, Debug)]
-pub(super) struct PodTemplate {
+pub(super) struct TestPodSettings {
     pub(super) namespace: String,
     pub(super) image: OperatorImage,
     pub(super) test_id: u64,
@@ -48,7 +48,7 @@ pub(super) struct PodRole<'a> {
     pub(super) peers: &'a [IpAddr],
 }
 
-impl PodTemplate {
+impl TestPodSettings {
     pub(super) fn pod(&self, network: &TestedNetwork, role: &PodRole<'_>) -> Value {
         let mut selection =
             json!({"namespace": network.namespace, "name": network.name, "interface": INTERFACE});

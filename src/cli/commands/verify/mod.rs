@@ -27,7 +27,7 @@ use k8s_openapi::api::core::v1::Node;
 use serde::de::IgnoredAny;
 
 use self::{
-    manifest::PodTemplate,
+    manifest::TestPodSettings,
     network::{NetworkName, TestedNetwork},
     pods::TestPods,
     procedure::{TestOutcome, TestRun},
@@ -154,7 +154,7 @@ impl VerifyCommand {
             return self.print(&VerifyReport::new(&network, &[], Some(failure)));
         }
         let namespace = self.pod_namespace.as_ref().unwrap_or(&network.namespace);
-        let template = PodTemplate {
+        let template = TestPodSettings {
             namespace: namespace.clone(),
             image: self.choose_image(image, &cluster.namespace)?,
             test_id: fingerprint((time::now(), std::process::id())),

@@ -76,7 +76,7 @@ pub(super) struct TestedNetwork {
 }
 
 #[derive(Deserialize)]
-struct NetworkObject {
+struct NetworkFields {
     metadata: ObjectMeta,
     #[serde(default)]
     spec: Value,
@@ -223,7 +223,7 @@ async fn read_networks(cluster: &ConnectedCluster, name: &str) -> Vec<NamedNetwo
     for kind in NetworkKind::ALL {
         let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
         let named = all.named(name).in_small_pages();
-        let networks = FactReader::new(cluster).list::<NetworkObject>(&named).await;
+        let networks = FactReader::new(cluster).list::<NetworkFields>(&named).await;
         for object in networks.required().unwrap_or_default() {
             let namespace = object.metadata.namespace.clone().unwrap_or_default();
             let network = NetworkRef {
@@ -256,7 +256,7 @@ async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<S
 /// A network of the operator with the name that the user gives.
 struct NamedNetwork {
     network: NetworkRef,
-    object: NetworkObject,
+    object: NetworkFields,
 }
 
 impl NamedNetwork {
@@ -271,7 +271,7 @@ impl NamedNetwork {
 
     /// Returns a warning if the network needs the name of this definition, and cannot get it.
     fn conflict_warning(&self, nad: &Value, settings: &NetworkSettings) -> Option<String> {
-        let NetworkObject { metadata, spec, .. } = &self.object;
+        let NetworkFields { metadata, spec, .. } = &self.object;
         let wanted = WantedNad::new(&self.network, metadata.uid.as_deref(), spec, settings).ok();
         let wanted = wanted.filter(|wanted| wanted.namespace == nad.namespace())?;
         let conflict = taken_names::conflict_with(nad, &wanted, settings)?;

@@ -12,7 +12,7 @@ use tokio::{
 
 use super::{
     failure::{FailureCause, LastingFailure, TestFailure, TestVerdict},
-    manifest::{CONTAINER, PodPlacement, PodRole, PodTemplate},
+    manifest::{CONTAINER, PodPlacement, PodRole, TestPodSettings},
     network::TestedNetwork,
     observed::ObservedPod,
     pods::{POLL_PERIOD, TestPods},
@@ -36,7 +36,7 @@ pub(super) enum TestOutcome {
 /// One run of the test.
 pub(super) struct TestRun<'a> {
     pub(super) network: &'a TestedNetwork,
-    pub(super) template: &'a PodTemplate,
+    pub(super) template: &'a TestPodSettings,
     /// The nodes that the user has named: none, one or two.
     pub(super) nodes: &'a [String],
     /// The addresses that the user has given: none or two.

@@ -18,7 +18,7 @@ use crate::{
 /// The parts of a node state that describe its VFs.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct ReportedVfs {
+struct VfFields {
     spec: SriovNetworkNodeStateSpec,
     status: NicStatus,
 }
@@ -38,7 +38,7 @@ pub(super) async fn add_pfs(
         return;
     }
     let nodes: BTreeSet<&str> = by_node.keys().copied().collect();
-    let add = |object: &RawObject, state: ReportedVfs| {
+    let add = |object: &RawObject, state: VfFields| {
         let vfs = by_node.remove(&*object.key.name).unwrap_or_default();
         complete(vfs, &state, prefix);
     };
@@ -47,7 +47,7 @@ pub(super) async fn add_pfs(
         .await;
 }
 
-fn complete(vfs: Vec<&mut PodVf>, state: &ReportedVfs, prefix: &str) {
+fn complete(vfs: Vec<&mut PodVf>, state: &VfFields, prefix: &str) {
     let NicStatus(status) = &state.status;
     let resources = resources_by_address(&state.spec, status);
     for vf in vfs {

@@ -16,7 +16,7 @@ const MAX_PODS: usize = 2;
 #[derive(Serialize)]
 struct VfScreen<'a> {
     sums: Vec<SumRow<'a>>,
-    rows: Shortened<NodeRow<'a>>,
+    rows: Shortened<ResourceOfNodeRow<'a>>,
     /// A node that does not offer the wanted number of VFs.
     differing_node: Option<&'a str>,
 }
@@ -31,7 +31,7 @@ struct SumRow<'a> {
 }
 
 #[derive(Serialize)]
-struct NodeRow<'a> {
+struct ResourceOfNodeRow<'a> {
     node: &'a str,
     /// The resource without its prefix, which leaves room for the name of the node.
     resource: &'a str,
@@ -75,8 +75,8 @@ fn differs(row: &NodeResource) -> bool {
     row.wanted != row.counts.capacity
 }
 
-fn node_row(row: &NodeResource, is_wide: bool) -> NodeRow<'_> {
-    NodeRow {
+fn node_row(row: &NodeResource, is_wide: bool) -> ResourceOfNodeRow<'_> {
+    ResourceOfNodeRow {
         node: &row.node,
         resource: row.resource.rsplit('/').next().unwrap_or_default(),
         capacity: row.counts.capacity,

@@ -27,7 +27,7 @@ pub(super) struct ParsedDocument {
 
 /// Parses the documents of a text that follows `skipped` lines.
 pub(super) fn parse(text: &str, skipped: usize, max_entries: usize) -> Result<Vec<ParsedDocument>> {
-    let nodes: Vec<Spanned<Node>> = yaml::decode(text, max_entries, MergeKeyPolicy::AsOrdinary)?;
+    let nodes: Vec<Spanned<Located>> = yaml::decode(text, max_entries, MergeKeyPolicy::AsOrdinary)?;
     let starts = nodes.iter().map(|node| bytes(node.defined).start);
     let starts: Vec<usize> = starts.chain([text.len()]).collect();
     let mut documents: Vec<ParsedDocument> = Vec::new();
@@ -68,15 +68,15 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     /// Returns the value of a key. The key of a document is empty.
-    fn convert(&mut self, node: Spanned<Node>, key: &str) -> Result<(Value, Lines)> {
+    fn convert(&mut self, node: Spanned<Located>, key: &str) -> Result<(Value, Lines)> {
         let line = self.line(node.referenced);
         let mut lines = Lines {
             line: Some(line),
             ..Lines::default()
         };
         let value = match node.value {
-            Node::Scalar(value) if value.is_string() || value.is_null() => value,
-            Node::Scalar(value) => {
+            Located::Scalar(value) if value.is_string() || value.is_null() => value,
+            Located::Scalar(value) => {
                 let text = self.text.get(bytes(node.defined)).unwrap_or_default();
                 let is_octal = value.is_i64() && text.parse().is_ok_and(|it: i64| value != it);
                 // File modes are octal on purpose.
@@ -89,7 +89,7 @@ impl Reader<'_> {
                 lines.unquoted = Some(text.into());
                 value
             }
-            Node::List(nodes) => {
+            Located::List(nodes) => {
                 let mut items = Vec::new();
                 for (index, node) in nodes.into_iter().enumerate() {
                     let (item, part) = self.convert(node, "items")?;
@@ -98,7 +98,7 @@ impl Reader<'_> {
                 }
                 items.into()
             }
-            Node::Map(entries) => self.fields(entries, key.is_empty(), &mut lines)?.into(),
+            Located::Map(entries) => self.fields(entries, key.is_empty(), &mut lines)?.into(),
         };
         Ok((value, lines))
     }
@@ -161,15 +161,15 @@ fn bytes(place: Location) -> std::ops::Range<usize> {
 }
 
 /// A value that has the places of its parts, and each of its repeated keys.
-enum Node {
+enum Located {
     Scalar(Value),
-    List(Vec<Spanned<Node>>),
+    List(Vec<Spanned<Located>>),
     Map(Vec<Entry>),
 }
 
-type Entry = (Spanned<String>, Spanned<Node>);
+type Entry = (Spanned<String>, Spanned<Located>);
 
-impl<'de> Deserialize<'de> for Node {
+impl<'de> Deserialize<'de> for Located {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Self::Scalar(Value::Null))
     }
@@ -183,7 +183,7 @@ macro_rules! visit_scalars {
     };
 }
 
-impl<'de> Visitor<'de> for Node {
+impl<'de> Visitor<'de> for Located {
     type Value = Self;
 
     fn expecting(&self, formatter: &mut fmt::Formatter) -> fmt::Result {

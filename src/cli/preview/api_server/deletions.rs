@@ -27,12 +27,12 @@ const KINDS: [(ResourceKind, &str); 2] = [
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct DeletionArgs {
     /// Assume that you delete this policy. For a pool, write pool/NAME. You can repeat the flag.
-    #[arg(long, value_name = "[KIND/]NAME", value_parser = Deletion::parse)]
-    delete: Vec<Deletion>,
+    #[arg(long, value_name = "[KIND/]NAME", value_parser = DeletedObject::parse)]
+    delete: Vec<DeletedObject>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Deletion {
+struct DeletedObject {
     kind: ResourceKind,
     name: String,
 }
@@ -130,7 +130,7 @@ impl DeletionArgs {
     }
 }
 
-impl Deletion {
+impl DeletedObject {
     /// Parses a name, or a kind and a name as `kubectl get -o name` prints them.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let (kind, name) = text.split_once('/').unwrap_or(("policy", text));

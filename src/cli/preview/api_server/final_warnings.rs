@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// The kind, the namespace and the name of an object.
-type ObjectId<'a> = (ResourceKind, &'a str, &'a str);
+type CheckedId<'a> = (ResourceKind, &'a str, &'a str);
 
 /// The cluster before and after the documents.
 pub(super) struct AppliedFiles<'a> {
@@ -44,7 +44,7 @@ impl AppliedFiles<'_> {
     /// Returns the warnings of each object, by its index.
     pub(super) fn warnings(&self, checked: &[CheckedObject]) -> HashMap<usize, Vec<String>> {
         let subjects = final_subjects(checked);
-        let changed: HashSet<ObjectId<'_>> = subjects
+        let changed: HashSet<CheckedId<'_>> = subjects
             .iter()
             .filter(|(index, subject)| checked[*index].is_stored && !subject.is_unchanged())
             .map(|(_, subject)| (subject.kind, subject.namespace, subject.name))
@@ -85,7 +85,7 @@ impl AppliedFiles<'_> {
         &self,
         kind: &WarningKind,
         subject: &ValidationSubject<'_>,
-        changed: &HashSet<ObjectId<'_>>,
+        changed: &HashSet<CheckedId<'_>>,
     ) -> bool {
         let state = self.state;
         let is_changed = |kind, name: &str| changed.contains(&(kind, subject.namespace, name));
@@ -115,7 +115,7 @@ impl AppliedFiles<'_> {
 /// Returns each custom resource with its index. If several documents change one object, the last
 /// one stands for all of them.
 fn final_subjects(checked: &[CheckedObject]) -> Vec<(usize, ValidationSubject<'_>)> {
-    let mut originals: HashMap<ObjectId<'_>, Option<&Value>> = HashMap::new();
+    let mut originals: HashMap<CheckedId<'_>, Option<&Value>> = HashMap::new();
     let mut stored = HashMap::new();
     let mut subjects = Vec::new();
     for (index, object) in checked.iter().enumerate() {

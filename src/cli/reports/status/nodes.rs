@@ -54,7 +54,7 @@ pub(crate) struct NodeStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) phase: Option<PhaseStatus>,
     /// The NICs that the node state configures.
-    pub interfaces: Vec<NicStatus>,
+    pub interfaces: Vec<ConfiguredNicStatus>,
     /// The number of devices that the node offers of each resource in its spec. `None` if this is
     /// unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -97,7 +97,7 @@ pub(crate) struct AllocationStatus {
 /// A NIC that the node state configures.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct NicStatus {
+pub(crate) struct ConfiguredNicStatus {
     pub name: String,
     pub(crate) pci_address: String,
     pub(crate) num_vfs: i64,
@@ -225,13 +225,13 @@ fn offered(read: &NodeWithVerdict, prefix: Option<&str>) -> Option<BTreeMap<Stri
         .collect()
 }
 
-fn nic((wanted, reported): (&Interface, Option<&Nic>)) -> NicStatus {
+fn nic((wanted, reported): (&Interface, Option<&Nic>)) -> ConfiguredNicStatus {
     let group = |group: &crate::api::node_state::VfGroup| GroupStatus {
         resource_name: group.resource_name.clone().unwrap_or_default(),
         vf_range: group.vf_range.clone().unwrap_or_default(),
         policy_name: group.policy_name.clone().unwrap_or_default(),
     };
-    NicStatus {
+    ConfiguredNicStatus {
         name: wanted.name.clone().unwrap_or_default(),
         pci_address: wanted.pci_address.clone(),
         num_vfs: wanted.num_vfs.unwrap_or_default(),

@@ -102,13 +102,13 @@ struct WithDevices<T> {
 
 #[derive(Default, Deserialize)]
 struct RequestedFields {
-    requests: Option<Vec<RequestFields>>,
+    requests: Option<Vec<DeviceRequestFields>>,
     config: Option<Vec<ConfigFields>>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-struct RequestFields {
+struct DeviceRequestFields {
     name: String,
     exactly: Option<OptionFields>,
     first_available: Vec<OptionFields>,

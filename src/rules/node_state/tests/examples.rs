@@ -440,7 +440,7 @@ fn a_node_without_nics_keeps_the_groups_of_its_policies() {
     let again = |policies: &[Value]| {
         let policies = parsed(policies);
         let policies: Vec<&ParsedPolicy> = policies.iter().collect();
-        plan(&NodeView {
+        plan(&NodePlanInput {
             nics: &[],
             policies: &policies,
             nic_ids: &no_ids(),

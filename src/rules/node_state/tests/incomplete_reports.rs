@@ -7,7 +7,7 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
-        node_state::{NodePlan, NodeView, hash_spec, plan, spec_resources::spec_resources},
+        node_state::{NodePlan, NodePlanInput, hash_spec, plan, spec_resources::spec_resources},
     },
 };
 
@@ -21,7 +21,7 @@ fn planned(
     let policies = parsed(policies);
     let mut nics = cluster.nics("bm-0").unwrap().to_vec();
     change(&mut nics);
-    plan(&NodeView {
+    plan(&NodePlanInput {
         nics: &nics,
         policies: &policies.iter().collect::<Vec<_>>(),
         nic_ids: cluster.nic_ids(),

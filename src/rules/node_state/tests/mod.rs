@@ -17,7 +17,7 @@ mod refusals;
 
 use serde_json::{Value, json};
 
-use super::{NodePlan, NodeView, plan};
+use super::{NodePlan, NodePlanInput, plan};
 use crate::{
     rules::model::{Cluster, ParsedPolicy, supported_nics::NicIds},
     testing::{NAMESPACE, world_objects},
@@ -69,7 +69,7 @@ fn parsed(policies: &[Value]) -> Vec<ParsedPolicy> {
 fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) -> NodePlan {
     let policies = parsed(policies);
     let policies: Vec<&ParsedPolicy> = policies.iter().collect();
-    plan(&NodeView {
+    plan(&NodePlanInput {
         nics: cluster.nics(node).unwrap_or_default(),
         policies: &policies,
         nic_ids: cluster.nic_ids(),

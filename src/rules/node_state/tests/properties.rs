@@ -132,7 +132,7 @@ proptest! {
         let plan = planned_on(&WORLD, "bm-0", &policies, true);
         let policies = parsed(&policies);
         let policies: Vec<&ParsedPolicy> = policies.iter().collect();
-        let silent = crate::rules::node_state::plan(&NodeView {
+        let silent = crate::rules::node_state::plan(&NodePlanInput {
             nics: &[],
             policies: &policies,
             nic_ids: WORLD.nic_ids(),

@@ -10,7 +10,7 @@ use crate::{
         output::ColoredText,
         preview::operator::held_nodes::HeldGroup,
         reports::status::{
-            nodes::{NicStatus, NodeStatus, NodesStatus},
+            nodes::{ConfiguredNicStatus, NodeStatus, NodesStatus},
             summary::time_since,
         },
     },
@@ -73,7 +73,7 @@ fn counts_text(nodes: &NodesStatus) -> String {
 }
 
 /// Returns a cell with one text for each NIC of the node.
-fn nics_cell(node: &NodeStatus, describe: fn(&NicStatus) -> String) -> ColoredText {
+fn nics_cell(node: &NodeStatus, describe: fn(&ConfiguredNicStatus) -> String) -> ColoredText {
     ColoredText::plain(join_or(node.interfaces.iter().map(describe), "; ", "-"))
 }
 
@@ -84,7 +84,7 @@ fn addresses_cell(node: &NodeStatus) -> ColoredText {
     }
 }
 
-fn wanted_text(nic: &NicStatus) -> String {
+fn wanted_text(nic: &ConfiguredNicStatus) -> String {
     let groups: Vec<String> = nic
         .vf_groups
         .iter()
@@ -93,14 +93,14 @@ fn wanted_text(nic: &NicStatus) -> String {
     format!("{} {}: {}", nic.name, nic.num_vfs, groups.join(", "))
 }
 
-fn reported_text(nic: &NicStatus) -> String {
+fn reported_text(nic: &ConfiguredNicStatus) -> String {
     match nic.reported_vfs {
         Some(count) => format!("{} {count}", nic.name),
         None => format!("{} not listed", nic.name),
     }
 }
 
-fn policy_names(nic: &NicStatus) -> String {
+fn policy_names(nic: &ConfiguredNicStatus) -> String {
     let mut names: Vec<&str> = Vec::new();
     for group in &nic.vf_groups {
         if !names.contains(&group.policy_name.as_str()) {
