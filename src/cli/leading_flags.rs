@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::{Arg, Args, Command};
 
-use super::input::cluster::client::ClusterArgs;
+use super::input::cluster::ClusterArgs;
 
 /// Moves the flags that choose a cluster behind the name of the command. A command that needs no
 /// cluster ignores them, so that an alias with `--context` works for all commands.

@@ -44,15 +44,10 @@ use tokio_util::sync::CancellationToken;
 use self::{condition_metrics::ConditionMetrics, config::ConfigController};
 pub(crate) use self::{
     runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
+        Controller, ControllerInputs, Queue, ReconcileOutcome,
         leader::{PERIOD, run},
-        queue::{Queue, ReconcileOutcome},
     },
-    shared::{
-        context::{ControllerContext, SharedState},
-        node_delays::NodeDelays,
-    },
+    shared::{ControllerContext, NodeDelays, SharedState},
 };
 use crate::k8s::lease::Leadership;
 

@@ -3,9 +3,7 @@
 use serde::Serialize;
 
 use crate::{
-    cli::input::cluster::{
-        client::ConnectedCluster, operator_image::OperatorImage, readable::Readable,
-    },
+    cli::input::cluster::{ConnectedCluster, Readable, operator_image::OperatorImage},
     k8s::call::call,
 };
 

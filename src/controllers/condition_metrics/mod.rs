@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use self::kind_counts::KindCounts;
 use super::{
-    shared::node_delays::NodeDelays,
+    shared::NodeDelays,
     writes::calls::{CONFIG, NODE_STATE, POLICY, POOL},
 };
 use crate::{

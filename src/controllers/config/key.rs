@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{controllers::runtime::queue::Queue, rules::render::Component};
+use crate::{controllers::runtime::Queue, rules::render::Component};
 
 /// The subject of a reconcile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -59,12 +59,8 @@ use self::{
     webhooks::{WebhookPlanner, WebhookTester},
 };
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::{ControllerInputs, FirstLists},
-        queue::{Queue, ReconcileOutcome},
-    },
-    shared::context::ControllerContext,
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome, inputs::FirstLists},
+    shared::ControllerContext,
 };
 use crate::{
     api::SriovOperatorConfig,

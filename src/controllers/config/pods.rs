@@ -28,7 +28,7 @@ use crate::{
     },
     controllers::{
         ControllerContext, Queue,
-        shared::{component_pods::component_pods, node_table::NodeTable},
+        shared::{NodeTable, component_pods::component_pods},
     },
     k8s::{
         apply::LiveObject,

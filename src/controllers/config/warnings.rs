@@ -13,7 +13,7 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
     base::{text::ShortList, time},
     caches::node_selector,
-    controllers::{ControllerContext, shared::node_table::NodeTable},
+    controllers::{ControllerContext, shared::NodeTable},
     k8s::cache::Cache,
     rules::{
         model::{

@@ -30,12 +30,8 @@ use self::{
     objects::DriverObjects,
 };
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
-        queue::{Queue, ReconcileOutcome},
-    },
-    shared::{context::ControllerContext, template_wait::TemplateWait},
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome},
+    shared::{ControllerContext, template_wait::TemplateWait},
     writes::patcher::Patcher,
 };
 use crate::{

@@ -61,19 +61,10 @@ use self::{
     writer::DrainWriter,
 };
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
-        queue::{Queue, ReconcileOutcome},
-    },
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome},
     shared::{
-        component_pods::component_pods,
-        context::ControllerContext,
-        hold_lists::HoldLists,
-        kept_pause::KeptPause,
-        new_leader::NewLeader,
-        node_delays::NodeDelays,
-        node_table::{NodeTable, TableReader},
+        ControllerContext, HoldLists, KeptPause, NewLeader, NodeDelays, NodeTable,
+        component_pods::component_pods, node_table::TableReader,
     },
 };
 use crate::{

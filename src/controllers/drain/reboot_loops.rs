@@ -1,7 +1,7 @@
 //! Keeps nodes from beginning a change with which another node reboots in a loop.
 
 use crate::{
-    controllers::shared::node_table::NodeTable,
+    controllers::shared::NodeTable,
     rules::rollout::{stored::WrittenState, terms::NodePhase},
 };
 

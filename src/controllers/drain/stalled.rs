@@ -22,7 +22,7 @@ use crate::{
     },
     controllers::{
         ControllerContext,
-        shared::node_table::{NodeTable, StateWithVerdict},
+        shared::{NodeTable, node_table::StateWithVerdict},
     },
     k8s::{call::CallError as Error, collection::Collection},
     observe::metrics::Metrics,

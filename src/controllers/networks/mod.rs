@@ -19,12 +19,8 @@ use tracing::{info, warn};
 
 use self::{caches::NetworkCaches, key::NetworkKey, turns::NamespaceTurns, writer::NetworkWriter};
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
-        queue::{Queue, ReconcileOutcome},
-    },
-    shared::context::ControllerContext,
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome},
+    shared::ControllerContext,
     writes::{
         calls::ResourceRef,
         drift::{Drift, WriteCause},

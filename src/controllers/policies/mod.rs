@@ -71,14 +71,10 @@ use self::{
     writer::{NodeWriteError, NodeWriter},
 };
 use super::{
-    runtime::{controller::Controller, inputs::ControllerInputs, queue::ReconcileOutcome},
+    runtime::{Controller, ControllerInputs, ReconcileOutcome},
     shared::{
-        context::ControllerContext,
-        hold_lists::HoldLists,
-        kept_pause::KeptPause,
-        new_leader::NewLeader,
-        node_delays::NodeDelays,
-        node_table::{NodeTable, TableReader},
+        ControllerContext, HoldLists, KeptPause, NewLeader, NodeDelays, NodeTable,
+        node_table::TableReader,
     },
     writes::{
         calls::{NODE_STATE, POLICY, POOL, ResourceRef},

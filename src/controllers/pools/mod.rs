@@ -22,8 +22,8 @@ use tracing::info;
 
 use self::writer::PoolWriter;
 use super::{
-    runtime::{controller::Controller, inputs::ControllerInputs, queue::ReconcileOutcome},
-    shared::context::ControllerContext,
+    runtime::{Controller, ControllerInputs, ReconcileOutcome},
+    shared::ControllerContext,
     writes::{
         calls::{POOL, ResourceRef},
         drift::{Drift, WriteCause},

@@ -18,12 +18,8 @@ use parking_lot::Mutex;
 
 use self::series::ResourceSeries;
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
-        queue::{Queue, ReconcileOutcome},
-    },
-    shared::context::ControllerContext,
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome},
+    shared::ControllerContext,
 };
 use crate::{
     api::{SriovOperatorConfig, features::Feature},

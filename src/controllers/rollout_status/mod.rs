@@ -29,16 +29,10 @@ use self::{
     writer::RolloutStatusWriter,
 };
 use super::{
-    runtime::{
-        controller::Controller,
-        inputs::ControllerInputs,
-        queue::{Queue, ReconcileOutcome},
-    },
+    runtime::{Controller, ControllerInputs, Queue, ReconcileOutcome},
     shared::{
-        context::ControllerContext,
-        new_leader::NewLeader,
-        node_delays::NodeDelays,
-        node_table::{NodeTable, StateWithVerdict, TableReader},
+        ControllerContext, NewLeader, NodeDelays, NodeTable,
+        node_table::{StateWithVerdict, TableReader},
     },
     writes::calls::NODE_STATE,
 };

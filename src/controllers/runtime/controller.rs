@@ -4,7 +4,7 @@ use std::{fmt::Debug, hash::Hash, time::Duration};
 
 use futures::future;
 
-use super::queue::ReconcileOutcome;
+use super::ReconcileOutcome;
 use crate::k8s::call::CallError as Error;
 
 /// One controller, for one leadership.

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::queue::Queue;
+use super::Queue;
 use crate::k8s::{
     cache::{Cache, CacheChange, Subscription},
     watch::AnyCache,

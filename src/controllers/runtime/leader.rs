@@ -14,12 +14,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, debug, info, info_span, warn};
 
-use super::{
-    controller::Controller,
-    failures::ReconcileFailures,
-    inputs::ControllerInputs,
-    queue::{Queue, ReconcileOutcome},
-};
+use super::{Controller, ControllerInputs, Queue, ReconcileFailures, ReconcileOutcome};
 use crate::{k8s::lease::Leadership, observe::metrics::Metrics};
 
 /// The time in which each key is reconciled once, even without a change. The upstream operator uses

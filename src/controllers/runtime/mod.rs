@@ -6,3 +6,10 @@ pub(crate) mod failures;
 pub(crate) mod inputs;
 pub(crate) mod leader;
 pub(crate) mod queue;
+
+pub(crate) use self::{
+    controller::Controller,
+    failures::ReconcileFailures,
+    inputs::ControllerInputs,
+    queue::{Queue, ReconcileOutcome},
+};

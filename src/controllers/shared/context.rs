@@ -5,14 +5,11 @@ use std::sync::Arc;
 use kube::Client;
 use tokio::sync::watch;
 
-use super::{
-    node_delays::NodeDelays,
-    node_table::{NodeTable, SharedNodeTable},
-};
+use super::{NodeDelays, NodeTable, node_table::SharedNodeTable};
 use crate::{
     caches::{Caches, ClusterStores},
     certs::{published::PublishedWebhooks, serving::ServingStore},
-    controllers::runtime::failures::ReconcileFailures,
+    controllers::runtime::ReconcileFailures,
     k8s::events::Events,
     observe::{health::HealthChecks, metrics::Metrics},
     rules::{inject::LoadedControlSwitches, render::Renderer},

@@ -26,7 +26,7 @@ use tokio::{
     time::{Instant, sleep, timeout_at},
 };
 
-use super::kept_pause::KeptPause;
+use super::KeptPause;
 use crate::{
     api::SriovOperatorConfig,
     caches::Caches,

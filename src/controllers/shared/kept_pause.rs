@@ -11,7 +11,7 @@ use kube::{
 use serde_json::json;
 use tokio::sync::Mutex;
 
-use super::context::ControllerContext;
+use super::ControllerContext;
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovOperatorConfig,

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use tokio::{sync::OnceCell, time::Instant};
 
-use super::context::ControllerContext;
+use super::ControllerContext;
 use crate::{
-    controllers::runtime::queue::ReconcileOutcome,
+    controllers::runtime::ReconcileOutcome,
     k8s::{cache::Cache, call::CallError as Error},
     rules::{model::NodeSummary, rollout::stored::NodeStateSummary},
 };

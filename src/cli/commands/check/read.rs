@@ -10,13 +10,8 @@ use crate::{
     cli::{
         input::{
             cluster::{
-                claims,
-                client::ConnectedCluster,
-                misplaced, operator_settings,
-                part::changes_nodes,
-                pod_networks::networks_of,
-                readable::{ReadError, UnreadableCause},
-                reader::FactReader,
+                ConnectedCluster, FactReader, ReadError, UnreadableCause, claims, misplaced,
+                operator_settings, part::changes_nodes, pod_networks::networks_of,
             },
             files::{input::Document, workload::set_namespace},
         },

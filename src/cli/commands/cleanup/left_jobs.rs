@@ -5,7 +5,7 @@ use kube::Api;
 
 use super::{Cleaner, problem::CleanupProblem};
 use crate::cli::{
-    input::cluster::{cleanup_job::CleanupJob, client::ConnectedCluster},
+    input::cluster::{ConnectedCluster, cleanup_job::CleanupJob},
     output,
 };
 

@@ -35,10 +35,8 @@ use crate::{
     certs::secrets::removal,
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            installation,
+            ClusterArgs, ConnectedCluster, FactReader, installation,
             operator_settings::find_variable,
-            reader::FactReader,
         },
         output,
         reports::kept_states::KeptStates,

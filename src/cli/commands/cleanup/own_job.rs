@@ -10,10 +10,10 @@ use crate::{
     base::text::quote,
     cli::{
         input::cluster::{
+            ConnectedCluster,
             cleanup_job::{
                 JOB_NAME_VARIABLE, applying_program, deployment_to_check, is_of_helm_or_argo_cd,
             },
-            client::ConnectedCluster,
         },
         output,
     },

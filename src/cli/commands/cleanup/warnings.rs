@@ -6,10 +6,7 @@ use serde_json::json;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig},
     cli::{
-        input::cluster::{
-            client::ConnectedCluster, operator_settings::OPENSHIFT, readable::Readable,
-            reader::FactReader,
-        },
+        input::cluster::{ConnectedCluster, FactReader, Readable, operator_settings::OPENSHIFT},
         output,
     },
     rules::{

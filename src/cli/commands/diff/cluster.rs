@@ -13,9 +13,7 @@ use crate::{
     base::object::ObjectTexts as _,
     cli::{
         input::{
-            cluster::{
-                client::ConnectedCluster, part::Part, platform::read_platform, reader::FactReader,
-            },
+            cluster::{ConnectedCluster, FactReader, Part, platform::read_platform},
             files::input::Document,
         },
         output::print_warning,

@@ -11,7 +11,7 @@ use crate::{
     base::finalizers::FinalizerChange,
     caches::node_selector,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::input::cluster::reader::FactReader,
+    cli::input::cluster::FactReader,
     k8s::{
         apply::{Applier, Error, LiveWebhookConfiguration, ObjectRef, Preview},
         collection::Collection,

@@ -31,8 +31,7 @@ use crate::{
     cli::{
         input::{
             cluster::{
-                client::ClusterArgs, misplaced, operator_deployment::DeploymentChange,
-                operator_settings,
+                ClusterArgs, misplaced, operator_deployment::DeploymentChange, operator_settings,
             },
             files::{directory::DirectoryArgs, input::Document},
         },

@@ -10,7 +10,7 @@ use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{POOL_FINALIZER, SriovNetworkPoolConfig},
     base::{finalizers::FinalizerChange, object::ObjectTexts as _},
-    cli::input::cluster::reader::FactReader,
+    cli::input::cluster::FactReader,
     k8s::{
         apply::{AdoptedFields, Kind, Preview, is_managed},
         collection::Collection,

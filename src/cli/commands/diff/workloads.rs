@@ -9,7 +9,7 @@ use crate::{
     api::pool_config::LabelSelector,
     base::text::ShortList,
     cli::{
-        input::cluster::reader::FactReader,
+        input::cluster::FactReader,
         preview::api_server::{network_warnings, skipped_pods},
     },
     k8s::collection::Collection,

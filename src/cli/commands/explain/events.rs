@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::explanation::MAX_MESSAGE;
 use crate::{
     base::text::shorten,
-    cli::input::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{FactReader, Readable},
     k8s::{collection::Collection, event_time::last_seen},
 };
 

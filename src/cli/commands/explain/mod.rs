@@ -29,11 +29,7 @@ use self::{
 };
 use crate::{
     cli::{
-        input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            misplaced,
-            reader::FactReader,
-        },
+        input::cluster::{ClusterArgs, ConnectedCluster, FactReader, misplaced},
         output::{self, ReportArgs},
     },
     process,

@@ -9,8 +9,8 @@ use crate::{
     api::{SriovNetworkNodeState, annotations::NETWORK_STATUS},
     base::field_error::annotation_path,
     cli::input::cluster::{
+        FactReader,
         judged_node::{NodeContext, NodeWithVerdict},
-        reader::FactReader,
     },
     k8s::{collection::Collection, object::RawObject},
     rules::{
@@ -115,7 +115,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::input::cluster::reader::ConnectedCluster,
+        cli::input::cluster::ConnectedCluster,
         testing::{fake_api::FakeApi, read_recording},
     };
 

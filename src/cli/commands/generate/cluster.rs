@@ -11,10 +11,7 @@ use super::{hosts::HostNetwork, request::NetworkRequest};
 use crate::{
     base::object::ObjectTexts as _,
     cli::{
-        input::cluster::{
-            client::ConnectedCluster, operator_settings, part::Part, readable::Readable,
-            reader::FactReader,
-        },
+        input::cluster::{ConnectedCluster, FactReader, Part, Readable, operator_settings},
         output::print_warning,
         preview::{source::live::WHEREABOUTS_GROUP, state::ClusterState},
     },

@@ -16,7 +16,7 @@ use crate::{
     base::object::ObjectTexts as _,
     cli::{
         input::{
-            cluster::readable::Readable,
+            cluster::Readable,
             files::input::{self, Document},
         },
         preview::{

@@ -29,7 +29,7 @@ use self::{
 use crate::{
     cli::{
         input::cluster::{
-            client::ClusterArgs, installation::advise_about_namespace, misplaced,
+            ClusterArgs, installation::advise_about_namespace, misplaced,
             operator_namespace::DEFAULT_NAMESPACE, operator_settings,
         },
         output::{self, ObjectFormat, print_error, print_warning},

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::{
-        input::{cluster::readable::Readable, files::input},
+        input::{cluster::Readable, files::input},
         preview::state::ClusterState,
     },
     testing::{custom_resource_in, node_state, read_recording},

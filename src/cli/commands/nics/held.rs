@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::{
     api::{Condition, SriovNetworkNodeStateSpec},
     cli::{
-        input::cluster::{client::ConnectedCluster, reader::FactReader},
+        input::cluster::{ConnectedCluster, FactReader},
         preview::operator::{cluster_preview::NodeOutcome, held_nodes},
     },
     rules::rollout::terms::WaitReason,

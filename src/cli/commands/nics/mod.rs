@@ -20,11 +20,7 @@ use crate::{
     api::SriovNetworkNodeState,
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            misplaced,
-            node::NodeFilterArgs,
-            part::Part,
-            reader::FactReader,
+            ClusterArgs, ConnectedCluster, FactReader, Part, misplaced, node::NodeFilterArgs,
         },
         output::{ReportArgs, print_warning},
     },

@@ -7,8 +7,8 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     cli::input::cluster::{
+        FactReader,
         claims::{claims_of, read_vfs},
-        reader::FactReader,
     },
     k8s::object::ObjectKey,
     rules::{

@@ -33,11 +33,7 @@ use self::{fail_on::PlanFinding, nodes::Baseline, report::PlanReport};
 use crate::{
     cli::{
         input::{
-            cluster::{
-                misplaced,
-                platform::read_platform,
-                reader::{ConnectedCluster, FactReader},
-            },
+            cluster::{ConnectedCluster, FactReader, misplaced, platform::read_platform},
             files::{directory::DirectoryArgs, input::Document},
         },
         output::{self, ReportArgs},

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
 
 use crate::{
-    cli::input::cluster::reader::FactReader,
+    cli::input::cluster::FactReader,
     k8s::{collection::Collection, object::RawObject},
     rules::model::{pod_fields::PodFields, vf_use::HOLDING_PODS},
 };

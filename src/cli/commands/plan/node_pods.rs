@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1::Pod;
 
 use crate::{
-    cli::input::cluster::reader::FactReader,
+    cli::input::cluster::FactReader,
     k8s::collection::Collection,
     rules::{
         drain::{VfResources, drained_pod::DrainedPod},

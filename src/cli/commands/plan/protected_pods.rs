@@ -11,8 +11,8 @@ use serde::Serialize;
 use crate::{
     cli::{
         input::cluster::{
+            FactReader,
             claims::{claims_of, drop_pods_without_vfs},
-            reader::FactReader,
         },
         output::print_warning,
     },

@@ -11,7 +11,7 @@ use crate::{
     base::object::ObjectTexts as _,
     cli::{
         input::{
-            cluster::{misplaced, reader::ConnectedCluster},
+            cluster::{ConnectedCluster, misplaced},
             files::input::Document,
         },
         preview::{api_server::protection_warnings, state::ClusterState},

@@ -19,7 +19,7 @@ use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
     cli::{
-        input::cluster::{claims::drop_pods_without_vfs, reader::FactReader},
+        input::cluster::{FactReader, claims::drop_pods_without_vfs},
         preview::{
             api_server::{deletions::PrunedObject, file_findings::FileFindings},
             operator::{

@@ -18,11 +18,9 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::{
         input::cluster::{
+            ConnectedCluster, FactReader, Readable,
             cleanup_job::CleanupJob,
-            client::ConnectedCluster,
             operator_settings::{OPERATOR_VARIABLE, is_operator},
-            readable::Readable,
-            reader::FactReader,
         },
         reports::kept_states::KeptStates,
     },

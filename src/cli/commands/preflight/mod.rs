@@ -18,7 +18,7 @@ mod tests;
 use std::process::ExitCode;
 
 use crate::cli::{
-    input::cluster::{client::ClusterArgs, misplaced},
+    input::cluster::{ClusterArgs, misplaced},
     output::ReportArgs,
 };
 

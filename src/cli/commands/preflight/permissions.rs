@@ -8,7 +8,7 @@ use kube::{Api, api::PostParams};
 
 use crate::{
     api::GROUP,
-    cli::input::cluster::{client::ConnectedCluster, readable::Readable},
+    cli::input::cluster::{ConnectedCluster, Readable},
     k8s::call::call,
 };
 

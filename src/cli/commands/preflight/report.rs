@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::cli::input::cluster::readable::Readable;
+use crate::cli::input::cluster::Readable;
 
 #[derive(Debug, Serialize)]
 pub(super) struct PreflightReport {

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     cli::{
-        input::{cluster::readable::Readable, files::input},
+        input::{cluster::Readable, files::input},
         output::Report,
     },
     rules::model::{Nodes, operating_system::OperatingSystem},

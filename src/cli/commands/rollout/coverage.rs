@@ -11,7 +11,7 @@ use crate::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovOperatorConfig,
         annotations::EXTERNAL_DRAINER,
     },
-    cli::input::cluster::reader::{ConnectedCluster, FactReader},
+    cli::input::cluster::{ConnectedCluster, FactReader},
     k8s::collection::Collection,
     rules::model::{drainer::Drainer, pool::Pool},
 };

@@ -20,11 +20,10 @@ use crate::{
     base::text::{escape_control, node_count, quote},
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
+            ClusterArgs, ConnectedCluster, FactReader,
             installation::{ensure_owns_nodes, warn_if_stopped},
             misplaced,
             pause_owners::PauseOwners,
-            reader::FactReader,
         },
         output::{self, ReportFormat, print_warning},
     },

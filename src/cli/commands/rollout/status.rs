@@ -18,14 +18,12 @@ use crate::{
     base::time,
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
+            ClusterArgs, ConnectedCluster, FactReader, ReadError, Readable, UnreadableCause,
             installation,
             listed_state::ListedNodeState,
             misplaced,
             node::{NameAndNode, NodesByName},
             polling::Polling,
-            readable::{ReadError, Readable, UnreadableCause},
-            reader::FactReader,
         },
         output::{ReportArgs, progress::ProgressLines},
         reports::rollout::{

@@ -11,10 +11,7 @@ use anyhow::Result;
 
 use crate::{
     cli::{
-        input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            polling::Polling,
-        },
+        input::cluster::{ClusterArgs, ConnectedCluster, polling::Polling},
         output::{
             self, ReportArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
         },

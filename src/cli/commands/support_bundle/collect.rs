@@ -25,10 +25,7 @@ use super::{
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{
-        input::cluster::{
-            client::ConnectedCluster, operator_settings::read_deployment, part::Part,
-            reader::FactReader,
-        },
+        input::cluster::{ConnectedCluster, FactReader, Part, operator_settings::read_deployment},
         output::{Report, ReportFormat, TextStyle, progress::ProgressLines, to_text},
         reports::{
             status::StatusReport,

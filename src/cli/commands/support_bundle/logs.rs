@@ -8,7 +8,7 @@ use kube::{Api, ResourceExt, api::LogParams};
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     base::text::node_count,
-    cli::input::cluster::{client::ConnectedCluster, daemon_log::read_log},
+    cli::input::cluster::{ConnectedCluster, daemon_log::read_log},
     k8s::call::{CallError, call},
     rules::workload::pod::{container_statuses, is_ready, node_of},
 };

@@ -28,7 +28,7 @@ use self::collect::{BundleContents, Collector};
 use crate::{
     base::time,
     cli::{
-        input::cluster::client::ClusterArgs,
+        input::cluster::ClusterArgs,
         output::{self, ReportFormat},
     },
     process::{self, supervisor::stop_signals},

@@ -17,7 +17,7 @@ use super::{
     logs::{LoggingPod, choose},
 };
 use crate::{
-    api::API_VERSION, cli::input::cluster::client::ConnectedCluster, settings::SecretNames,
+    api::API_VERSION, cli::input::cluster::ConnectedCluster, settings::SecretNames,
     testing::fake_api::FakeApi,
 };
 

@@ -38,10 +38,7 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            operator_image::OperatorImage,
-            readable::Readable,
-            reader::FactReader,
+            ClusterArgs, ConnectedCluster, FactReader, Readable, operator_image::OperatorImage,
         },
         output::{ReportArgs, print_error, print_to_stderr, progress::ProgressLines},
     },

@@ -18,9 +18,7 @@ use crate::{
     },
     caches::nad_collection,
     cli::{
-        input::cluster::{
-            client::ConnectedCluster, operator_settings, readable::Readable, reader::FactReader,
-        },
+        input::cluster::{ConnectedCluster, FactReader, Readable, operator_settings},
         output::print_warning,
         preview::api_server::taken_names,
     },

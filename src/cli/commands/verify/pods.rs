@@ -17,7 +17,7 @@ use super::{
     observed::{NodeSupply, ObservedPod},
 };
 use crate::{
-    cli::input::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{FactReader, Readable},
     k8s::{
         call::{CallError, call, delete, found},
         collection::Collection,

@@ -9,7 +9,7 @@ use crate::{
         text::{error_chain, non_empty},
     },
     cli::{
-        input::cluster::{client::ClusterArgs, readable::Readable},
+        input::cluster::{ClusterArgs, Readable},
         output::{self, ReportFormat},
         reports::version::{ClusterVersions, PLUGIN_VERSION},
     },

@@ -7,8 +7,8 @@ use super::report::{HoldingPod, PodVf};
 use crate::{
     api::SriovNetworkNodeState,
     cli::input::cluster::{
+        FactReader,
         claims::{ClaimedVfs, read_vfs},
-        reader::FactReader,
     },
     k8s::{
         collection::Collection,

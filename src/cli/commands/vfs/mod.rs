@@ -21,12 +21,8 @@ use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
     cli::{
         input::cluster::{
-            client::{ClusterArgs, ConnectedCluster},
-            installation::advise_about_namespace,
-            misplaced,
-            node::NodeFilterArgs,
-            operator_settings,
-            reader::FactReader,
+            ClusterArgs, ConnectedCluster, FactReader, installation::advise_about_namespace,
+            misplaced, node::NodeFilterArgs, operator_settings,
         },
         output::{ReportArgs, ReportFormat},
     },

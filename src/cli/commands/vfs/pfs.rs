@@ -8,7 +8,7 @@ use super::report::{HoldingPod, PodVf};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     cli::{
-        input::cluster::{node::NicStatus, reader::FactReader},
+        input::cluster::{FactReader, node::NicStatus},
         reports::pod_nics::nic_name,
     },
     k8s::{collection::Collection, object::RawObject},

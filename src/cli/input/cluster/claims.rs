@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube::Client;
 use serde::Deserialize;
 
-use super::{readable::Readable, reader::FactReader};
+use super::{FactReader, Readable};
 use crate::{
     caches::read_claims,
     cli::{
@@ -100,7 +100,7 @@ pub(crate) async fn read_for_documents(client: &Client, documents: &[Document]) 
 mod tests {
     use super::*;
     use crate::{
-        cli::input::cluster::reader::ConnectedCluster,
+        cli::input::cluster::ConnectedCluster,
         rules::node::dra::DRIVER,
         testing::{
             claims::{GPU, allocated},

@@ -9,10 +9,7 @@ use k8s_openapi::{
 };
 use kube::{ResourceExt, api::ObjectMeta};
 
-use super::{
-    readable::Readable,
-    reader::{ConnectedCluster, FactReader},
-};
+use super::{ConnectedCluster, FactReader, Readable};
 use crate::api::{OPERATOR_LABEL, OPERATOR_NAME};
 
 /// The value of [`OPERATOR_LABEL`] on the pod of a Job.

@@ -4,8 +4,7 @@ use std::{env, ffi::OsString, path::PathBuf};
 
 use anyhow::Result;
 
-pub(crate) use super::reader::ConnectedCluster;
-use super::{installation, part::Part, reader::FactReader};
+use super::{ConnectedCluster, FactReader, Part, installation};
 use crate::k8s::{
     call::call_within,
     connect::{CONNECT_TIMEOUT, connect_with, is_pod},

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, Client, api::LogParams};
 use serde::Serialize;
 
-use super::readable::Readable;
+use super::Readable;
 use crate::{
     base::text::shorten,
     k8s::call::call_within,
@@ -187,7 +187,7 @@ mod tests {
         });
         let log = DaemonLog::read(&denying, "ns", "daemon-x", None).await;
         let unreadable = "you have no permission to get pods/log in namespace ns".to_owned();
-        let cause = crate::cli::input::cluster::readable::UnreadableCause::Forbidden;
+        let cause = crate::cli::input::cluster::UnreadableCause::Forbidden;
         assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
     }
 }

@@ -8,11 +8,9 @@ use kube::api::PartialObjectMeta;
 use serde::de::IgnoredAny;
 
 use super::{
+    ConnectedCluster, FactReader, Part, Readable,
     cleanup_job::CLEANUP_POD_NAME,
     operator_namespace::{ClusterSigns, DEFAULT_NAMESPACE, is_reconciled},
-    part::Part,
-    readable::Readable,
-    reader::{ConnectedCluster, FactReader},
 };
 use crate::{
     api::{

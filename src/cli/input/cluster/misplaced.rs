@@ -7,11 +7,7 @@ use futures::future::join_all;
 use kube::api::{ObjectMeta, PartialObjectMeta};
 use serde::Deserialize;
 
-use super::{
-    operator_namespace::is_reconciled,
-    part::Part,
-    reader::{ConnectedCluster, FactReader},
-};
+use super::{ConnectedCluster, FactReader, Part, operator_namespace::is_reconciled};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     cli::{input::files::input::Document, output::print_warning},

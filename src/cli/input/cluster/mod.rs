@@ -21,3 +21,10 @@ pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;
 pub(crate) mod unused_nics;
+
+pub(crate) use self::{
+    client::ClusterArgs,
+    part::Part,
+    readable::{ReadError, Readable, UnreadableCause},
+    reader::{ConnectedCluster, FactReader},
+};

@@ -2,11 +2,7 @@
 
 use k8s_openapi::api::{apps::v1::Deployment, core::v1::LocalObjectReference};
 
-use super::{
-    operator_settings::is_operator,
-    readable::Readable,
-    reader::{ConnectedCluster, FactReader},
-};
+use super::{ConnectedCluster, FactReader, Readable, operator_settings::is_operator};
 
 /// The name of the container of the operator. A service mesh can add others.
 const CONTAINER: &str = "operator";

@@ -11,9 +11,8 @@ use kube::api::DynamicObject;
 
 pub(crate) use super::operator_deployment::{OPERATOR_VARIABLE, find_variable, is_operator};
 use super::{
+    ConnectedCluster, FactReader, ReadError, UnreadableCause,
     operator_deployment::{self, deployments, find_operator, operator_container},
-    readable::{ReadError, UnreadableCause},
-    reader::{ConnectedCluster, FactReader},
 };
 use crate::{
     certs::published::WebhookConfiguration,

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::Value;
 
-use super::reader::FactReader;
+use super::FactReader;
 use crate::{
     k8s::collection::Collection,
     rules::model::platform::{ApiServerConfig, Infrastructure, Platform},

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{listed_state::ListedNodeState, part::Part, readable::Readable};
+use super::{Part, Readable, listed_state::ListedNodeState};
 use crate::{
     api::SriovNetworkNodePolicy,
     base::text::json_error,

@@ -10,7 +10,7 @@ use crate::{
     base::{field_error::FieldError, object::ObjectTexts as _, text::quote},
     cli::{
         input::{
-            cluster::client::ConnectedCluster,
+            cluster::ConnectedCluster,
             files::{input::Document, workload::set_default_namespace},
         },
         output::print_warning,

@@ -14,7 +14,7 @@ use crate::{
     },
     base::time,
     cli::{
-        input::cluster::{operator_settings, part::Part, reader::FactReader},
+        input::cluster::{FactReader, Part, operator_settings},
         output::join_names,
         preview::state::ClusterState,
     },

@@ -10,8 +10,7 @@ use crate::{
     cli::{
         input::{
             cluster::{
-                client::ClusterArgs,
-                installation, misplaced, operator_namespace,
+                ClusterArgs, installation, misplaced, operator_namespace,
                 operator_settings::{self, FoundSettings},
             },
             files::{

@@ -10,12 +10,10 @@ use crate::{
     cli::{
         input::{
             cluster::{
+                ConnectedCluster, FactReader, Part, Readable,
                 operator_deployment::{DeploymentChange, describe_unread_variables},
                 operator_settings::FoundSettings,
-                part::Part,
                 pod_networks::networks_of,
-                readable::Readable,
-                reader::{ConnectedCluster, FactReader},
             },
             files::{
                 input::Document,

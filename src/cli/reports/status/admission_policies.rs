@@ -4,7 +4,7 @@
 use kube::{ResourceExt, api::PartialObjectMeta};
 
 use crate::{
-    cli::input::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{FactReader, Readable},
     k8s::collection::Collection,
 };
 

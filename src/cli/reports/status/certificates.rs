@@ -16,7 +16,7 @@ use crate::{
         rotation::state::NEXT_CRT,
         serving_certificate::{CA_CRT, TLS_CRT},
     },
-    cli::input::cluster::readable::{Readable, find},
+    cli::input::cluster::{Readable, readable::find},
     rules::render::Component,
     settings::OPERATOR_CA_CRT,
 };

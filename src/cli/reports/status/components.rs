@@ -16,7 +16,7 @@ use super::{gather::StatusObjects, replicas::MisplacedPod};
 use crate::{
     base::text::{one_line, shorten_middle},
     caches::{has_no_node, node_selector},
-    cli::input::cluster::{operator_settings::is_operator, readable::Readable},
+    cli::input::cluster::{Readable, operator_settings::is_operator},
     rules::{
         render::Component,
         workload::{

@@ -11,7 +11,7 @@ use crate::{
         dry_run::{TestResult, WebhookTest},
         published::WebhookConfiguration,
     },
-    cli::input::cluster::{client::ConnectedCluster, readable::Readable},
+    cli::input::cluster::{ConnectedCluster, Readable},
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize)]

@@ -29,8 +29,8 @@ use crate::{
     certs::published::WebhookConfiguration,
     cli::{
         input::cluster::{
+            ConnectedCluster, FactReader, Part, Readable,
             cleanup_job::CleanupJob,
-            client::ConnectedCluster,
             daemon_log::DaemonLog,
             installation::read_lease,
             judged_node::{NodeContext, NodeWithVerdict},
@@ -38,9 +38,6 @@ use crate::{
             misplaced::{self, MisplacedObject},
             node::{NameAndNode, NodesByName},
             operator_settings::find_variable,
-            part::Part,
-            readable::Readable,
-            reader::FactReader,
         },
         preview::operator::held_nodes::{self, HeldGroup, HoldsByNode},
     },

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::gather::StatusObjects;
 use crate::{
     api::annotations::STATE,
-    cli::input::cluster::readable::Readable,
+    cli::input::cluster::Readable,
     rules::{drain::pause::PAUSED, render::machine_config::machine_config_name},
 };
 

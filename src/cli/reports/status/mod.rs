@@ -37,7 +37,7 @@ mod wide;
 
 use self::gather::{StatusObjects, gather};
 pub(crate) use self::report::{StatusReport, StatusVerdict};
-use crate::{cli::input::cluster::client::ConnectedCluster, settings::SecretNames};
+use crate::{cli::input::cluster::ConnectedCluster, settings::SecretNames};
 
 impl StatusReport {
     pub(crate) async fn read(cluster: &ConnectedCluster, secrets: &SecretNames) -> Self {

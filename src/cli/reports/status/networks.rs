@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::{
     api::annotations::OWNER_ANNOTATION,
     base::text::shorten,
-    cli::input::cluster::readable::Readable,
+    cli::input::cluster::Readable,
     rules::{
         network::{NetworkKind, NetworkRef},
         validate::{ResourceKind, protection_gap::ProtectionGap, stored_annotation_gaps},

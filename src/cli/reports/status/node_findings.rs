@@ -8,9 +8,7 @@ use crate::{
         condition_message::has_entry,
     },
     base::text::{ShortList, node_count, one_line},
-    cli::input::cluster::{
-        daemon_log::DaemonLog, judged_node::NodeWithVerdict, readable::Readable,
-    },
+    cli::input::cluster::{Readable, daemon_log::DaemonLog, judged_node::NodeWithVerdict},
     rules::{
         node::config_daemon::known_errors,
         rollout::{

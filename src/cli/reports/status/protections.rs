@@ -8,7 +8,7 @@ use serde_json::json;
 use super::gather::StatusObjects;
 use crate::{
     base::object::ObjectTexts as _,
-    cli::input::cluster::{misplaced, operator_settings::find_variable, readable::Readable},
+    cli::input::cluster::{Readable, misplaced, operator_settings::find_variable},
     rules::{
         model::{Cluster, installation::Installation},
         rollout::stored::StoredPool,

@@ -10,7 +10,7 @@ use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    cli::input::cluster::{operator_settings::is_operator, readable::Readable, reader::FactReader},
+    cli::input::cluster::{FactReader, Readable, operator_settings::is_operator},
     k8s::collection::Collection,
     rules::workload::pod::{has_labels, node_of},
 };

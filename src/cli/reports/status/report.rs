@@ -28,7 +28,7 @@ use crate::{
     },
     base::object::MIRROR_ANNOTATION,
     cli::{
-        input::cluster::{cleanup_job::CleanupJob, daemon_log::DaemonLog, readable::Readable},
+        input::cluster::{Readable, cleanup_job::CleanupJob, daemon_log::DaemonLog},
         preview::operator::held_nodes::HeldGroup,
     },
     k8s::lease::ObservedLease,

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     base::text::{MAX_LINE, one_line, shorten},
     cli::{
-        input::cluster::readable::Readable,
+        input::cluster::Readable,
         reports::rollout::{
             RolloutPhase, RolloutReport, by_name,
             updates::{WorkloadPod, Workloads},

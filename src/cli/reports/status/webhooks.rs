@@ -17,7 +17,7 @@ use super::{components::is_enabled, gather::StatusObjects};
 use crate::{
     api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
-    cli::input::cluster::readable::{Readable, find},
+    cli::input::cluster::{Readable, readable::find},
     rules::{
         model::label_selector::ParsedLabelSelector,
         render::{Component, INJECTOR_SERVICE, OPERATOR_SERVICE, REQUIRED_ENTRY, private_path},

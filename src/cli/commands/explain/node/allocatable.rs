@@ -270,7 +270,7 @@ mod tests {
             commands::explain::node::tests::{
                 change_node, change_state, facts, plugin_pod, problem,
             },
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         testing::object,
     };

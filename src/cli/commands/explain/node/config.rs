@@ -101,7 +101,7 @@ mod tests {
         api::{annotations::DESIRED_STATE, condition_message::blocked_duties},
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         testing::object,
     };

@@ -99,7 +99,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{facts, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         testing::object,
     };

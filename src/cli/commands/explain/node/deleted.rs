@@ -6,7 +6,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        input::cluster::readable::Readable,
+        input::cluster::Readable,
     },
 };
 

@@ -120,7 +120,7 @@ mod tests {
         api::annotations::DRAIN_STARTED,
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         rules::drain::DRAIN_COMPLETE,
         testing::object,

@@ -16,10 +16,10 @@ use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         input::cluster::{
+            Readable,
             daemon_log::DaemonLog,
             judged_node::{NodeContext, NodeWithVerdict},
             node::{is_pod_new, resource_prefix},
-            readable::Readable,
             unused_nics::UsedModels,
         },
     },

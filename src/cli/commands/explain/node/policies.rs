@@ -358,7 +358,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::node::tests::{change_state, facts, policy, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         testing::object,
     };

@@ -113,8 +113,8 @@ mod tests {
         cli::{
             commands::explain::node::tests::{change_state, facts, problem},
             input::cluster::{
+                Readable,
                 daemon_log::{DaemonLog, LoggedError},
-                readable::Readable,
             },
         },
         rules::drain::REBOOT_REQUIRED,

@@ -12,8 +12,8 @@ use crate::{
     cli::{
         commands::explain::{events::read_events, pod_vfs},
         input::cluster::{
-            daemon_log::DaemonLog, installation, part::Part, readable::Readable,
-            reader::FactReader, unused_nics::UsedModels,
+            FactReader, Part, Readable, daemon_log::DaemonLog, installation,
+            unused_nics::UsedModels,
         },
         preview::operator::held_nodes,
     },

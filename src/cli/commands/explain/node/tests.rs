@@ -11,7 +11,7 @@ use crate::{
     },
     cli::{
         commands::explain::report::{ExplainReport, ExplainVerdict},
-        input::cluster::{readable::Readable, unused_nics::UsedModels},
+        input::cluster::{Readable, unused_nics::UsedModels},
         output::Report,
     },
     rules::{

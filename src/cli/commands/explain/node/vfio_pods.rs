@@ -9,8 +9,8 @@ use crate::{
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         input::cluster::{
+            FactReader,
             claims::{claims_of, drop_pods_without_vfs},
-            reader::FactReader,
         },
     },
     k8s::collection::Collection,
@@ -144,7 +144,7 @@ mod tests {
         api::annotations::{CURRENT_STATE, DESIRED_STATE, NETWORK_STATUS, STATE},
         cli::{
             commands::explain::node::tests::{change_node, change_state, facts, problem},
-            input::cluster::{readable::Readable, reader::ConnectedCluster},
+            input::cluster::{ConnectedCluster, Readable},
         },
         rules::{
             drain::{DRAIN_REQUIRED, IDLE, REBOOT_REQUIRED},

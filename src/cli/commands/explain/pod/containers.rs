@@ -230,7 +230,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{attach, change_pod, claiming, facts},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         rules::node::dra::DRIVER,
         testing::{

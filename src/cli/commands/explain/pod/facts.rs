@@ -14,7 +14,7 @@ use crate::{
     },
     cli::{
         commands::explain::explanation::Explanation,
-        input::cluster::{node::NameAndNode, pod_networks::selected_networks, readable::Readable},
+        input::cluster::{Readable, node::NameAndNode, pod_networks::selected_networks},
     },
     rules::{
         drain::replicas::{has_node_affinity, tolerates_cordon},

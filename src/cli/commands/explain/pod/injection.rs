@@ -194,7 +194,7 @@ mod tests {
     use crate::{
         cli::{
             commands::explain::pod::tests::{attach, change_pod, facts, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         testing::object,
     };

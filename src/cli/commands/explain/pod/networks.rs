@@ -6,7 +6,7 @@ use crate::{
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
-        input::cluster::{pod_networks::selected_networks, readable::Readable},
+        input::cluster::{Readable, pod_networks::selected_networks},
     },
     rules::model::vf_use::requested_devices,
 };

@@ -21,8 +21,8 @@ use crate::{
             pod_vfs,
         },
         input::cluster::{
-            listed_state::ListedNodeState, node::NameAndNode, operator_settings,
-            pod_networks::selected_networks, readable::Readable, reader::FactReader,
+            FactReader, Readable, listed_state::ListedNodeState, node::NameAndNode,
+            operator_settings, pod_networks::selected_networks,
         },
     },
     k8s::{apply::Kind, claims, collection::Collection},

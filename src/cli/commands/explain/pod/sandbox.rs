@@ -52,7 +52,7 @@ fn show_network(facts: &PodFacts, network: Option<&PodNetwork>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{commands::explain::pod::tests::facts, input::cluster::readable::Readable};
+    use crate::cli::{commands::explain::pod::tests::facts, input::cluster::Readable};
 
     #[test]
     fn the_next_command_follows_the_cause() {

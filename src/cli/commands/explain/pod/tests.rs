@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{facts::PodNetwork, *};
 use crate::{
     api::annotations::{NETWORK_STATUS, NETWORKS},
-    cli::input::cluster::readable::Readable,
+    cli::input::cluster::Readable,
     rules::{
         inject::Nad,
         model::pod_claims::{ClaimSource, PodClaims},

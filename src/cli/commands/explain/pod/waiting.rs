@@ -187,7 +187,7 @@ mod tests {
         api::annotations::{DEVICE_ALLOCATION, DRA_DEVICES},
         cli::{
             commands::explain::pod::tests::{change_pod, facts, problem},
-            input::cluster::readable::Readable,
+            input::cluster::Readable,
         },
         rules::model::{allocation::AllocationMode, vf_use::DeviceCounts},
         testing::object,

@@ -9,7 +9,7 @@ use crate::{
             events::{last_event, read_events},
             explanation::Explanation,
         },
-        input::cluster::reader::FactReader,
+        input::cluster::FactReader,
     },
     k8s::collection::Collection,
 };

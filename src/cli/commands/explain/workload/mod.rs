@@ -19,7 +19,7 @@ use super::{
     pod::{self, PodFacts},
 };
 use crate::{
-    cli::input::cluster::{readable::Readable, reader::FactReader},
+    cli::input::cluster::{FactReader, Readable},
     k8s::collection::Collection,
 };
 

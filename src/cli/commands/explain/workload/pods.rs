@@ -12,7 +12,7 @@ use crate::{
     base::{fingerprint::fingerprint, time},
     cli::{
         commands::explain::pod_vfs,
-        input::cluster::{part::Part, reader::FactReader},
+        input::cluster::{FactReader, Part},
         reports::pod_nics::has_vf,
     },
     k8s::{collection::Collection, object::RawObject},
@@ -66,7 +66,7 @@ pub(super) async fn read_groups(
         let attached = networks.map(|it| Attachment::all(it)).unwrap_or_default();
         let status = pod.status.as_ref();
         let details = fingerprint((
-            status.map(|it| (&it.phase, waiting_cause(pod).map(|(reason, _)| reason))),
+            status.map(|it| (&it.phase, waiting_cause(&pod).map(|(reason, _)| reason))),
             requested_devices(&pod),
             attached.len(),
         ));

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::{
-    cli::input::cluster::reader::ConnectedCluster,
+    cli::input::cluster::ConnectedCluster,
     testing::{fake_api::FakeApi, merged},
 };
 

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     cli::{
-        input::cluster::{operator_settings, reader::ConnectedCluster},
+        input::cluster::{ConnectedCluster, operator_settings},
         output::Report,
     },
     rules::{

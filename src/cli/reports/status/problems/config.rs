@@ -7,7 +7,7 @@ use crate::{
         condition_message::split_unready_pods,
         condition_reason::{DRAIN_BLOCKED, PLANNED_WAITS},
     },
-    cli::input::cluster::readable::{Readable, UnreadableCause},
+    cli::input::cluster::{Readable, UnreadableCause},
 };
 
 impl Problems<'_> {

@@ -12,7 +12,7 @@ mod workloads;
 use std::collections::BTreeSet;
 
 use super::report::{StatusProblem, StatusReport};
-use crate::cli::input::cluster::readable::Readable;
+use crate::cli::input::cluster::Readable;
 
 /// The beginning of the remedy for a problem that only quotes a condition.
 const GENERAL_REMEDY: &str = "for more details";

@@ -6,7 +6,7 @@ use crate::{
     base::text::quote,
     certs::dry_run::TestResult,
     cli::{
-        input::cluster::readable::Readable,
+        input::cluster::Readable,
         reports::status::{certificates::CertificateStatus, webhooks::WebhookStatus},
     },
 };

@@ -10,7 +10,7 @@ use crate::{
         node_policy::DEFAULT_POLICY_NAME,
     },
     cli::{
-        input::cluster::readable::Readable,
+        input::cluster::Readable,
         reports::status::{
             components::{ComponentStatus, FailingPod, WorkloadStatus},
             replicas::MisplacedPod,

@@ -13,7 +13,7 @@ use crate::{
     base::time::after,
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::{
-        input::cluster::readable::{Readable, UnreadableCause},
+        input::cluster::{Readable, UnreadableCause},
         output::Report,
     },
     k8s::lease::ObservedLease,

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::section::{join_or, not_shown};
 use crate::cli::{
-    input::cluster::readable::Readable,
+    input::cluster::Readable,
     output::ColoredText,
     reports::status::{
         certificates::CertificateStatus,

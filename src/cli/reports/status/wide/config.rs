@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::section::{Section, join_or, not_shown};
 use crate::cli::{
-    input::cluster::readable::Readable,
+    input::cluster::Readable,
     output::ColoredText,
     reports::status::{
         report::{ConditionStatus, ConfigStatus, StatusReport},

@@ -6,7 +6,7 @@ use super::section::{Section, join_or, not_shown};
 use crate::{
     base::text::non_empty,
     cli::{
-        input::cluster::readable::Readable,
+        input::cluster::Readable,
         output::ColoredText,
         preview::operator::held_nodes::HeldGroup,
         reports::status::{

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::section::{Section, not_shown};
 use crate::cli::{
-    input::cluster::readable::Readable,
+    input::cluster::Readable,
     output::ColoredText,
     reports::status::{
         machine_pools::MachinePoolStatus, networks::NetworkStatus, report::PolicyStatus,

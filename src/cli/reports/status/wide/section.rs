@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::cli::input::cluster::readable::Readable;
+use crate::cli::input::cluster::Readable;
 
 /// A table, and the text beside its label.
 #[derive(Serialize)]
