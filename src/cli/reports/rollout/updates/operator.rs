@@ -55,8 +55,13 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
         return Some(UpdateRow::failed(object, "DeploymentPaused", message));
     }
     let is_read = status.observed_generation >= live.metadata.generation;
+    // A Deployment repeats the refusal of an old ReplicaSet until the new pods are ready.
+    let is_starting =
+        status.updated_replicas > Some(0) && pods.iter().any(|it| it.ready_since.is_none());
     let mut conditions = status.conditions.iter().flatten();
-    if let Some(denial) = conditions.find(|it| is_read && it.type_ == "ReplicaFailure") {
+    if let Some(denial) =
+        conditions.find(|it| is_read && !is_starting && it.type_ == "ReplicaFailure")
+    {
         return Some(UpdateRow::failed(
             object,
             "PodCannotStart",

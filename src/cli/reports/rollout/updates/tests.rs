@@ -424,6 +424,12 @@ fn a_broken_pod_is_no_failure_while_its_repair_is_on_the_way() {
 #[test]
 fn a_denied_replica_fails_the_rollout_with_the_cause() {
     let denial = json!({"type": "ReplicaFailure", "status": "True", "message": "failed quota"});
-    let cluster = Cluster::with_operator(&json!({"status": {"conditions": [denial]}}));
+    let mut cluster = Cluster::with_operator(&json!({"status": {"conditions": [denial]}}));
     assert_eq!(cluster.failure(), "deployment/op: failed quota");
+    cluster.pod.ready_since = None;
+    assert_eq!(
+        cluster.failure(),
+        "",
+        "the denial can be that of an old ReplicaSet"
+    );
 }
