@@ -226,7 +226,7 @@ fn wrong_usage_is_answered_with_a_command_that_works() -> Result<()> {
             "sriov-operator",
             &["render"][..],
             2,
-            "sriov-operator render --config config.yaml",
+            "kubectl sriov render --config config.yaml",
         ),
         (
             "kubectl-sriov",

@@ -97,7 +97,7 @@ fn check_replacement(
     let name = object.name();
     let stored = match (kind, &known.nad) {
         ("NetworkAttachmentDefinition", Readable::Read(nad)) => nad.as_ref(),
-        ("NetworkAttachmentDefinition", Readable::Unreadable { unreadable, .. })
+        ("NetworkAttachmentDefinition", Readable::Unreadable(unreadable))
             if request.name.is_none() =>
         {
             bail!("--name is required, because the {kind} {name} can exist: {unreadable}")

@@ -54,7 +54,9 @@ impl Finding {
     pub(super) fn of<T>(part: &Readable<T>, check: impl FnOnce(&T) -> Self) -> Self {
         match part {
             Readable::Read(read) => check(read),
-            Readable::Unreadable { unreadable, .. } => PreflightResult::Unknown.because(unreadable),
+            Readable::Unreadable(unreadable) => {
+                PreflightResult::Unknown.because(unreadable.to_string())
+            }
         }
     }
 

@@ -246,7 +246,7 @@ impl VerifyCommand {
                 "namespace {namespace} has no Deployment of the operator. Name its namespace with \
                  --namespace, or its image with --image"
             ),
-            (None, Readable::Unreadable { unreadable, .. }) => {
+            (None, Readable::Unreadable(unreadable)) => {
                 bail!("{unreadable}. Name the image of the operator with --image")
             }
         }

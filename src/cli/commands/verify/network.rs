@@ -193,7 +193,7 @@ async fn find_nad(
     let mut reason = match nad {
         Readable::Read(Some(nad)) => return Ok(nad),
         Readable::Read(None) => format!("there is no network {name} in namespace {namespace}"),
-        Readable::Unreadable { unreadable, .. } => unreadable,
+        Readable::Unreadable(unreadable) => unreadable.to_string(),
     };
     let everywhere = nad_collection().named(name).in_small_pages();
     if let Readable::Read(mut nads) = FactReader::new(cluster).list::<Value>(&everywhere).await {

@@ -93,7 +93,7 @@ impl<'a> TestPods<'a> {
                 observed.pod = pod;
             }
             Readable::Read(_) => bail!("the test pod {name} was deleted, for example by a drain"),
-            Readable::Unreadable { .. } => return Ok(()),
+            Readable::Unreadable(_) => return Ok(()),
         }
         if observed.has_started() {
             if let Readable::Read(state) = self.reader.get_own(observed.node()).await {

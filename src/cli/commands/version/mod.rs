@@ -110,7 +110,7 @@ fn cluster_rows(cluster: &ClusterVersions) -> Vec<(&'static str, String)> {
             "Operator",
             format!("not installed in namespace {namespace}"),
         )],
-        Readable::Unreadable { unreadable, .. } => {
+        Readable::Unreadable(unreadable) => {
             vec![("Operator", format!("unknown: {unreadable}"))]
         }
     };

@@ -188,6 +188,9 @@ mod tests {
         let log = DaemonLog::read(&denying, "ns", "daemon-x", None).await;
         let unreadable = "you have no permission to get pods/log in namespace ns".to_owned();
         let cause = crate::cli::input::cluster::UnreadableCause::Forbidden;
-        assert_eq!(log.errors, Readable::Unreadable { unreadable, cause });
+        assert_eq!(
+            log.errors,
+            Readable::Unreadable(crate::cli::input::cluster::ReadError { unreadable, cause })
+        );
     }
 }

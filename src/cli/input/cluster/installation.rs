@@ -149,7 +149,7 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
                 // node states.
                 let owns_nodes = match has_any(&reader, node_states(other)).await {
                     Readable::Read(has_states) => has_states,
-                    Readable::Unreadable { .. } => !is_true(has_config(&reader).await),
+                    Readable::Unreadable(_) => !is_true(has_config(&reader).await),
                 };
                 if owns_nodes {
                     bail!(
@@ -159,13 +159,13 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
                 }
             }
         }
-        Readable::Unreadable { unreadable, .. } if !is_true(has_config(&reader).await) => {
+        Readable::Unreadable(unreadable) if !is_true(has_config(&reader).await) => {
             bail!(
                 "found no operator in namespace {namespace}, and it can be in another one: \
                  {unreadable}. Nothing was changed"
             );
         }
-        Readable::Unreadable { .. } => {}
+        Readable::Unreadable(_) => {}
     }
     Ok(())
 }

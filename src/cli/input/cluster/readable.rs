@@ -12,12 +12,7 @@ use crate::k8s::call::CallError;
 #[serde(untagged)]
 pub(crate) enum Readable<T> {
     Read(T),
-    Unreadable {
-        /// The reason, as the user reads it.
-        unreadable: String,
-        #[serde(skip)]
-        cause: UnreadableCause,
-    },
+    Unreadable(ReadError),
 }
 
 /// The cause that keeps a command from reading a part.
@@ -33,25 +28,20 @@ pub(crate) enum UnreadableCause {
     Failure,
 }
 
-/// The error for an unknown part without which a command cannot work.
-#[derive(Debug, thiserror::Error)]
-#[error("{reason}")]
+/// The reason why a part is unknown, as the user reads it.
+#[derive(Clone, Debug, PartialEq, Serialize, thiserror::Error)]
+#[error("{unreadable}")]
 pub(crate) struct ReadError {
-    reason: String,
+    pub(crate) unreadable: String,
+    #[serde(skip)]
     pub(crate) cause: UnreadableCause,
 }
 
 /// A list is unknown if one of its items is.
 impl<T> FromIterator<Readable<T>> for Readable<Vec<T>> {
     fn from_iter<I: IntoIterator<Item = Readable<T>>>(items: I) -> Self {
-        let mut all = Vec::new();
-        for item in items {
-            match item {
-                Readable::Read(item) => all.push(item),
-                unknown @ Readable::Unreadable { .. } => return unknown.map(|_| Vec::new()),
-            }
-        }
-        Self::Read(all)
+        let all: Result<_, _> = items.into_iter().map(Readable::required).collect();
+        all.map_or_else(Self::Unreadable, Self::Read)
     }
 }
 
@@ -74,17 +64,14 @@ impl<T> Readable<T> {
         } else {
             (failed(error.message()), UnreadableCause::Failure)
         };
-        Self::Unreadable { unreadable, cause }
+        Self::Unreadable(ReadError { unreadable, cause })
     }
 
     /// Returns a part without which a command cannot work.
     pub(crate) fn required(self) -> Result<T, ReadError> {
         match self {
             Self::Read(read) => Ok(read),
-            Self::Unreadable {
-                unreadable: reason,
-                cause,
-            } => Err(ReadError { reason, cause }),
+            Self::Unreadable(error) => Err(error),
         }
     }
 
@@ -102,24 +89,23 @@ impl<T> Readable<T> {
 
     /// Returns the reason why the part is unknown.
     pub(crate) fn reason(&self) -> Option<&str> {
+        Some(&self.as_result().err()?.unreadable)
+    }
+
+    fn as_result(&self) -> Result<&T, &ReadError> {
         match self {
-            Self::Read(_) => None,
-            Self::Unreadable { unreadable, .. } => Some(unreadable),
+            Self::Read(read) => Ok(read),
+            Self::Unreadable(error) => Err(error),
         }
     }
 
     pub(crate) fn from_failure(reason: impl Into<String>) -> Self {
-        Self::Unreadable {
-            unreadable: reason.into(),
-            cause: UnreadableCause::Failure,
-        }
+        let (unreadable, cause) = (reason.into(), UnreadableCause::Failure);
+        Self::Unreadable(ReadError { unreadable, cause })
     }
 
     pub(crate) fn and_then<U>(self, next: impl FnOnce(T) -> Readable<U>) -> Readable<U> {
-        match self {
-            Self::Read(read) => next(read),
-            Self::Unreadable { unreadable, cause } => Readable::Unreadable { unreadable, cause },
-        }
+        self.required().map_or_else(Readable::Unreadable, next)
     }
 
     pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Readable<U> {
@@ -127,44 +113,29 @@ impl<T> Readable<T> {
     }
 
     pub(crate) fn as_ref(&self) -> Readable<&T> {
-        match self {
-            Self::Read(read) => Readable::Read(read),
-            Self::Unreadable { unreadable, cause } => Readable::Unreadable {
-                unreadable: unreadable.clone(),
-                cause: *cause,
-            },
-        }
+        let result = self.as_result().map_err(Clone::clone);
+        result.map_or_else(Readable::Unreadable, Readable::Read)
     }
 
     /// Returns the reason why the part cannot be read, unless the user lacks a permission or the
     /// CRD is missing.
     pub(crate) fn failure(&self) -> Option<&str> {
-        match self {
-            Self::Unreadable {
-                unreadable,
-                cause: UnreadableCause::Failure | UnreadableCause::Temporary,
-            } => Some(unreadable),
-            _ => None,
-        }
+        let error = self.as_result().err()?;
+        matches!(
+            error.cause,
+            UnreadableCause::Failure | UnreadableCause::Temporary
+        )
+        .then_some(&error.unreadable)
     }
 
     /// Returns whether the part cannot be read because its CRD is not installed.
     pub(crate) fn is_unknown_kind(&self) -> bool {
-        matches!(
-            self,
-            Self::Unreadable {
-                cause: UnreadableCause::UnknownKind,
-                ..
-            }
-        )
+        matches!(self, Self::Unreadable(it) if it.cause == UnreadableCause::UnknownKind)
     }
 
     /// Returns the part if it could be read.
     pub(crate) fn read(&self) -> Option<&T> {
-        match self {
-            Self::Read(read) => Some(read),
-            Self::Unreadable { .. } => None,
-        }
+        self.as_result().ok()
     }
 }
 

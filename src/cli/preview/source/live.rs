@@ -105,7 +105,7 @@ pub(crate) async fn read_workload_networks(
         match reader.get::<Value>(&nads, &name).await.or_absent() {
             Readable::Read(Some(nad)) => state.insert(&nad),
             Readable::Read(None) => {}
-            Readable::Unreadable { unreadable, .. } => {
+            Readable::Unreadable(unreadable) => {
                 state.nads.insert(&namespace, &name, Nad::default());
                 let note = format!("the network {namespace}/{name} was not checked: {unreadable}");
                 state.ignored.push(note);

@@ -39,6 +39,7 @@ pub(crate) struct ComponentStatus {
     pub(crate) workload: Readable<Option<WorkloadStatus>>,
 }
 
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct WorkloadStatus {
@@ -52,16 +53,12 @@ pub(crate) struct WorkloadStatus {
     #[serde(skip)]
     pub(crate) is_updating: bool,
     /// The node selector, if it selects no node.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) selects_no_node: Option<String>,
     /// A pod that is not ready, if possible one that says why.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) failing_pod: Option<FailingPod>,
     /// The reason why the API server denies the new pods of a Deployment.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refusal: Option<String>,
     /// A replica of the operator on a node outside of its node selector.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) misplaced_pod: Option<MisplacedPod>,
     #[serde(skip)]
     pub(crate) pods: PodsByNode,

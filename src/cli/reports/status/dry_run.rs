@@ -45,7 +45,7 @@ pub(super) async fn run(
                     *configuration,
                 ));
             }
-            Readable::Unreadable { .. } => return stored,
+            Readable::Unreadable(_) => return stored,
         }
     }
     // A user's templates can lack the test entries, while the config has a stored result.

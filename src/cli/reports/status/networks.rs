@@ -130,7 +130,7 @@ pub(crate) fn all(
                 networks.extend(all.iter().map(|it| network(*kind, it, nads)));
             }
             // A user has the same permissions for all kinds.
-            Readable::Unreadable { .. } => return part.as_ref().map(|_| Vec::new()),
+            Readable::Unreadable(_) => return part.as_ref().map(|_| Vec::new()),
         }
     }
     Readable::Read(networks)

@@ -254,7 +254,7 @@ fn describe_failure(
             what = format!("{what}. Its log says: {}", texts.join("; "));
             known = known.or_else(|| errors.iter().find_map(|error| error.known));
         }
-        Some(Readable::Unreadable { unreadable, .. }) => {
+        Some(Readable::Unreadable(unreadable)) => {
             what = format!("{what}. Its log is not shown: {unreadable}");
         }
         Some(Readable::Read(_)) | None => {}

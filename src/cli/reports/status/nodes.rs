@@ -45,25 +45,22 @@ pub(crate) struct NodesStatus {
     pub(crate) findings: NodeFindings,
 }
 
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NodeStatus {
     pub name: String,
     pub(crate) sync_status: String,
     /// `None` if the node state is malformed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) phase: Option<PhaseStatus>,
     /// The NICs that the node state configures.
     pub interfaces: Vec<ConfiguredNicStatus>,
     /// The number of devices that the node offers of each resource in its spec. `None` if this is
     /// unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) offered: Option<BTreeMap<String, u32>>,
     /// `None` if the config daemon requests no drain.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub drain: Option<DrainStatus>,
     /// `None` if the node uses the device plugin and does not move.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) allocation: Option<AllocationStatus>,
     /// True if the node state has outlasted its Node.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

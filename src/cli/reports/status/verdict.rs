@@ -30,7 +30,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         }
     }
     for (name, part) in gathered.main_parts() {
-        if let Readable::Unreadable { unreadable, .. } = part {
+        if let Readable::Unreadable(unreadable) = part {
             let summary = format!("failed to check {name}: {unreadable}");
             return (StatusVerdict::Unknown, short(&summary));
         }

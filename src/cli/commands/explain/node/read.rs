@@ -116,8 +116,8 @@ impl NodeFacts {
             self.state()?.metadata.generation,
         )
         .await;
-        if let Readable::Unreadable { unreadable, .. } = &log.errors {
-            reader.record(unreadable.clone());
+        if let Readable::Unreadable(unreadable) = &log.errors {
+            reader.record(unreadable.to_string());
         }
         Some(log)
     }

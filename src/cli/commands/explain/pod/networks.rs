@@ -60,14 +60,14 @@ fn explain_nads(facts: &PodFacts) -> Vec<Explanation> {
                     .collect(),
                 format!("kubectl -n {namespace} get network-attachment-definition {name} -o yaml"),
             )),
-            Readable::Unreadable { unreadable, .. } if network.nad.is_unknown_kind() => {
+            Readable::Unreadable(unreadable) if network.nad.is_unknown_kind() => {
                 Some(Explanation::problem(
                     &format!("The network {namespace}/{name} does not exist: {unreadable}."),
                     vec![Evidence::new(&object, "metadata.name", "missing")],
                     "kubectl sriov preflight".to_owned(),
                 ))
             }
-            Readable::Read(Some(_)) | Readable::Unreadable { .. } => None,
+            Readable::Read(Some(_)) | Readable::Unreadable(_) => None,
         }
     });
     explanations.collect()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use serde::Deserialize;
@@ -52,11 +52,9 @@ impl PodFacts {
     /// Reads the facts. Fails if the pod does not exist, or if the user may not read it.
     pub(crate) async fn read(reader: &FactReader<'_>, namespace: &str, name: &str) -> Result<Self> {
         let pods = Collection::of::<Pod>(Some(namespace));
-        let object: Value = match reader.get(&pods, name).await {
-            Readable::Read(Some(pod)) => pod,
-            Readable::Read(None) => bail!("there is no pod {name} in namespace {namespace}"),
-            Readable::Unreadable { unreadable, .. } => bail!("{unreadable}"),
-        };
+        let object: Option<Value> = reader.get(&pods, name).await.required()?;
+        let missing = || format!("there is no pod {name} in namespace {namespace}");
+        let object = object.with_context(missing)?;
         let malformed = || format!("failed to decode the pod {namespace}/{name}");
         let pod = Pod::deserialize(&object).with_context(malformed)?;
         let claims = PodFields::deserialize(&object)

@@ -30,14 +30,14 @@ pub(super) async fn explain(
     namespace: &str,
     name: &str,
 ) -> Result<Vec<Explanation>> {
-    let object: Value = match reader.get(&kind.collection(namespace), name).await {
-        Readable::Read(Some(object)) => object,
-        Readable::Read(None) => bail!(
+    let object = reader.get::<Value>(&kind.collection(namespace), name).await;
+    let missing = || {
+        format!(
             "there is no {} {name} in namespace {namespace}",
             kind.name()
-        ),
-        Readable::Unreadable { unreadable, .. } => bail!("{unreadable}"),
+        )
     };
+    let object = object.required()?.with_context(missing)?;
     let selector = LabelSelector::deserialize(&object["spec"]["selector"]).ok();
     let selector = selector.and_then(|it| Selector::try_from(it).ok());
     let selector = selector.context("spec.selector is invalid")?.to_string();

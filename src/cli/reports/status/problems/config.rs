@@ -7,17 +7,17 @@ use crate::{
         condition_message::split_unready_pods,
         condition_reason::{DRAIN_BLOCKED, PLANNED_WAITS},
     },
-    cli::input::cluster::{Readable, UnreadableCause},
+    cli::input::cluster::Readable,
 };
 
 impl Problems<'_> {
     pub(super) fn check_config(&mut self) {
         match &self.report.config {
-            Readable::Unreadable { cause: UnreadableCause::UnknownKind, .. } => self.add(
+            unknown if unknown.is_unknown_kind() => self.add(
                 "the CRD sriovoperatorconfigs.sriovnetwork.openshift.io is not installed",
                 "kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -",
             ),
-            Readable::Unreadable { .. } => {}
+            Readable::Unreadable(_) => {}
             Readable::Read(None) => self.add(
                 format!(
                     "there is no SriovOperatorConfig default in namespace {}, so the operator deploys nothing",

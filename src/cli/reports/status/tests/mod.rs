@@ -41,17 +41,17 @@ mod unlisted_nics;
 mod verdict;
 
 fn denied<T>() -> Readable<T> {
-    Readable::Unreadable {
+    Readable::Unreadable(crate::cli::input::cluster::ReadError {
         unreadable: "you have no permission to read it".to_owned(),
         cause: UnreadableCause::Forbidden,
-    }
+    })
 }
 
 fn unknown_kind<T>() -> Readable<T> {
-    Readable::Unreadable {
+    Readable::Unreadable(crate::cli::input::cluster::ReadError {
         unreadable: "the API server does not know the kind".to_owned(),
         cause: UnreadableCause::UnknownKind,
-    }
+    })
 }
 
 fn condition(type_: &str, status: &str, message: &str) -> Value {

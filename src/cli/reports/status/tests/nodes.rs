@@ -278,7 +278,8 @@ fn the_log_of_a_config_daemon_is_quoted_with_the_remedy() {
     let said = [&*unreadable.clone(), "explain node/bm-0"];
     one_problem(&said, |world| {
         let cause = UnreadableCause::Forbidden;
-        let denied = Readable::Unreadable { unreadable, cause };
+        let denied =
+            Readable::Unreadable(crate::cli::input::cluster::ReadError { unreadable, cause });
         world.daemon_logs = [("bm-0".to_owned(), log(denied))].into();
     });
     let quiet = problems(|world| {

@@ -31,9 +31,7 @@ impl ComponentRow {
         let (workload, ready) = match &component.workload {
             Readable::Read(Some(workload)) => (workload.name.clone(), ready_pods(workload)),
             Readable::Read(None) => ("-".to_owned(), ColoredText::plain("-")),
-            Readable::Unreadable { unreadable, .. } => {
-                (not_shown(unreadable), ColoredText::plain(""))
-            }
+            Readable::Unreadable(unreadable) => (not_shown(unreadable), ColoredText::plain("")),
         };
         Self {
             name: component.name,
@@ -75,7 +73,7 @@ impl<'a> WebhookRow<'a> {
         let (unanswered, cas) = match &webhook.registered {
             Readable::Read(Some(it)) => (failure_policy_text(it), bundle_text(it, now)),
             Readable::Read(None) => ("not registered".to_owned(), "-".to_owned()),
-            Readable::Unreadable { unreadable, .. } => (not_shown(unreadable), String::new()),
+            Readable::Unreadable(unreadable) => (not_shown(unreadable), String::new()),
         };
         Self {
             name: &webhook.configuration,
@@ -110,7 +108,7 @@ fn backend_text(backend: &Readable<WebhookBackend>) -> String {
     match backend {
         Readable::Read(it) if it.serving.is_empty() => "-".to_owned(),
         Readable::Read(it) => format!("{}, {} of {} pods ready", it.serving, it.ready, it.pods),
-        Readable::Unreadable { unreadable, .. } => not_shown(unreadable),
+        Readable::Unreadable(unreadable) => not_shown(unreadable),
     }
 }
 
@@ -149,9 +147,7 @@ impl<'a> CertificateRow<'a> {
                     None => ColoredText::good("good"),
                 },
                 Readable::Read(None) => ColoredText::plain("missing"),
-                Readable::Unreadable { unreadable, .. } => {
-                    ColoredText::plain(not_shown(unreadable))
-                }
+                Readable::Unreadable(unreadable) => ColoredText::plain(not_shown(unreadable)),
             },
         }
     }

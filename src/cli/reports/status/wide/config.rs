@@ -80,7 +80,7 @@ pub(super) fn facts(report: &StatusReport) -> Vec<String> {
     match &report.webhook_access {
         Readable::Read(None) => {}
         Readable::Read(Some(access)) => add("Access", access_text(*access)),
-        Readable::Unreadable { unreadable, .. } => add("Access", &not_shown(unreadable)),
+        Readable::Unreadable(unreadable) => add("Access", &not_shown(unreadable)),
     }
     if report.replicas_on_every_node == Some(true) {
         add(
@@ -115,7 +115,7 @@ fn leader_text(report: &StatusReport) -> String {
             format!("{}, renewed {age} ago", leader.holder)
         }
         Readable::Read(_) => "none".to_owned(),
-        Readable::Unreadable { unreadable, .. } => not_shown(unreadable),
+        Readable::Unreadable(unreadable) => not_shown(unreadable),
     }
 }
 

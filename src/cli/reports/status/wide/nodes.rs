@@ -171,6 +171,6 @@ fn allocation_text(node: &NodeStatus) -> String {
 pub(super) fn waits(groups: &Readable<Vec<HeldGroup>>) -> Vec<String> {
     match groups {
         Readable::Read(groups) => groups.iter().map(HeldGroup::summary).collect(),
-        Readable::Unreadable { unreadable, .. } => vec![not_shown(unreadable)],
+        Readable::Unreadable(unreadable) => vec![not_shown(unreadable)],
     }
 }

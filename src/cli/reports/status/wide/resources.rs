@@ -61,7 +61,7 @@ fn network_row(network: &NetworkStatus) -> NetworkRow<'_> {
                 format!("none in {}", network.network_namespace)
             }
             Readable::Read(nads) => nads.join(", "),
-            Readable::Unreadable { unreadable, .. } => not_shown(unreadable),
+            Readable::Unreadable(unreadable) => not_shown(unreadable),
         },
         ready: ready_text(&network.ready, "not reconciled yet"),
         cause: match network.ready.as_str() {
@@ -89,7 +89,7 @@ fn machine_pool_row(pool: &MachinePoolStatus) -> MachinePoolRow<'_> {
         offload: match &pool.hardware_offload {
             Readable::Read(true) => "configured".to_owned(),
             Readable::Read(false) => "no".to_owned(),
-            Readable::Unreadable { unreadable, .. } => not_shown(unreadable),
+            Readable::Unreadable(unreadable) => not_shown(unreadable),
         },
     }
 }

@@ -1,5 +1,7 @@
 //! The parts that the sections of the wide screen share.
 
+use std::fmt::Display;
+
 use serde::Serialize;
 
 use crate::cli::input::cluster::Readable;
@@ -16,7 +18,7 @@ impl<Row> Section<Row> {
     pub(super) fn of<'a, T>(part: &'a Readable<T>, describe: impl FnOnce(&'a T) -> Self) -> Self {
         match part {
             Readable::Read(read) => describe(read),
-            Readable::Unreadable { unreadable, .. } => Self {
+            Readable::Unreadable(unreadable) => Self {
                 summary: not_shown(unreadable),
                 rows: Vec::new(),
             },
@@ -33,7 +35,7 @@ impl<Row> Section<Row> {
     }
 }
 
-pub(super) fn not_shown(reason: &str) -> String {
+pub(super) fn not_shown(reason: impl Display) -> String {
     format!("not shown: {reason}")
 }
 
