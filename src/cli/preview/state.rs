@@ -16,7 +16,7 @@ use crate::{
         SriovOperatorConfig,
     },
     base::{field_error::decode_field, object::is_deleted_in_foreground},
-    cli::input::files::input::Document,
+    cli::input::files::{input::Document, workload::namespace_of},
     k8s::apply::is_managed,
     process::default_control_switches,
     rules::{
@@ -187,21 +187,17 @@ impl ClusterState {
 
     /// Adds an object, if admission reads its kind.
     pub(crate) fn insert(&mut self, object: &Value) {
-        let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
-        let name = text("/metadata/name").unwrap_or_default();
-        let namespace = text("/metadata/namespace").unwrap_or("default");
+        let (name, namespace) = (object.name(), namespace_of(object));
         let injector = &self.settings.admission.injector;
         if let Some(changed) = changed_id(object).and_then(|id| self.changed.get_mut(&id)) {
             changed.clone_from(object);
         }
-        match text("/kind").unwrap_or_default() {
+        match object.kind() {
             "Node" | "SriovNetworkNodeState" if !self.has_nodes => return,
             "SriovNetworkNodePolicy" if is_deleted_in_foreground(object) => return,
             "NetworkAttachmentDefinition" => {
                 let annotations = &object["metadata"]["annotations"];
-                let nad = Nad::new(&injector.resource_name_keys, |key| {
-                    annotations[key].as_str()
-                });
+                let nad = Nad::new(&injector.resource_name_keys, |key| object.annotation(key));
                 self.nads.insert(namespace, name, nad);
                 self.definitions.insert(namespace, name, annotations);
             }

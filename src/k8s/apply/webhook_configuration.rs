@@ -2,7 +2,7 @@
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use json_patch::Patch;
-use kube::api::DynamicObject;
+use kube::{ResourceExt as _, api::DynamicObject};
 use serde_json::{Value, json};
 
 use super::ownership::applied_entry;
@@ -54,10 +54,8 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
                 .iter()
                 .all(|webhook| webhook["failurePolicy"] == "Ignore"),
         asks_service_ca: object
-            .metadata
-            .annotations
-            .as_ref()
-            .and_then(|annotations| annotations.get(INJECT_SERVICE_CA))
+            .annotations()
+            .get(INJECT_SERVICE_CA)
             .is_some_and(|value| value == "true"),
     }
 }

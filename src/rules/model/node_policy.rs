@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use kube::ResourceExt as _;
+
 use super::nic_selector::NicQuery;
 use crate::{
     api::{
@@ -40,11 +42,7 @@ impl ParsedPolicy {
             .ok_or_else(|| FieldError::required("spec", "the policy has no spec"))?;
         let name = policy.metadata.name.as_deref().unwrap_or_default();
         let (parsed, errors) = Self::parse(name, spec);
-        let wait_for_nodes = policy
-            .metadata
-            .annotations
-            .as_ref()
-            .and_then(|all| all.get(WAIT_FOR_NODES));
+        let wait_for_nodes = policy.annotations().get(WAIT_FOR_NODES);
         match errors.first() {
             None => Ok(parsed.with_wait_for_nodes(wait_for_nodes.map(String::as_str))),
             Some(error) => Err(error.clone()),

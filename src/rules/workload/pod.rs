@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodCondition, PodStatus};
+use kube::ResourceExt as _;
 
 use super::container::{containers, pod_condition, sandbox_condition};
 use crate::base::text::{one_line, shorten_middle};
@@ -22,14 +23,9 @@ pub(crate) fn is_creating(reason: &str) -> bool {
 
 /// Returns the pod of a DaemonSet for a node. `app` is the value of the label `app`.
 pub(crate) fn find_pod<'a>(pods: &'a [Pod], app: &str, node: &str) -> Option<&'a Pod> {
-    pods.iter().find(|pod| {
-        let own = pod
-            .metadata
-            .labels
-            .as_ref()
-            .and_then(|labels| labels.get("app"));
-        own.is_some_and(|own| own == app) && is_for_node(pod, node)
-    })
+    let has_label = |pod: &Pod| pod.labels().get("app").is_some_and(|own| own == app);
+    pods.iter()
+        .find(|pod| has_label(pod) && is_for_node(pod, node))
 }
 
 /// Returns whether the pod is on this node, or whether its DaemonSet created it for this node and
@@ -88,8 +84,7 @@ pub(crate) fn waiting_cause(pod: &Pod) -> Option<(&Option<String>, &Option<Strin
 
 /// Returns whether a pod has all of these labels. An empty selector selects no pod.
 pub(crate) fn has_labels(pod: &Pod, labels: &BTreeMap<String, String>) -> bool {
-    let known = pod.metadata.labels.as_ref();
-    let has = |(key, value)| known.and_then(|known| known.get(key)) == Some(value);
+    let has = |(key, value)| pod.labels().get(key) == Some(value);
     !labels.is_empty() && labels.iter().all(has)
 }
 

@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// Kind, namespace and name of a live object.
-type LiveKey = (String, String, String);
+type LiveKey = [String; 3];
 
 /// Everything that the controllers would read.
 pub(super) struct DiffCluster {
@@ -112,20 +112,15 @@ impl DiffCluster {
         if let Some(fields) = object.as_object_mut() {
             fields.remove("status");
         }
-        let key = (
-            object.kind().to_owned(),
-            object.namespace().to_owned(),
-            object.name().to_owned(),
-        );
-        if ResourceKind::parse(&key.0).is_none() {
+        let key = [object.kind(), object.namespace(), object.name()].map(str::to_owned);
+        if ResourceKind::parse(object.kind()).is_none() {
             self.live.insert(key, object);
         }
     }
 
     /// Returns a live object. Cluster-scoped objects have an empty namespace.
     pub(super) fn live(&self, kind: &str, namespace: &str, name: &str) -> Option<&Value> {
-        let key = (kind.to_owned(), namespace.to_owned(), name.to_owned());
-        self.live.get(&key)
+        self.live.get(&[kind, namespace, name].map(str::to_owned))
     }
 
     /// Returns all live objects of a kind with their namespaces and names.
@@ -133,21 +128,14 @@ impl DiffCluster {
         &'a self,
         kind: &'a str,
     ) -> impl Iterator<Item = (&'a str, &'a str, &'a Value)> {
-        let live = self
-            .live
-            .iter()
-            .filter(move |((known, ..), _)| known == kind);
-        live.map(|((_, namespace, name), object)| (namespace.as_str(), name.as_str(), object))
+        let live = self.live.iter().filter(move |(key, _)| key[0] == kind);
+        live.map(|([_, namespace, name], object)| (namespace.as_str(), name.as_str(), object))
     }
 
     /// Returns the config of the operator, unless it is being deleted.
     pub(super) fn config(&self) -> Option<SriovOperatorConfig> {
         let config = serde_json::from_value(self.state.stored_config()?.clone());
-        let config: SriovOperatorConfig = config.ok()?;
-        config
-            .metadata
-            .deletion_timestamp
-            .is_none()
-            .then_some(config)
+        let exists = |it: &SriovOperatorConfig| it.metadata.deletion_timestamp.is_none();
+        config.ok().filter(exists)
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use similar::{ChangeTag, TextDiff};
 
 use crate::{
-    base::text::escape_control,
+    base::{object::ObjectTexts as _, text::escape_control},
     cli::output::{self, ReportFormat},
     k8s::apply::Preview,
 };
@@ -110,13 +110,10 @@ impl ObjectChange {
     /// Returns kind, namespace and name.
     fn name(&self) -> String {
         let object = self.after.as_ref().or(self.before.as_ref());
-        let text = |pointer| object.and_then(|object| object.pointer(pointer)?.as_str());
-        let kind = text("/kind").unwrap_or_default();
-        let name = text("/metadata/name").unwrap_or_default();
-        let name = match text("/metadata/namespace") {
-            Some(namespace) => format!("{kind} {namespace}/{name}"),
-            None => format!("{kind} {name}"),
-        };
+        let name = object.map_or_else(String::new, |it| match it.namespace() {
+            "" => format!("{} {}", it.kind(), it.name()),
+            namespace => format!("{} {namespace}/{}", it.kind(), it.name()),
+        });
         escape_control(&name).into_owned()
     }
 

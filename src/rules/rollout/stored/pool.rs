@@ -1,5 +1,6 @@
 //! `SriovNetworkPoolConfig` as the controllers use it: parsed once, when the API server shows it.
 
+use kube::ResourceExt as _;
 use serde::Deserialize;
 
 use super::StoredStatus;
@@ -32,10 +33,8 @@ pub(crate) struct StoredPool {
 
 impl From<SriovNetworkPoolConfig> for StoredPool {
     fn from(pool: SriovNetworkPoolConfig) -> Self {
-        let drain_timeout = DrainTimeoutSettings::parse(|key| {
-            let annotations = pool.metadata.annotations.as_ref()?;
-            annotations.get(key).map(String::as_str)
-        });
+        let annotation = |key: &str| pool.annotations().get(key).map(String::as_str);
+        let drain_timeout = DrainTimeoutSettings::parse(annotation);
         let status = StoredStatus::new(&pool.metadata, pool.status.as_ref());
         let metadata = pool.metadata;
         let nodes = Pool::new(metadata.name.as_deref().unwrap_or_default(), &pool.spec);
