@@ -57,12 +57,7 @@ has_curl() { command -v curl >/dev/null; }
 conda_installer() { command -v micromamba || command -v conda; }
 
 # conda_create ARGUMENT...: creates an environment with packages of conda-forge.
-conda_create() (
-  timeout 300 "$(conda_installer)" create --yes --override-channels --channel conda-forge "$@" &
-  # timeout starts its own process group, which Ctrl-C does not reach.
-  trap 'kill $!; wait' HUP INT TERM
-  wait $!
-)
+conda_create() { timeout --foreground 300 "$(conda_installer)" create --yes --override-channels --channel conda-forge "$@"; }
 
 # install_package PACKAGE PROGRAM...: copies programs of a package of conda-forge, for fill_cache.
 install_package() {
