@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::{
     cli::{
         commands::{explain, plan::PlanCommand, rollout},
-        input::{cluster::ConnectedCluster, files::input::Document},
+        input::{cluster::ConnectedCluster, files::Document},
         reports::status::StatusReport,
     },
     settings::SecretNames,

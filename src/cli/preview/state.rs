@@ -16,7 +16,7 @@ use crate::{
         SriovOperatorConfig,
     },
     base::{field_error::decode_field, object::is_deleted_in_foreground},
-    cli::input::files::{input::Document, workload::namespace_of},
+    cli::input::files::{Document, workload::namespace_of},
     k8s::apply::is_managed,
     process::default_control_switches,
     rules::{

@@ -22,10 +22,10 @@ use anyhow::{Context, Result, bail};
 use self::report::CheckReport;
 use crate::{
     cli::{
-        input::files::{directory::DirectoryArgs, input::Document},
+        input::files::{DirectoryArgs, Document},
         output::{self, ReportArgs},
         preview::{
-            api_server::{checker::Checker, kubectl_apply::ApplyArgs, taken_names},
+            api_server::{ApplyArgs, Checker, taken_names},
             source::flags::{SourceArgs, check_dump_has_nodes, kinds},
             state::ClusterState,
         },

@@ -9,7 +9,7 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     base::time,
     cli::preview::{
-        api_server::checked_object::CheckedObject,
+        api_server::CheckedObject,
         operator::{
             cluster_preview::{ClusterPreview, NodeOutcome, NodePreview},
             lost_resources,

@@ -13,7 +13,7 @@ use crate::{
                 ConnectedCluster, FactReader, ReadError, UnreadableCause, claims, misplaced,
                 operator_settings, part::changes_nodes, pod_networks::networks_of,
             },
-            files::{input::Document, workload::set_namespace},
+            files::{Document, workload::set_namespace},
         },
         preview::{
             api_server::kubectl_apply::use_context,

@@ -5,13 +5,12 @@ use serde::Serialize;
 use super::node_states::{NodeStatePreview, node_states};
 use crate::cli::{
     input::files::{
+        Document,
         directory::{IgnoredFile, InputFiles},
-        input::Document,
     },
     output,
     preview::api_server::{
-        checked_object::CheckedObject, checker::Checker, lost_networks, network_warnings,
-        operator_webhook::toggle_warning,
+        CheckedObject, Checker, lost_networks, network_warnings, operator_webhook::toggle_warning,
     },
 };
 

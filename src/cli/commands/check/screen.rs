@@ -12,7 +12,7 @@ use crate::{
     cli::{
         input::files::directory::IgnoredFile,
         output::{ColoredText, Report, Shortened},
-        preview::api_server::checked_object::CheckedObject,
+        preview::api_server::CheckedObject,
     },
     rules::validate::NicClaim,
 };

@@ -14,13 +14,12 @@ use crate::{
     cli::{
         input::{
             cluster::{ConnectedCluster, FactReader, Part, platform::read_platform},
-            files::input::Document,
+            files::Document,
         },
         output::print_warning,
         preview::{
             api_server::{
-                checker::Checker, deletions::DeletionArgs, file_findings::FileFindings,
-                kubectl_apply::ApplyArgs, nic_list::NicListEffects,
+                ApplyArgs, Checker, DeletionArgs, FileFindings, NicListEffects,
                 operator_webhook::toggle_warning,
             },
             source::live,

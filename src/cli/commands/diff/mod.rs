@@ -33,14 +33,10 @@ use crate::{
             cluster::{
                 ClusterArgs, misplaced, operator_deployment::DeploymentChange, operator_settings,
             },
-            files::{directory::DirectoryArgs, input::Document},
+            files::{DirectoryArgs, Document},
         },
         output::{self, ColorArgs},
-        preview::api_server::{
-            deletions::DeletionArgs,
-            file_findings::FileFindings,
-            kubectl_apply::{ApplyArgs, use_context},
-        },
+        preview::api_server::{ApplyArgs, DeletionArgs, FileFindings, kubectl_apply::use_context},
     },
     process,
     settings::GivenSettings,

@@ -17,10 +17,10 @@ use crate::{
     cli::{
         input::{
             cluster::Readable,
-            files::input::{self, Document},
+            files::{Document, input},
         },
         preview::{
-            api_server::{checker::Checker, resource_check::with_defaults, taken_names},
+            api_server::{Checker, resource_check::with_defaults, taken_names},
             state::ClusterState,
         },
     },

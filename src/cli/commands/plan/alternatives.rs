@@ -15,7 +15,7 @@ use crate::{
     base::text::ShortList,
     cli::preview::{
         api_server::{
-            checker::Checker,
+            Checker,
             kept_fields::{self, KeptField},
             operator_webhook::toggle_warning,
         },

@@ -34,14 +34,12 @@ use crate::{
     cli::{
         input::{
             cluster::{ConnectedCluster, FactReader, misplaced, platform::read_platform},
-            files::{directory::DirectoryArgs, input::Document},
+            files::{DirectoryArgs, Document},
         },
         output::{self, ReportArgs},
         preview::{
             api_server::{
-                checker::Checker,
-                deletions::{DeletionArgs, prune},
-                kubectl_apply::{ApplyArgs, use_context},
+                ApplyArgs, Checker, DeletionArgs, deletions::prune, kubectl_apply::use_context,
                 lost_networks,
             },
             source::{

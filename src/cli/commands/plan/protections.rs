@@ -12,7 +12,7 @@ use crate::{
     cli::{
         input::{
             cluster::{ConnectedCluster, misplaced},
-            files::input::Document,
+            files::Document,
         },
         preview::{api_server::protection_warnings, state::ClusterState},
     },

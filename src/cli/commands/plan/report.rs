@@ -21,7 +21,7 @@ use crate::{
     cli::{
         input::cluster::{FactReader, claims::drop_pods_without_vfs},
         preview::{
-            api_server::{deletions::PrunedObject, file_findings::FileFindings},
+            api_server::{FileFindings, deletions::PrunedObject},
             operator::{
                 cluster_preview::{ClusterPreview, NodeOutcome},
                 held_nodes::HeldGroup,

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::{
     base::object::ObjectTexts as _,
     cli::{
-        input::{cluster::FactReader, files::input::Document},
+        input::{cluster::FactReader, files::Document},
         preview::state::ClusterState,
     },
     k8s::{collection::Collection, object::RawObject},

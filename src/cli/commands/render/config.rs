@@ -11,12 +11,9 @@ use crate::{
     cli::{
         input::{
             cluster::operator_namespace,
-            files::{
-                file::{self, FileLimit},
-                input,
-            },
+            files::{FileLimit, file, input},
         },
-        preview::api_server::{checker::Checker, file_findings::describe_denial},
+        preview::api_server::{Checker, file_findings::describe_denial},
     },
     settings::Settings,
 };

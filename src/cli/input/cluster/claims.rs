@@ -9,7 +9,7 @@ use super::{FactReader, Readable};
 use crate::{
     caches::read_claims,
     cli::{
-        input::files::{input::Document, workload},
+        input::files::{Document, workload},
         output::print_warning,
     },
     k8s::{

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::{ConnectedCluster, FactReader, Part, operator_namespace::is_reconciled};
 use crate::{
     api::DEFAULT_CONFIG_NAME,
-    cli::{input::files::input::Document, output::print_warning},
+    cli::{input::files::Document, output::print_warning},
     rules::validate::{
         ResourceKind::{self, NodePolicy, OperatorConfig, PoolConfig},
         protection_gap::GapList,

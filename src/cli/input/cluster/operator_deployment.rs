@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::{
     api::{OPERATOR_LABEL, OPERATOR_NAME},
     base::text::{ShortList, non_empty, quote},
-    cli::input::files::input::Document,
+    cli::input::files::Document,
     settings::{
         DEFAULT_RESOURCE_PREFIX, INJECTOR_CA_CRT, OPERATOR_CA_CRT, flags_among, flags_of_variables,
     },

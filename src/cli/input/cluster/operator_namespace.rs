@@ -13,7 +13,7 @@ use super::operator_deployment::is_operator;
 use crate::{
     api::{API_VERSION, OPERATOR_CONFIG_FINALIZER},
     base::names::check_dns_label,
-    cli::input::files::input::Document,
+    cli::input::files::Document,
     rules::validate::ResourceKind,
 };
 

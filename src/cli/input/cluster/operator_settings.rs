@@ -17,7 +17,7 @@ use super::{
 use crate::{
     certs::published::WebhookConfiguration,
     cli::{
-        input::files::{images::default_images, input::Document},
+        input::files::{Document, images::default_images},
         output::print_warning,
     },
     k8s::{apply::LiveWebhookConfiguration, collection::Collection},

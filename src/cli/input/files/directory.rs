@@ -9,10 +9,7 @@ use std::{
 use anyhow::{Result, bail, ensure};
 use serde::Serialize;
 
-use super::{
-    file::{self, FileLimit},
-    input::{Document, add_documents},
-};
+use super::{Document, FileLimit, file, input::add_documents};
 use crate::{
     api::GROUP,
     base::text::{ShortList, error_chain},

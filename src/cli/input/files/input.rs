@@ -8,8 +8,7 @@ use serde_json::Value;
 use serde_saphyr::MergeKeyPolicy;
 
 use super::{
-    file::{self, FileLimit},
-    invisible,
+    FileLimit, file, invisible,
     lines::Lines,
     located::{self, ParsedDocument},
     yaml,

@@ -11,3 +11,5 @@ mod located;
 mod unrendered;
 pub(crate) mod workload;
 mod yaml;
+
+pub(crate) use self::{directory::DirectoryArgs, file::FileLimit, input::Document};

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 
-use super::input::Document;
+use super::Document;
 use crate::base::{names::MAX_SUBDOMAIN, text::shorten};
 
 const TEMPLATE: &str = "spec.template";

@@ -4,14 +4,13 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 
 use super::{
-    checked_object::{CheckedObject, ObjectError},
+    ApplyArgs, CheckedObject, FileFindings, NicListEffects,
+    checked_object::ObjectError,
     empty_selectors, field_path,
-    file_findings::{FileFindings, describe_denial},
+    file_findings::describe_denial,
     final_warnings::AppliedFiles,
     kept_fields::{self, KeptField},
-    kubectl_apply::ApplyArgs,
-    metadata, network_warnings,
-    nic_list::{self, NicListEffects},
+    metadata, network_warnings, nic_list,
     operator_webhook::OperatorWebhook,
     pod_annotations,
     pod_check::{check_pod, warnings_without_injector},
@@ -27,7 +26,7 @@ use crate::{
     base::{field_error::FieldError, object::ObjectTexts as _},
     cli::{
         input::files::{
-            input::Document,
+            Document,
             workload::{self, PodTemplate},
         },
         output::print_warning,

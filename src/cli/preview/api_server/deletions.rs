@@ -11,7 +11,7 @@ use crate::{
     api::GROUP,
     base::{object::ObjectTexts as _, text::quote},
     cli::{
-        input::{cluster::part::plural, files::input::Document},
+        input::{cluster::part::plural, files::Document},
         preview::state::ClusterState,
     },
     rules::validate::ResourceKind,

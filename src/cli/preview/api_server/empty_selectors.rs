@@ -4,8 +4,7 @@
 use serde_json::Value;
 
 use crate::{
-    base::field_error::entry_path, cli::input::files::input::Document,
-    rules::validate::ResourceKind,
+    base::field_error::entry_path, cli::input::files::Document, rules::validate::ResourceKind,
 };
 
 /// The most labels of one selector that get a warning.

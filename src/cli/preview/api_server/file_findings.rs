@@ -2,7 +2,7 @@
 
 use anyhow::{Result, anyhow, bail};
 
-use super::checked_object::CheckedObject;
+use super::CheckedObject;
 use crate::cli::output::{print_error, print_warning};
 
 /// The findings about files that the cluster stores.

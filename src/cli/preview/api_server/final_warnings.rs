@@ -10,7 +10,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::checked_object::CheckedObject;
+use super::CheckedObject;
 use crate::{
     api::DEFAULT_CONFIG_NAME,
     base::time,

@@ -11,7 +11,7 @@ use crate::{
     cli::{
         input::{
             cluster::ConnectedCluster,
-            files::{input::Document, workload::set_default_namespace},
+            files::{Document, workload::set_default_namespace},
         },
         output::print_warning,
     },

@@ -12,7 +12,7 @@ use crate::{
     cli::{
         input::{
             cluster::pod_networks::networks_of,
-            files::{input::Document, workload},
+            files::{Document, workload},
         },
         preview::{
             definitions::{Definition, describe, network_of},

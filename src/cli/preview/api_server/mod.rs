@@ -26,3 +26,8 @@ mod server_side;
 pub(crate) mod skipped_pods;
 pub(crate) mod taken_names;
 mod workload_check;
+
+pub(crate) use self::{
+    checked_object::CheckedObject, checker::Checker, deletions::DeletionArgs,
+    file_findings::FileFindings, kubectl_apply::ApplyArgs, nic_list::NicListEffects,
+};

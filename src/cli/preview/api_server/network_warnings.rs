@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::Value;
 
-use super::checked_object::CheckedObject;
+use super::CheckedObject;
 use crate::{
     cli::preview::state::ClusterState,
     rules::{

@@ -168,8 +168,8 @@ mod tests {
     use super::*;
     use crate::{
         cli::{
-            input::{cluster::operator_settings, files::input::Document},
-            preview::api_server::checker::Checker,
+            input::{cluster::operator_settings, files::Document},
+            preview::api_server::Checker,
         },
         settings::GivenSettings,
         testing::{NAMESPACE, custom_resource_in, node, node_state, policy_spec, reported_nic},

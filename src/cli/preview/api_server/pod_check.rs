@@ -2,10 +2,7 @@
 
 use serde_json::Value;
 
-use super::{
-    checked_object::{CheckedObject, ObjectError},
-    skipped_pods,
-};
+use super::{CheckedObject, checked_object::ObjectError, skipped_pods};
 use crate::{
     base::text::ShortList,
     cli::{input::cluster::pod_networks::networks_of, preview::state::ClusterState},

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::checked_object::CheckedObject;
+use super::CheckedObject;
 use crate::{
     api::API_VERSION,
     cli::preview::state::ClusterState,

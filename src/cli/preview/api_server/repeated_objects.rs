@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::{
     api::API_VERSION,
     base::text::escape_control,
-    cli::input::files::{input::Document, workload},
+    cli::input::files::{Document, workload},
 };
 
 /// The parts in which two documents can differ with an effect.

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::{
-    checked_object::{CheckedObject, ObjectError, ResourceRequest},
+    CheckedObject,
+    checked_object::{ObjectError, ResourceRequest},
     metadata,
     operator_webhook::OperatorWebhook,
     schema::Schema,

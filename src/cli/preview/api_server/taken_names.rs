@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::{
     api::API_VERSION,
     cli::{
-        input::files::input::Document,
+        input::files::Document,
         preview::{definitions::target_namespace, state::ClusterState},
     },
     rules::network::{

@@ -3,12 +3,12 @@
 
 use serde_json::Value;
 
-use super::{checked_object::CheckedObject, pod_annotations, pod_check::check_pod};
+use super::{CheckedObject, pod_annotations, pod_check::check_pod};
 use crate::{
     api::annotations::{DEFAULT_NETWORK, NETWORKS},
     cli::{
         input::files::{
-            input::Document,
+            Document,
             workload::{PodTemplate, namespace_of},
         },
         preview::state::ClusterState,

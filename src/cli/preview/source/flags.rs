@@ -13,10 +13,7 @@ use crate::{
                 ClusterArgs, installation, misplaced, operator_namespace,
                 operator_settings::{self, FoundSettings},
             },
-            files::{
-                file::FileLimit,
-                input::{self, Document},
-            },
+            files::{Document, FileLimit, input},
         },
         output::print_warning,
         preview::state::ClusterState,

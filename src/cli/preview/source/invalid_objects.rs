@@ -7,7 +7,7 @@ use crate::{
         text::{MAX_LINE, ShortList, shorten},
     },
     cli::{
-        input::{cluster::misplaced::ALL_KINDS, files::input::Document},
+        input::{cluster::misplaced::ALL_KINDS, files::Document},
         preview::api_server::{resource_check::schema_errors, schema::Schema},
     },
 };
@@ -73,7 +73,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        cli::input::files::{file::FileLimit, input},
+        cli::input::files::{FileLimit, input},
         testing::{custom_resource, data_path, policy_spec, world_objects},
     };
 

@@ -16,7 +16,7 @@ use crate::{
                 pod_networks::networks_of,
             },
             files::{
-                input::Document,
+                Document,
                 workload::{PodTemplate, is_workload},
             },
         },

@@ -9,10 +9,10 @@ use crate::{
     cli::{
         input::{
             cluster::operator_settings,
-            files::{file::FileLimit, input},
+            files::{FileLimit, input},
         },
         output::{Report, ReportFormat},
-        preview::api_server::checked_object::CheckedObject,
+        preview::api_server::CheckedObject,
     },
     rules::{
         model::Cluster,

@@ -429,7 +429,7 @@ fn a_missing_file_has_its_own_exit_code() {
 
 /// Returns the dump of the tests after a change of its text.
 fn dump_with(change: impl FnOnce(&mut Vec<Value>)) -> Result<(PlanCommand, ClusterState)> {
-    use crate::cli::input::files::{file::FileLimit, input};
+    use crate::cli::input::files::{FileLimit, input};
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/rollout.yaml");
     let mut items = input::read(&[dump.into()], FileLimit::Dump)?
         .into_iter()
