@@ -1,5 +1,12 @@
-//! The command line. `commands` has one file or folder for each command, `snapshot` reads their
-//! input, and `output` prints their results.
+//! The command line. A module uses only the modules above it in this table.
+//!
+//! | module | subject |
+//! | --- | --- |
+//! | `output` | prints results |
+//! | `input` | reads files and clusters |
+//! | `preview` | predicts what files change in a cluster |
+//! | `reports` | the reports that several commands need |
+//! | `commands`, `leading_flags` | one file or folder for each command, and the flags before its name |
 //!
 //! The program looks at the name by which it is called. As `sriov-operator`, it has all commands.
 //! As `kubectl-sriov`, it is a plugin of kubectl with the commands for administrators, and as

@@ -19,6 +19,16 @@
 //! A reconcile can end at any point, so the cluster contains everything that the next one needs. A
 //! reconcile without a change sends no request.
 //!
+//! A module uses only the modules above it in this table, and no controller uses another one.
+//!
+//! | module | subject |
+//! | --- | --- |
+//! | `runtime` | runs a controller |
+//! | `writes` | the writes that several controllers send |
+//! | `shared` | the state that several controllers share |
+//! | `config`, `policies`, `networks`, `pools`, `drain`, `dra`, `rollout_status` | the controllers |
+//! | `resource_metrics`, `condition_metrics` | the metrics of the leader |
+//!
 //! To add a controller: add a folder here, implement [`Controller`], and add it to
 //! `tasks_with_period`.
 

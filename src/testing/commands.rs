@@ -4,6 +4,7 @@ use anyhow::Result;
 use kube::Client;
 use serde_json::{Value, json};
 
+use super::fake_api::FakeApi;
 use crate::{
     cli::{
         commands::{explain, plan::PlanCommand, rollout},
@@ -48,5 +49,15 @@ impl Commands {
     /// Returns the report of `rollout status --watch=false`.
     pub(crate) async fn rollout_status(&self) -> Value {
         json!(Box::pin(rollout::current_report(&self.0)).await.unwrap())
+    }
+}
+
+impl ConnectedCluster {
+    /// Returns a fake cluster whose operator is in the namespace `sriov`.
+    pub(crate) fn fake(api: &FakeApi) -> Self {
+        Self {
+            client: api.client(),
+            namespace: "sriov".to_owned(),
+        }
     }
 }

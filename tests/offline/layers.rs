@@ -1,6 +1,5 @@
-//! The layers of `src`: a module uses only the modules above it in the tables of `src/lib.rs` and
-//! `src/rules/mod.rs`, the rules are pure, the commands are independent, and the imports of the
-//! files form no cycle.
+//! The layers of `src`: a module uses only the modules above it in the table of its parent, the
+//! rules are pure, the commands are independent, and neither files nor folders form a cycle.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,6 +11,17 @@ use anyhow::{Context, Result, ensure};
 
 /// The path of a module, such as `["k8s", "cache"]`. The crate's root is empty.
 type ModulePath = Vec<String>;
+
+/// The folders whose modules have an order. The first one is `src` itself.
+const ORDERED: [&str; 7] = [
+    "",
+    "rules",
+    "rules/rollout",
+    "controllers",
+    "cli",
+    "cli/input",
+    "cli/preview",
+];
 
 /// The names with which code could wait, reach a cluster, or read a file, a variable or a clock.
 const IMPURE: [&str; 15] = [
@@ -36,11 +46,14 @@ const IMPURE: [&str; 15] = [
 fn a_module_uses_only_the_modules_above_it() -> Result<()> {
     let sources = sources()?;
     let mut wrong = Vec::new();
-    for (table, parent) in [
-        ("lib.rs", vec![]),
-        ("rules/mod.rs", vec!["rules".to_owned()]),
-    ] {
-        let layers = layers(table)?;
+    for folder in ORDERED {
+        let parent: ModulePath = folder.split_terminator('/').map(str::to_owned).collect();
+        let table = if folder.is_empty() {
+            "lib.rs".to_owned()
+        } else {
+            format!("{folder}/mod.rs")
+        };
+        let layers = layers(&table)?;
         let position = |path: &ModulePath| {
             let name = path.strip_prefix(&*parent)?.first()?;
             Some(layers.iter().position(|layer| layer == name))
@@ -52,7 +65,12 @@ fn a_module_uses_only_the_modules_above_it() -> Result<()> {
             let own =
                 own.with_context(|| format!("{module:?} is missing in the table of src/{table}"))?;
             for import in own_paths(module, source, source) {
-                if position(&import).is_some_and(|used| used.is_none_or(|used| used > own)) {
+                // A part can also use an item of its parent, which has no row.
+                let is_module = |path: &ModulePath| sources.contains_key(&path[..=parent.len()]);
+                let is_below = |used: Option<usize>| {
+                    used.map_or(parent.is_empty() || is_module(&import), |used| used > own)
+                };
+                if position(&import).is_some_and(is_below) {
                     wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
                 }
             }
@@ -96,7 +114,7 @@ fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
     let sources = sources()?;
     ensure!(sources.keys().any(|module| command(module).is_some()));
     let mut wrong = Vec::new();
-    // `cli` and `cli::commands` choose the command, and `run` starts the controllers.
+    // `cli` and `cli::commands` choose the command.
     for (module, source) in sources
         .iter()
         .filter(|(module, _)| module[0] == "cli" && module.len() > 1)
@@ -105,7 +123,7 @@ fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
         let may_choose = module[1..] == ["commands"];
         for import in own_paths(module, source, source) {
             let is_other = command(&import).is_some_and(|used| Some(used) != own) && !may_choose;
-            if is_other || import[0] == "controllers" && own.as_deref() != Some("run") {
+            if is_other || import[0] == "controllers" {
                 wrong.push(format!("{} uses {}", module.join("::"), import.join("::")));
             }
         }
@@ -115,18 +133,44 @@ fn a_command_uses_neither_another_command_nor_a_controller() -> Result<()> {
 }
 
 #[test]
-fn the_input_and_the_output_of_commands_know_no_report() -> Result<()> {
-    let (sources, mut wrong) = (sources()?, Vec::new());
-    let is_in = |path: &ModulePath, folder: &str| path.starts_with(&["cli".into(), folder.into()]);
-    ensure!(sources.keys().any(|module| is_in(module, "reports")));
-    for (module, source) in &sources {
-        let is_below = is_in(module, "snapshot") || is_in(module, "output");
-        let mut imports = own_paths(module, source, source).into_iter();
-        if is_below && imports.any(|import| is_in(&import, "reports")) {
-            wrong.push(module.join("::"));
+fn no_controller_uses_another_one() -> Result<()> {
+    let controllers = &layers("controllers/mod.rs")?[3..];
+    let controller = |path: &ModulePath| {
+        let name = path.get(1).filter(|_| path[0] == "controllers")?;
+        controllers.iter().position(|it| it == name)
+    };
+    for (module, source) in &sources()? {
+        let Some(own) = controller(module) else {
+            continue;
+        };
+        for import in own_paths(module, source, source) {
+            ensure!(
+                controller(&import).is_none_or(|used| used == own),
+                "{module:?} uses {import:?}"
+            );
         }
     }
-    ensure!(wrong.is_empty(), "these modules use a report: {wrong:?}");
+    Ok(())
+}
+
+#[test]
+fn no_two_types_have_the_same_name() -> Result<()> {
+    let sources = sources()?;
+    let mut places = BTreeMap::new();
+    for (module, source) in &sources {
+        for line in source.lines().filter(|line| !line.starts_with(' ')) {
+            let mut words = line
+                .split([' ', '<', '(', ';', ':'])
+                .skip_while(|it| it.starts_with("pub") || it.ends_with(')'));
+            if let (Some("struct" | "enum" | "trait" | "type"), Some(name)) =
+                (words.next(), words.next())
+                && let Some(other) = places.insert(name, module)
+            {
+                anyhow::bail!("{name} is in {other:?} and in {module:?}");
+            }
+        }
+    }
+    ensure!(places.contains_key("NodeStateSummary"));
     Ok(())
 }
 
@@ -162,29 +206,44 @@ fn impure_code_is_found() {
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn no_files_import_each_other() -> Result<()> {
+fn neither_files_nor_folders_import_each_other() -> Result<()> {
     let wrong = find_cycles(&sources()?);
     ensure!(
         wrong.is_empty(),
-        "these files import each other, directly or through the others:\n{}",
+        "these modules import each other, directly or through the others:\n{}",
         wrong.join("\n")
     );
     Ok(())
 }
 
-/// Returns each group of files whose imports form a cycle.
+/// Returns each group of files whose imports form a cycle, and each such group of neighbors with
+/// all their parts.
 fn find_cycles(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
-    let mut uses: BTreeMap<&ModulePath, Vec<&ModulePath>> = BTreeMap::new();
+    let (mut of_files, mut of_folders) = (Uses::new(), Uses::new());
     for (module, source) in sources {
         let imports = imports(module, source);
-        let files = imports.iter().filter_map(|item| find_file(sources, item));
-        uses.insert(module, files.collect());
+        for file in imports.iter().filter_map(|item| find_file(sources, item)) {
+            of_files.entry(module).or_default().insert(file);
+            if let Some(fork) = module.iter().zip(file).position(|(a, b)| a != b) {
+                of_folders
+                    .entry(&module[..=fork])
+                    .or_default()
+                    .insert(&file[..=fork]);
+            }
+        }
     }
+    let groups = &cycles_of(&of_files) | &cycles_of(&of_folders);
+    groups.into_iter().collect()
+}
+
+type Uses<'a> = BTreeMap<&'a [String], BTreeSet<&'a [String]>>;
+
+fn cycles_of(uses: &Uses<'_>) -> BTreeSet<String> {
     let mut reached = BTreeMap::new();
     for &start in uses.keys() {
         let (mut found, mut next) = (BTreeSet::new(), vec![start]);
         while let Some(file) = next.pop() {
-            if found.insert(file) {
+            if uses.contains_key(file) && found.insert(file) {
                 next.extend(&uses[file]);
             }
         }
@@ -195,7 +254,7 @@ fn find_cycles(sources: &BTreeMap<ModulePath, String>) -> Vec<String> {
         let group: Vec<String> = group.map(|file| file.join("::")).collect();
         (group.len() > 1).then(|| group.join(" and "))
     });
-    groups.collect::<BTreeSet<_>>().into_iter().collect()
+    groups.collect()
 }
 
 /// Returns the file that defines an item. Follows each `use` that passes the item on.
@@ -248,11 +307,7 @@ fn sources() -> Result<BTreeMap<ModulePath, String>> {
             }
         }
     }
-    let test_only = |module: &ModulePath| {
-        let names = ["tests", "testing", "fake", "fake_api", "simulation"];
-        module.iter().any(|part| names.contains(&part.as_str()))
-    };
-    sources.retain(|module, _| !test_only(module));
+    sources.retain(|module, _| module[0] != "testing" && !module.iter().any(|it| it == "tests"));
     Ok(sources)
 }
 
@@ -428,6 +483,23 @@ fn three_files_can_form_a_cycle() {
         )
     });
     assert_eq!(find_cycles(&sources.into()), ["a and b and c"]);
+}
+
+#[test]
+fn two_folders_can_form_a_cycle_without_their_files() {
+    let files = [
+        ("a::x", "use crate::b::y::Y;"),
+        ("a::y", ""),
+        ("b::x", "use crate::a::y::Y;"),
+        ("b::y", ""),
+    ];
+    let sources = files.map(|(name, source)| {
+        (
+            name.split("::").map(str::to_owned).collect(),
+            source.to_owned(),
+        )
+    });
+    assert_eq!(find_cycles(&sources.into()), ["a and b"]);
 }
 
 #[test]

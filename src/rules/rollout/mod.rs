@@ -1,13 +1,14 @@
-//! The way of a change to the nodes: [`plan`] sums up its effect, `firmware_risks` warns about
-//! the worst ones, [`hold`] permits it, and [`status`] reports its progress.
+//! The way of a change to the nodes. A module uses only the modules above it in this table.
 //!
-//! `judge` decides how a node is doing, from the objects in
-//! [`stored`]. `selection` sums up the verdicts for a policy or a pool. `tracker` remembers what
-//! waits. `plugin_map` and `state_object` are the writes that carry a change to a node. `change`
-//! names the next change of a node. `moves` takes a node to the DRA driver and back.
-//! `drain_request` decides if a requested drain begins, waits or is canceled. `daemon_update`
-//! decides when the config daemons may be replaced, and `young_pods` when a DaemonSet may get a new
-//! pod template.
+//! | module | subject |
+//! | --- | --- |
+//! | [`terms`] | the values that all steps share: phases, reasons, origins and versions |
+//! | [`conditions`] | the conditions of node states, policies and pools |
+//! | [`stored`] | these objects, cut down to the fields that the rules use |
+//! | [`hold`] | decides which nodes may change now |
+//! | [`change`] | names the next change of a node, and its writes |
+//! | [`drains`] | decides about a requested drain, and about the pods that stay |
+//! | [`progress`] | judges each node, and sums up policies and pools |
 
 pub(crate) mod change;
 pub(crate) mod conditions;

@@ -331,17 +331,6 @@ fn shrink(part: Part, mut object: RawObject) -> RawObject {
 }
 
 #[cfg(test)]
-impl ConnectedCluster {
-    /// Returns a fake cluster whose operator is in the namespace `sriov`.
-    pub(crate) fn fake(api: &crate::testing::fake_api::FakeApi) -> Self {
-        Self {
-            client: api.client(),
-            namespace: "sriov".to_owned(),
-        }
-    }
-}
-
-#[cfg(test)]
 mod tests {
     use k8s_openapi::api::core::v1::Pod;
 

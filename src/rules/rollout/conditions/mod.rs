@@ -14,8 +14,8 @@
 //! - A node is degraded if its phase is a failure.
 //! - A held node waits for an administrator: it is neither ready nor progressing. A change that
 //!   runs already continues.
-//! - A policy or a pool is ready if it selects nodes and all of them are ready. `selection` adds
-//!   the rules for resources. It is progressing or degraded if one of them is.
+//! - A policy or a pool is ready if it selects nodes and all of them are ready. It is progressing or
+//!   degraded if one of them is. `progress/selection.rs` adds the rules for resources.
 //! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does
 //!   not fit a node.
 //! - A condition that another field manager applies belongs to that field manager.
