@@ -15,7 +15,10 @@ use crate::{
         self, DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
         SriovOperatorConfig,
     },
-    base::{field_error::decode_field, object::is_deleted_in_foreground},
+    base::{
+        field_error::decode_field,
+        object::{ObjectTexts as _, is_deleted_in_foreground},
+    },
     cli::input::files::{Document, workload::namespace_of},
     k8s::apply::is_managed,
     process::default_control_switches,

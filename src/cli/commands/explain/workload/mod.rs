@@ -6,7 +6,7 @@ mod pods;
 #[cfg(test)]
 mod tests;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use k8s_openapi::{api::core::v1::Pod, apimachinery::pkg::apis::meta::v1::LabelSelector};
 use kube::core::Selector;
 use serde::Deserialize;
@@ -18,10 +18,7 @@ use super::{
     explanation::Explanation,
     pod::{self, PodFacts},
 };
-use crate::{
-    cli::input::cluster::{FactReader, Readable},
-    k8s::collection::Collection,
-};
+use crate::{cli::input::cluster::FactReader, k8s::collection::Collection};
 
 /// Returns the answers about a workload. Fails if it does not exist, or if the user may not read it.
 pub(super) async fn explain(
