@@ -18,7 +18,8 @@ const ROW_END: char = '\r';
 /// Aligns the columns of all tables. If a line or a table is wider than the terminal, its text
 /// continues on the next lines.
 pub(super) fn align_tables(text: &str, terminal: Option<u16>) -> String {
-    let lines: Vec<String> = text.lines().map(glue_commands).collect();
+    let glued = terminal.map(|_| glue_commands(text));
+    let lines: Vec<&str> = glued.as_deref().unwrap_or(text).lines().collect();
     let mut aligned = String::new();
     for part in lines.chunk_by(|a, b| a.contains('\t') && b.contains('\t')) {
         let text = match part {
@@ -30,7 +31,7 @@ pub(super) fn align_tables(text: &str, terminal: Option<u16>) -> String {
     aligned.replace(GLUE, " ")
 }
 
-fn table(rows: &[String], terminal: Option<u16>) -> String {
+fn table(rows: &[&str], terminal: Option<u16>) -> String {
     let mut table = Table::new();
     table.load_style(TableStyle::new().row_separator(LineStyle::none().fill(ROW_END)));
     // The notes before the first row, and then those after each row.
@@ -46,38 +47,30 @@ fn table(rows: &[String], terminal: Option<u16>) -> String {
             notes.push(String::new());
         }
     }
-    table
-        .column_iter_mut()
-        .for_each(|it| _ = it.set_padding((0, GAP)));
+    for column in table.column_iter_mut() {
+        column.set_padding((0, GAP));
+    }
     if let Some(terminal) = terminal {
-        let bounds = (0..table.column_count()).map(|index| {
-            let cells = table
-                .column_cells_iter(index)
-                .flatten()
-                .map(comfy_table::Cell::content);
-            let longest = cells
-                .filter_map(|it| it.split(' ').map(display_width).max())
-                .max();
-            let width = u16::try_from(longest.unwrap_or_default()).unwrap_or_default();
-            ColumnConstraint::LowerBoundary(Width::Fixed(width + GAP))
-        });
-        let bounds: Vec<_> = bounds.collect();
-        table
-            .set_constraints(bounds)
-            .set_width(terminal.saturating_add(GAP));
+        let bounds = (0..table.column_count()).map(|index| longest_word(&table, index));
+        table.set_constraints(bounds.collect::<Vec<_>>());
+        table.set_width(terminal.saturating_add(GAP));
         table.set_content_arrangement(ContentArrangement::Dynamic);
     }
     let mut notes = notes.into_iter();
     let mut text = notes.next().unwrap_or_default();
     for line in table.lines() {
-        text += &if line.starts_with(ROW_END) {
-            notes.next().unwrap_or_default()
-        } else {
-            line + "\n"
-        };
+        let note = line.starts_with(ROW_END).then(|| notes.next()).flatten();
+        text += &note.unwrap_or(line + "\n");
     }
     text.extend(notes);
     text
+}
+
+fn longest_word(table: &Table, column: usize) -> ColumnConstraint {
+    let cells = table.column_cells_iter(column).flatten();
+    let words = cells.filter_map(|it| it.content().split(' ').map(display_width).max());
+    let width = u16::try_from(words.max().unwrap_or_default()).unwrap_or_default();
+    ColumnConstraint::LowerBoundary(Width::Fixed(width + GAP))
 }
 
 /// Breaks a line between its words. The later lines begin below the word after a marker such as
@@ -87,12 +80,8 @@ fn wrap(line: &str, hanging: usize, terminal: Option<u16>) -> String {
         return format!("{line}\n");
     };
     let text = line.trim_start_matches(' ');
-    let is_marker = |word: &str| {
-        word == "->"
-            || word
-                .strip_suffix('.')
-                .is_some_and(|it| it.parse::<u32>().is_ok())
-    };
+    let is_number = |word: &str| word.parse::<u32>().is_ok();
+    let is_marker = |word: &str| word == "->" || word.strip_suffix('.').is_some_and(is_number);
     let (text, hanging) = match text.split_once(' ') {
         Some((first, rest)) if is_marker(first) => (rest, 0),
         _ => (text, hanging),
@@ -101,24 +90,22 @@ fn wrap(line: &str, hanging: usize, terminal: Option<u16>) -> String {
     let later = " ".repeat(first.len() + hanging);
     let options = Options::new(width.into())
         .break_words(false)
-        .word_splitter(WordSplitter::NoHyphenation);
-    textwrap::fill(
-        text,
-        options.initial_indent(first).subsequent_indent(&later),
-    ) + "\n"
+        .word_splitter(WordSplitter::NoHyphenation)
+        .initial_indent(first)
+        .subsequent_indent(&later);
+    textwrap::fill(text, options) + "\n"
 }
 
 /// Turns each command into one word. A command stands in backticks, or reaches from the name of its
 /// program to the next punctuation mark.
-fn glue_commands(line: &str) -> String {
+fn glue_commands(text: &str) -> String {
     let mut is_command = false;
     let mut is_quoted = false;
-    let words = line.split_inclusive([' ', '\t']).map(|word| {
-        is_quoted ^= word.matches('`').count() == 1;
+    let words = text.split_inclusive([' ', '\t', '\n']).map(|word| {
+        let has_blank = word.ends_with(' ');
+        is_quoted = has_blank && is_quoted != (word.matches('`').count() == 1);
         is_command |= matches!(word, "kubectl " | "helm ");
-        is_command &= word
-            .strip_suffix(' ')
-            .is_some_and(|it| !it.ends_with(['.', ',', ';', ':']));
+        is_command &= has_blank && !word.trim_end().ends_with(['.', ',', ';', ':']);
         word.replace(' ', if is_command || is_quoted { GLUE } else { " " })
     });
     words.collect()

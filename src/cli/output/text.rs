@@ -85,15 +85,13 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
     environment.set_auto_escape_callback(|_| AutoEscape::None);
     environment.set_formatter(write_escaped);
     let painted = move |text: &Variable, name: Option<&str>| -> Result<Variable, Error> {
-        let style = STYLES
-            .into_iter()
-            .find(|it| Some(it.0) == name)
-            .unwrap_or_default();
-        Ok(Variable::from_safe_string(paint(
+        let style = STYLES.into_iter().find(|it| Some(it.0) == name);
+        let text = paint(
             &escaped(defined(text)?),
-            style.1,
+            style.unwrap_or_default().1,
             colors,
-        )))
+        );
+        Ok(Variable::from_safe_string(text))
     };
     for (name, _) in STYLES {
         environment.add_filter(name, move |text: Variable| painted(&text, Some(name)));

@@ -422,7 +422,7 @@ mod tests {
     fn too_many_levels_are_an_error_with_the_limit() {
         let yaml = |levels| "- ".repeat(levels) + "a";
         let json = |levels| format!("{}1{}", "{\"a\":".repeat(levels), "}".repeat(levels));
-        assert!(parse_deep(&yaml(64)).is_ok() && parse(&json(127)).is_ok());
+        assert!(parse_deep(&yaml(64)).is_ok() && parse_deep(&json(127)).is_ok());
         for (text, said) in [
             (yaml(65), "more than 64 levels"),
             (json(128), "more than 127 levels"),
