@@ -5,12 +5,8 @@
 source "$(dirname "${BASH_SOURCE[0]}")/programs.sh"
 
 releases=$(dirname "${BASH_SOURCE[0]}")/releases.txt
-case $HOSTTYPE in
-  x86_64) architecture=amd64 ;;
-  aarch64) architecture=arm64 ;;
-  powerpc64le) architecture=ppc64le ;;
-  *) architecture=$HOSTTYPE ;;
-esac
+architecture=${HOSTTYPE/x86_64/amd64}
+architecture=${architecture/aarch64/arm64}
 
 # fetch_verified ADDRESS CHECKSUM FILE: downloads a file, and compares its SHA-256 or SHA-512 sum.
 fetch_verified() {
