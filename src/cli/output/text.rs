@@ -108,12 +108,8 @@ pub(crate) fn templates(colors: bool) -> Result<Environment<'static>, Error> {
 }
 
 /// Renders a template, and aligns the columns of its tables.
-pub(crate) fn render(
-    environment: &Environment<'_>,
-    template: &str,
-    value: &impl Serialize,
-) -> Result<String, Error> {
-    let text = environment.render_str(template, Variable::from(Serde(value)))?;
+pub(crate) fn render(template: &str, value: &impl Serialize) -> Result<String, Error> {
+    let text = templates(false)?.render_str(template, Variable::from(Serde(value)))?;
     Ok(align_tables(&text, None))
 }
 
@@ -147,7 +143,6 @@ mod tests {
 
     #[test]
     fn a_misspelled_field_is_an_error() {
-        let environment = templates(false).unwrap();
         let value = json!({"row": {"name": "a"}});
         for template in [
             "{{ row.other }}",
@@ -159,7 +154,7 @@ mod tests {
             "{% if row.other %}a{% endif %}",
             "{% for it in row.other %}a{% endfor %}",
         ] {
-            let error = render(&environment, template, &value).unwrap_err();
+            let error = render(template, &value).unwrap_err();
             assert_eq!(error.kind(), ErrorKind::UndefinedError, "{template}");
         }
     }
@@ -168,7 +163,12 @@ mod tests {
     fn colors_do_not_move_columns_and_data_has_none() {
         let template = "{{ a | good }}\tx\n{{ b }}\t{{ a | strong }}\n";
         let value = json!({"a": "ok", "b": "\u{1b}[31m\tb"});
-        let render = |colors| render(&templates(colors).unwrap(), template, &value).unwrap();
+        let render = |colors| {
+            let text = templates(colors)
+                .unwrap()
+                .render_str(template, Variable::from(Serde(&value)));
+            align_tables(&text.unwrap(), None)
+        };
         assert_eq!(render(false), "ok             x\n\\u001b[31m\\tb  ok\n");
         assert_eq!(
             render(true),

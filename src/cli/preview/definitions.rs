@@ -94,13 +94,3 @@ pub(crate) fn target_namespace(network: &Value) -> Option<&str> {
     let mut given = given.into_iter().filter_map(Value::as_str);
     given.find(|it| !it.is_empty())
 }
-
-/// Returns the kind, the namespace and the name of a network for a message.
-pub(crate) fn describe(network: &NetworkRef) -> String {
-    format!(
-        "{} {}/{}",
-        network.kind.as_str(),
-        network.namespace,
-        network.name
-    )
-}

@@ -324,12 +324,9 @@ impl ClusterState {
     /// Removes a network. The operator then deletes its definition.
     pub(crate) fn remove_network(&mut self, network: &NetworkRef) {
         self.definitions.abandon(network);
-        let NetworkRef {
-            kind,
-            namespace,
-            name,
-        } = network.clone();
-        self.stored.remove(&(kind.as_str(), namespace, name));
+        let it = network.clone();
+        self.stored
+            .remove(&(it.kind.as_str(), it.namespace, it.name));
     }
 
     /// Returns the stored networks of all kinds.

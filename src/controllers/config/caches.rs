@@ -9,7 +9,7 @@ use super::{
     key::{ConfigKey, add_all},
 };
 use crate::{
-    api::{Condition, SriovOperatorConfig},
+    api::SriovOperatorConfig,
     base::object::Cached,
     controllers::{ControllerContext, ControllerInputs},
     k8s::cache::Cache,
@@ -94,7 +94,7 @@ impl ConfigCaches {
                 // After a restore of etcd, the same generation can have another spec.
                 if change.has_changed(|config| (identity(&config.metadata), &config.spec)) {
                     add_all(queue);
-                } else if change.has_changed(conditions) {
+                } else if change.has_changed(SriovOperatorConfig::conditions) {
                     // Others can change the conditions, such as the upstream operator until its pod
                     // stops.
                     queue.add_after(ConfigKey::Status, CONDITIONS_DELAY);
@@ -128,10 +128,6 @@ impl ConfigCaches {
         }
         ConfigGoal::Deploy(config)
     }
-}
-
-fn conditions(config: &SriovOperatorConfig) -> Option<&[Condition]> {
-    Some(&config.status.as_ref()?.conditions)
 }
 
 /// Returns the metadata whose changes need a reconcile of all keys.

@@ -72,6 +72,11 @@ pub(crate) struct NetworkRef {
 }
 
 impl NetworkRef {
+    /// Returns the kind, the namespace and the name for a message.
+    pub(crate) fn label(&self) -> String {
+        format!("{} {}/{}", self.kind.as_str(), self.namespace, self.name)
+    }
+
     /// Parses the owner annotation of a `NetworkAttachmentDefinition`. Returns `None` if it names
     /// no network.
     pub(crate) fn parse(owner: &str) -> Option<Self> {

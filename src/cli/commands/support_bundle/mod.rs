@@ -111,13 +111,7 @@ impl SupportBundleCommand {
             contents: written.with_context(|| format!("failed to write {}", path.display()))?,
             file: path.display().to_string(),
         };
-        let text = || {
-            Ok(output::render(
-                &output::templates(false)?,
-                TEMPLATE,
-                &report,
-            )?)
-        };
+        let text = || Ok(output::render(TEMPLATE, &report)?);
         output::report(&mut output::stdout(), self.output, &report, text).map(drop)
     }
 }

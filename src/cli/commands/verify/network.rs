@@ -246,7 +246,7 @@ async fn explain_missing_nad(cluster: &ConnectedCluster, name: &str) -> Option<S
         };
         Some(format!(
             "{} has no NetworkAttachmentDefinition: {cause}",
-            named.label()
+            named.network.label()
         ))
     })
 }
@@ -258,15 +258,6 @@ struct NamedNetwork {
 }
 
 impl NamedNetwork {
-    fn label(&self) -> String {
-        let NetworkRef {
-            kind,
-            namespace,
-            name,
-        } = &self.network;
-        format!("{} {namespace}/{name}", kind.as_str())
-    }
-
     /// Returns a warning if the network needs the name of this definition, and cannot get it.
     fn conflict_warning(&self, nad: &Value, settings: &NetworkSettings) -> Option<String> {
         let NetworkFields { metadata, spec, .. } = &self.object;
@@ -275,7 +266,7 @@ impl NamedNetwork {
         let conflict = taken_names::conflict_with(nad, &wanted, settings)?;
         Some(format!(
             "the command tests another definition than that of {}, because {conflict}",
-            self.label()
+            self.network.label()
         ))
     }
 }

@@ -87,11 +87,7 @@ impl VersionReport {
             rows.extend(cluster_rows(cluster));
         }
         let screen = serde_json::json!({"rows": rows});
-        Ok(output::render(
-            &output::templates(false)?,
-            TEMPLATE,
-            &screen,
-        )?)
+        Ok(output::render(TEMPLATE, &screen)?)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{
             files::{Document, workload},
         },
         preview::{
-            definitions::{Definition, describe, network_of},
+            definitions::{Definition, network_of},
             state::ClusterState,
         },
     },
@@ -46,7 +46,7 @@ pub(crate) fn describe_unpruned(state: &ClusterState, documents: &[Document]) ->
         !it.is_lost && it.network.as_ref().is_some_and(|it| !in_files.contains(it))
     };
     let users = find_users(state, documents, is_unpruned);
-    let networks: ShortList = users.keys().map(|(_, network)| describe(network)).collect();
+    let networks: ShortList = users.keys().map(|(_, network)| network.label()).collect();
     (!networks.is_empty()).then(|| {
         format!(
             "workloads in the files use networks that the files lack. The plan assumes that they \
@@ -72,7 +72,7 @@ pub(crate) fn describe_kept_namespaces(
             .as_str()
             .unwrap_or_default();
         if !target.is_empty() && target != network.namespace {
-            kept.insert(describe(&network));
+            kept.insert(network.label());
         }
     }
     (!kept.is_empty()).then(|| {

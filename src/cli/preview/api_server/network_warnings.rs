@@ -3,38 +3,22 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use serde_json::Value;
-
 use super::CheckedObject;
 use crate::{
     cli::preview::state::ClusterState,
-    rules::{
-        network::{NetworkKind, NetworkRef},
-        validate::{ResourceKind, network_devices::ResourceDevices},
-    },
+    rules::{network::NetworkRef, validate::network_devices::ResourceDevices},
 };
 
 /// Returns each warning with its network.
 pub(crate) fn find(state: &ClusterState) -> BTreeSet<(NetworkRef, String)> {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let mut resources: HashMap<String, ResourceDevices> = HashMap::new();
+    let mut resources: HashMap<&str, ResourceDevices> = HashMap::new();
     let mut warnings = BTreeSet::new();
-    for resource_kind in ResourceKind::ALL {
-        let Some(kind) = NetworkKind::parse(resource_kind.as_str()) else {
-            continue;
-        };
-        for object in state.all(resource_kind) {
-            let devices = resources
-                .entry(text(&object["spec"]["resourceName"]))
-                .or_insert_with_key(|name| ResourceDevices::find(name, (&state.cluster).into()));
-            for warning in devices.warnings(kind, &object["spec"]) {
-                let network = NetworkRef {
-                    kind,
-                    namespace: text(&object["metadata"]["namespace"]),
-                    name: text(&object["metadata"]["name"]),
-                };
-                warnings.insert((network, warning));
-            }
+    for (network, object) in state.networks() {
+        let resource = object["spec"]["resourceName"].as_str().unwrap_or_default();
+        let find = || ResourceDevices::find(resource, (&state.cluster).into());
+        let devices = resources.entry(resource).or_insert_with(find);
+        for warning in devices.warnings(network.kind, &object["spec"]) {
+            warnings.insert((network.clone(), warning));
         }
     }
     warnings
@@ -56,10 +40,5 @@ pub(crate) fn describe_new(
 
 /// Returns a warning together with the name of its network.
 pub(crate) fn describe(network: &NetworkRef, warning: &str) -> String {
-    let NetworkRef {
-        kind,
-        namespace,
-        name,
-    } = network;
-    format!("{} {namespace}/{name}: {warning}", kind.as_str())
+    format!("{}: {warning}", network.label())
 }

@@ -6,7 +6,7 @@ use super::cluster_preview::{ClusterPreview, NodeOutcome};
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_state::Interface},
     base::text::ShortList,
-    cli::preview::{definitions::describe, state::ClusterState},
+    cli::preview::state::ClusterState,
     rules::inject::Nad,
 };
 
@@ -73,10 +73,7 @@ fn find_networks(state: &ClusterState) -> BTreeMap<&str, BTreeSet<String>> {
     let mut users: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (network, object) in state.networks() {
         let resource = object["spec"]["resourceName"].as_str().unwrap_or_default();
-        users
-            .entry(resource)
-            .or_default()
-            .insert(describe(&network));
+        users.entry(resource).or_default().insert(network.label());
     }
     let prefix = format!("{}/", state.settings.components.resource_prefix);
     for (namespace, name, definition) in state.definitions.iter().filter(|it| !it.2.is_lost) {
@@ -90,7 +87,7 @@ fn find_networks(state: &ClusterState) -> BTreeMap<&str, BTreeSet<String>> {
                 .entry(resource)
                 .or_default()
                 .insert(match &definition.network {
-                    Some(network) => describe(network),
+                    Some(network) => network.label(),
                     None => format!("NetworkAttachmentDefinition {namespace}/{name}"),
                 });
         }
