@@ -207,9 +207,7 @@ impl ClusterState {
             "ResourceClaim" | "ResourceClaimTemplate" | "DeviceClass" => self.claims.insert(object),
             "Node" => {
                 if let Ok(node) = NodeSummary::deserialize(object) {
-                    self.cluster.set_node(name, &node);
                     self.nodes.insert(name.to_owned(), node);
-                    return;
                 }
             }
             "ConfigMap" if namespace == self.namespace && name == CONTROL_SWITCHES.name => {
@@ -235,8 +233,11 @@ impl ClusterState {
             }
             "SriovNetworkNodeState" if namespace == self.namespace => {
                 let decoded = self.decode_node_state(name, object);
+                let is_added = decoded.summary.is_some();
                 self.node_states.insert(name.to_owned(), decoded);
-                return;
+                if is_added {
+                    return;
+                }
             }
             "ConfigMap" if namespace == self.namespace => {}
             kind => match resource_id(kind, object) {

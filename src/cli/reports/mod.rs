@@ -1,4 +1,4 @@
-//! The reports that several commands use. They are based on `snapshot` and `output`, and know no
+//! The reports that several commands use. They are based on the other folders, and know no
 //! command.
 
 pub(crate) mod kept_states;

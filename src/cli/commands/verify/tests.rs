@@ -276,7 +276,7 @@ fn a_cni_error_is_final_only_after_some_time() {
         (
             "plugin type=\"own\" failed",
             CniError,
-            "of the CNI plugin own",
+            "from the CNI plugin own",
         ),
         (
             "error adding container to network cbr0: IPAM plugin returned missing IP config",

@@ -1,6 +1,7 @@
 //! Fills a [`Cluster`] from stored objects. The caches and the commands call the same functions.
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use kube::core::ObjectMeta;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -44,8 +45,10 @@ impl Cluster {
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
         let mut ignored = Vec::new();
         let kind = object["kind"].as_str().unwrap_or("object");
+        let metadata = decode_field::<Option<ObjectMeta>>("metadata", &object["metadata"]);
         let result = match kind {
             "object" => Err(FieldError::malformed("kind")),
+            _ if metadata.is_err() => metadata.map(drop),
             "Node" => decode_field("", object).map(|node| self.set_node(name, &node)),
             _ if object["metadata"]["namespace"] != namespace => Ok(()),
             "SriovNetworkNodeState" => {
