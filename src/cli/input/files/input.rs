@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
-use serde_saphyr::MergeKeyPolicy;
 
 use super::{
     FileLimit, file, invisible,
@@ -112,7 +111,7 @@ pub(crate) fn parse_with_warnings(text: &str) -> Result<Vec<(Value, Vec<String>)
     Ok(documents.map(|it| (it.value, it.warnings)).collect())
 }
 
-/// Counts the entries before they need any memory, and returns the limit for the file.
+/// Estimates the entries before they need any memory, and returns the limit for the file.
 fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
     let most = match limit {
         FileLimit::Dump => MAX_ENTRIES.max(text.len() / DUMP_ENTRY_BYTES),
@@ -123,10 +122,8 @@ fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
     };
     let mut total = 0;
     for object in text.split("metadata") {
-        let entries = object
-            .bytes()
-            .filter(|it| matches!(it, b'\n' | b',' | b'[' | b'{'))
-            .count();
+        let marks = object.bytes().filter(|it| b"\n,[{".contains(it));
+        let entries = marks.count() + object.matches("- - ").count() * 2;
         total += entries;
         ensure!(
             entries <= MAX_OBJECT_ENTRIES,
@@ -151,15 +148,11 @@ fn parse_documents(text: &str, limit: FileLimit, most: usize) -> Result<Vec<Pars
         Some(Err(_)) if has_more_levels(text, MAX_JSON_DEPTH) => {
             bail!("the document has more than {MAX_JSON_DEPTH} levels, which is the limit")
         }
-        _ if has_lines => located::parse(text, 0, most)?,
-        _ => {
-            let values = yaml::decode::<Value>(text, most, MergeKeyPolicy::Merge)?;
-            let document = |value| ParsedDocument {
-                value,
-                ..ParsedDocument::default()
-            };
-            values.into_iter().map(document).collect()
-        }
+        // Only the parser with lines can read the text of a number that is too large.
+        _ => match (!has_lines).then(|| yaml::decode::<Value>(text, most, false)) {
+            Some(Ok(values)) => values.into_iter().map(ParsedDocument::from).collect(),
+            _ => located::parse(text, 0, most)?,
+        },
     };
     for document in &mut documents {
         drop_fractions(&mut document.value);
@@ -196,6 +189,14 @@ fn drop_fractions(value: &mut Value) {
             }
         }
         _ => {}
+    }
+}
+
+fn count_values(value: &Value) -> usize {
+    1 + match value {
+        Value::Array(items) => items.iter().map(count_values).sum(),
+        Value::Object(fields) => fields.values().map(count_values).sum(),
+        _ => 0,
     }
 }
 
@@ -250,6 +251,11 @@ fn add_objects(
         }
         return Ok(());
     }
+    ensure!(
+        count_values(&object) <= MAX_OBJECT_ENTRIES,
+        "{}: an object has more than {MAX_OBJECT_ENTRIES} values, which is the limit",
+        place()
+    );
     documents.push(Document {
         lines,
         ..Document::new(source, object)
@@ -273,6 +279,7 @@ mod tests {
     }
 
     /// Parses with the stack of a main thread. A build without optimization needs it for 64 levels.
+    #[expect(clippy::unwrap_in_result, reason = "the result is that of the parser")]
     fn parse_deep(text: &str) -> Result<Vec<Value>> {
         let (text, thread) = (
             text.to_owned(),
@@ -346,6 +353,10 @@ mod tests {
                 "the file has more than 1500000",
             ),
             (aliases, "or 500000 values"),
+            (
+                ("- ".repeat(60) + "a\n").repeat(12_000),
+                "an object has more than 200000",
+            ),
         ] {
             let error = parse(&text).unwrap_err().to_string();
             assert!(error.contains(said), "{error}");
@@ -362,6 +373,37 @@ mod tests {
         }
         let dump = "- metadata: {name: worker}\n".repeat(800_000);
         check_entries(&dump, FileLimit::Dump).unwrap();
+    }
+
+    #[test]
+    fn the_limit_of_an_object_holds_although_a_text_hides_it_from_the_estimate() {
+        let items = format!("{}\"metadata\",", "1,".repeat(100_000)).repeat(3);
+        let text = format!(r#"{{"kind": "A", "a": [{items} 1]}}"#);
+        let error = add_documents(&text, "f", FileLimit::Dump, &mut Vec::new()).unwrap_err();
+        assert!(
+            error.to_string().contains("more than 200000 values"),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn a_hash_that_looks_like_a_huge_number_is_a_text() {
+        let text = "kind: A\na: &a 1234e567\nb: *a\nc:\nd: ~\ne: [null, 1.5]\nf: &n1\ng: # 1.0\n";
+        for limit in [FileLimit::Objects, FileLimit::Dump] {
+            let mut documents = Vec::new();
+            add_documents(text, "f", limit, &mut documents).unwrap();
+            let expected = serde_json::json!({
+                "kind": "A", "a": "1234e567", "b": "1234e567", "c": null, "d": null, "e": [null, 1.5],
+                "f": null, "g": null,
+            });
+            assert_eq!(documents[0].object, expected);
+        }
+        assert!(
+            parse("a: .inf")
+                .unwrap_err()
+                .to_string()
+                .contains("add quotes")
+        );
     }
 
     #[test]

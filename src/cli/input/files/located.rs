@@ -7,8 +7,8 @@ use serde::{
     Deserialize, Deserializer,
     de::{MapAccess, SeqAccess, Visitor},
 };
-use serde_json::{Map, Value};
-use serde_saphyr::{Location, MergeKeyPolicy, Spanned};
+use serde_json::{Map, Number, Value};
+use serde_saphyr::{Location, Spanned};
 
 use super::{invisible, lines::Lines, yaml};
 use crate::base::text::quote;
@@ -25,9 +25,18 @@ pub(super) struct ParsedDocument {
     pub(super) warnings: Vec<String>,
 }
 
+impl From<Value> for ParsedDocument {
+    fn from(value: Value) -> Self {
+        Self {
+            value,
+            ..Self::default()
+        }
+    }
+}
+
 /// Parses the documents of a text that follows `skipped` lines.
 pub(super) fn parse(text: &str, skipped: usize, max_entries: usize) -> Result<Vec<ParsedDocument>> {
-    let nodes: Vec<Spanned<Located>> = yaml::decode(text, max_entries, MergeKeyPolicy::AsOrdinary)?;
+    let nodes: Vec<Spanned<Located>> = yaml::decode(text, max_entries, true)?;
     let starts = nodes.iter().map(|node| bytes(node.defined).start);
     let starts: Vec<usize> = starts.chain([text.len()]).collect();
     let mut documents: Vec<ParsedDocument> = Vec::new();
@@ -74,10 +83,15 @@ impl Reader<'_> {
             line: Some(line),
             ..Lines::default()
         };
+        let text = self.text.get(bytes(node.defined)).unwrap_or_default();
         let value = match node.value {
             Located::Scalar(value) if value.is_string() || value.is_null() => value,
+            // kubectl reads a number that is too large, such as the hash 1234e567, as a text.
+            Located::Infinite if text.ends_with(|it: char| it.is_ascii_digit()) => text.into(),
+            Located::Infinite => {
+                bail!("line {line}: a number must be finite; for a text, add quotes")
+            }
             Located::Scalar(value) => {
-                let text = self.text.get(bytes(node.defined)).unwrap_or_default();
                 let is_octal = value.is_i64() && text.parse().is_ok_and(|it: i64| value != it);
                 // File modes are octal on purpose.
                 if is_octal && !matches!(key, "mode" | "defaultMode") {
@@ -163,6 +177,7 @@ fn bytes(place: Location) -> std::ops::Range<usize> {
 /// A value that has the places of its parts, and each of its repeated keys.
 enum Located {
     Scalar(Value),
+    Infinite,
     List(Vec<Spanned<Located>>),
     Map(Vec<Entry>),
 }
@@ -190,7 +205,11 @@ impl<'de> Visitor<'de> for Located {
         formatter.write_str("a value")
     }
 
-    visit_scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
+    visit_scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_str: &str);
+
+    fn visit_f64<E>(self, value: f64) -> Result<Self, E> {
+        Ok(Number::from_f64(value).map_or(Self::Infinite, |it| Self::Scalar(it.into())))
+    }
 
     fn visit_unit<E>(self) -> Result<Self, E> {
         Ok(self)

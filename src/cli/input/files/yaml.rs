@@ -2,7 +2,11 @@
 
 use anyhow::{Result, anyhow, bail};
 use serde::de::DeserializeOwned;
-use serde_saphyr::{DuplicateKeyPolicy, Error, MergeKeyPolicy, budget::BudgetBreach};
+use serde_saphyr::{
+    DuplicateKeyPolicy, Error, MergeKeyPolicy,
+    NonFiniteFloatPolicy::{PassThrough, Reject},
+    budget::BudgetBreach,
+};
 
 use super::{invisible, unrendered};
 
@@ -13,11 +17,12 @@ const MAX_REPEATED: usize = 256 << 20;
 /// The most keys and values that aliases may add to a file.
 const MAX_REPEATED_VALUES: usize = 500_000;
 
-/// Decodes the documents that are not empty. An error names the line, but does not quote it.
+/// Decodes the documents that are not empty. An error names the line, but does not quote it. With
+/// `is_raw`, `T` gets the merge keys and the infinite numbers too.
 pub(super) fn decode<T: DeserializeOwned>(
     text: &str,
     max_entries: usize,
-    merge_keys: MergeKeyPolicy,
+    is_raw: bool,
 ) -> Result<Vec<T>> {
     // The parser would end at a null byte, as UTF-16 without a byte order mark has them.
     let is_control = |byte: u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
@@ -28,8 +33,8 @@ pub(super) fn decode<T: DeserializeOwned>(
     let all = usize::MAX;
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! {
-            // An entry has a key and a value, and can begin a list.
-            max_nodes: 3 * max_entries,
+            // An entry has a key and a value.
+            max_nodes: 2 * max_entries,
             max_recorded_anchor_events: MAX_REPEATED_VALUES,
             max_depth: MAX_DEPTH,
             max_total_scalar_bytes: text.len() + MAX_REPEATED,
@@ -43,7 +48,8 @@ pub(super) fn decode<T: DeserializeOwned>(
         },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_REPEATED_VALUES },
         duplicate_keys: DuplicateKeyPolicy::PassThrough,
-        merge_keys: merge_keys,
+        merge_keys: if is_raw { MergeKeyPolicy::AsOrdinary } else { MergeKeyPolicy::Merge },
+        non_finite_float_policy: if is_raw { PassThrough } else { Reject },
         legacy_octal_numbers: true,
         emit_comments: false,
         with_snippet: false,
