@@ -36,12 +36,6 @@ use crate::{
     settings::{dns_subdomain, duration},
 };
 
-/// The time for which a rollout must stay complete. A new label of a node changes no generation, so
-/// the operator needs a moment.
-const COMPLETE_FOR: Duration = Duration::from_secs(2);
-/// The time for which a rollout must stay failed. After an installation, a policy selects no node
-/// until the node states exist.
-const FAILED_FOR: Duration = Duration::from_secs(10);
 /// The time after which a step that is neither a drain nor a hold gets its whole message.
 const LONG_STEP: Duration = Duration::from_secs(60);
 /// The argument that names no policy. The config is a part of each rollout.
@@ -114,12 +108,9 @@ impl RolloutStatusCommand {
         let mut step = Vec::new();
         let mut step_began = Instant::now();
         loop {
-            match report.state {
-                RolloutPhase::Complete if lasted >= COMPLETE_FOR => return Ok(report),
-                RolloutPhase::Failed if lasted >= FAILED_FOR => return Ok(report),
-                RolloutPhase::Waiting if failure.is_none() => {
-                    draining = read_draining(cluster).await;
-                }
+            match report.final_after() {
+                Some(time) if lasted >= time => return Ok(report),
+                None if failure.is_none() => draining = read_draining(cluster).await,
                 _ => {}
             }
             let mut lines = report.step_lines(&draining);

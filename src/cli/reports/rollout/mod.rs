@@ -10,7 +10,7 @@ mod steps;
 mod tests;
 pub(crate) mod updates;
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -21,6 +21,7 @@ use crate::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
         condition::{DRAINING, MatchedNodesStatus, NODES_STALLED, READY},
+        condition_message::has_missing_pods,
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, UNSUPPORTED_CONFIGURATION, WAITING_FOR_NODES,
         },
@@ -45,6 +46,8 @@ use crate::{
 
 /// The most nodes that a report names.
 const MAX_NODES: usize = 10;
+/// The reason of a failure that Kubernetes retries, so that it can pass by itself.
+pub(crate) const POD_CANNOT_START: &str = "PodCannotStart";
 
 /// The state of a rollout. A later variant overrides an earlier one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -113,6 +116,20 @@ impl RolloutReport {
         self.objects.iter().filter(|it| it.state == self.state)
     }
 
+    /// Returns the time for which the rollout must keep its state, before the state is its result.
+    pub(crate) fn final_after(&self) -> Option<Duration> {
+        let seconds = match self.state {
+            RolloutPhase::Waiting => return None,
+            // A new label of a node changes no generation, so the operator needs a moment.
+            RolloutPhase::Complete => 2,
+            // The kubelet repeats a failed pull after 10 seconds, and again after 20.
+            RolloutPhase::Failed if self.deciding().any(|it| it.reason == POD_CANNOT_START) => 45,
+            // After an installation, a policy selects no node until the node states exist.
+            RolloutPhase::Failed => 10,
+        };
+        Some(Duration::from_secs(seconds))
+    }
+
     /// Returns the objects of [`Self::deciding`], without the pools that wait for the same reason
     /// as a policy.
     fn without_repeats(&self) -> impl Iterator<Item = &ObjectProgress> {
@@ -155,6 +172,14 @@ impl RolloutReport {
         match config.current(READY) {
             None => self.add_unreconciled(object()),
             Some(ready) if ready.status == "True" => {}
+            Some(ready) if has_missing_pods(&ready.message, "") => {
+                self.add(
+                    object(),
+                    RolloutPhase::Failed,
+                    POD_CANNOT_START,
+                    &ready.message,
+                );
+            }
             Some(ready) => {
                 // The operator retries after other errors.
                 let state = match &*ready.reason {

@@ -6,18 +6,21 @@ use std::time::Duration;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment};
 use kube::ResourceExt as _;
 
-use super::workloads::{REPLACING_PODS, UpdateRow, Workloads, with_error};
+use super::workloads::{REPLACING_PODS, UpdateRow, WorkloadPod, Workloads, with_error};
 use crate::{
     api::OPERATOR_NAME,
     base::time::span,
     cli::{
         input::cluster::operator_settings::{OPERATOR_VARIABLE, find_variable, is_operator},
-        reports::rollout::RolloutPhase,
+        reports::rollout::{POD_CANNOT_START, RolloutPhase},
     },
     k8s::lease::ObservedLease,
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-        workload::deployment::{count_outdated, has_recent_step},
+        workload::{
+            daemon_set::UPDATE_STEP,
+            deployment::{count_outdated, has_recent_step},
+        },
     },
 };
 
@@ -64,43 +67,52 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
     {
         return Some(UpdateRow::failed(
             object,
-            "PodCannotStart",
+            POD_CANNOT_START,
             denial.message.clone()?,
         ));
     }
-    // Only the youngest pod is sure to have the new template, which can repair the others.
-    let youngest = pods
+    // During an update, only the youngest pods are sure to have the template that can be a repair.
+    let youngest = pods.iter().filter_map(|pod| pod.created).max();
+    let is_new =
+        |pod: &&&WorkloadPod| is_read && (count_outdated(live) == 0 || pod.created == youngest);
+    if let Some(row) = pods
         .iter()
-        .max_by_key(|pod| pod.created)
-        .filter(|_| is_read);
-    if let Some(row) = youngest.and_then(|pod| workloads.find_broken(&object, pod)) {
+        .filter(is_new)
+        .find_map(|pod| workloads.find_broken(&object, pod))
+    {
         return Some(row);
     }
+    let is_young = |at| span(at, workloads.now) < UPDATE_STEP;
+    let is_unready = |pod: &&WorkloadPod| {
+        pod.ready_since.is_none() && pod.node.is_some() && pod.created.is_some_and(is_young)
+    };
     let is_recent = has_recent_step(live, workloads.now);
     let lease = workloads.lease;
     let is_leaderless = lease.is_some_and(|it| !it.is_held);
     // An old replica can lead until it has ended.
-    let (reason, message) =
-        if !is_read || count_outdated(live) > 0 || pods.iter().any(|pod| pod.is_deleted) {
-            (
-                REPLACING_PODS,
-                "Kubernetes replaces the replicas of the operator",
-            )
-        } else if status.ready_replicas.unwrap_or_default() == 0
-            && lease.map_or(is_recent, |it| !it.is_held)
-        {
-            ("NotReconciled", "no replica of the operator is ready")
-        } else if is_recent && lease.is_some_and(is_changing_hands)
-            || (is_recent || is_leaderless) && lacks_image(workloads)
-        {
-            // With a leader, this wait has an end, because a policy engine can rewrite the images.
-            (
-                "NotReconciled",
-                "the new leader has not applied its DaemonSets yet",
-            )
-        } else {
-            return None;
-        };
+    let (reason, message) = if !is_read
+        || count_outdated(live) > 0
+        || pods.iter().any(|pod| pod.is_deleted || is_unready(pod))
+    {
+        (
+            REPLACING_PODS,
+            "Kubernetes replaces the replicas of the operator",
+        )
+    } else if status.ready_replicas.unwrap_or_default() == 0
+        && lease.map_or(is_recent, |it| !it.is_held)
+    {
+        ("NotReconciled", "no replica of the operator is ready")
+    } else if is_recent && lease.is_some_and(is_changing_hands)
+        || (is_recent || is_leaderless) && lacks_image(workloads)
+    {
+        // With a leader, this wait has an end, because a policy engine can rewrite the images.
+        (
+            "NotReconciled",
+            "the new leader has not applied its DaemonSets yet",
+        )
+    } else {
+        return None;
+    };
     Some(UpdateRow {
         object,
         state: RolloutPhase::Waiting,

@@ -374,12 +374,14 @@ fn a_rollout_waits_until_the_new_leader_has_applied_its_daemon_sets() {
 }
 
 #[test]
-fn a_wrong_image_fails_the_rollout_after_three_pulls() {
+fn a_wrong_image_fails_the_rollout_if_it_lasts() {
     for mut cluster in [Cluster::with_plugins(1), Cluster::with_operator(&json!({}))] {
         cluster.pod.error = Some("ImagePullBackOff: not found".to_owned());
-        (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(30)), None);
-        assert_eq!(cluster.failure(), "");
+        (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(5)), None);
+        assert_eq!(cluster.report(Complete).state, Waiting);
         cluster.pod.created = Some(ago(45));
+        let lasting = cluster.report(Complete).final_after();
+        assert_eq!(lasting.unwrap().as_secs(), 45);
         assert!(
             cluster
                 .failure()
@@ -406,7 +408,7 @@ fn a_broken_pod_is_no_failure_while_its_repair_is_on_the_way() {
         assert_ne!(cluster.failure(), "");
         cluster
     };
-    let mut replaced = broken(Cluster::with_operator(&json!({})));
+    let mut replaced = broken(Cluster::with_operator(&json!({"status": {"replicas": 3}})));
     replaced.other_pods.push(WorkloadPod {
         created: Some(ago(5)),
         error: None,
@@ -432,4 +434,27 @@ fn a_denied_replica_fails_the_rollout_with_the_cause() {
         "",
         "the denial can be that of an old ReplicaSet"
     );
+}
+
+#[test]
+fn a_ready_replica_does_not_hide_a_broken_one() {
+    let mut cluster = Cluster::with_operator(&json!({}));
+    cluster.other_pods.push(WorkloadPod {
+        created: Some(ago(899)),
+        ..cluster.pod.clone()
+    });
+    cluster.pod.error = Some("CreateContainerConfigError: no such Secret".to_owned());
+    assert!(cluster.failure().ends_with("no such Secret"));
+}
+
+#[test]
+fn a_daemon_set_whose_pods_are_denied_fails_the_rollout() {
+    let message = crate::api::condition_message::missing_pods("a", 3, 3, "violates PodSecurity");
+    let ready = json!({
+        "type": "Ready", "status": "False", "reason": "OperatorConfigSyncFailed", "message": message,
+        "lastTransitionTime": ago(5),
+    });
+    let mut report = RolloutReport::default();
+    report.add_config(&object(json!({"status": {"conditions": [ready]}})));
+    assert_eq!(report.state, Failed);
 }

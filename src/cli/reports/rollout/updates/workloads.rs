@@ -15,7 +15,7 @@ use crate::{
     base::time::span,
     cli::{
         input::cluster::{listed_state::ListedNodeState, node::NodesByName},
-        reports::rollout::RolloutPhase,
+        reports::rollout::{POD_CANNOT_START, RolloutPhase},
     },
     k8s::lease::ObservedLease,
     rules::{
@@ -32,8 +32,8 @@ use crate::{
 /// The DaemonSets whose updates belong to a rollout.
 pub(crate) const DAEMON_SETS: [&str; 3] = [CONFIG_DAEMON, DEVICE_PLUGIN, DRIVER_DAEMON_SET];
 pub(super) const REPLACING_PODS: &str = "ReplacingPods";
-/// The kubelet repeats a failed pull after 10 seconds, and again after 20.
-const THREE_PULLS: Duration = Duration::from_secs(40);
+/// The kubelet repeats its first attempt after this time.
+const FIRST_RETRY: Duration = Duration::from_secs(10);
 
 /// A pod in the namespace of the operator.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -116,16 +116,18 @@ impl UpdateRow {
 }
 
 impl Workloads<'_> {
-    /// Returns the row of a pod that cannot get its image, or has crashed since its creation. An
-    /// old pod can crash for a while after a reboot.
+    /// Returns the row of a pod that cannot get its image or create a container, or has crashed
+    /// since its creation. An old pod can crash for a while after a reboot.
     pub(super) fn find_broken(&self, object: &str, pod: &WorkloadPod) -> Option<UpdateRow> {
         let error = pod.error.as_deref().filter(|_| !pod.is_deleted)?;
         let age = span(pod.created?, self.now);
-        let is_broken =
-            is_failed_pull(error.split(':').next()?) || pod.is_crashing && age < UPDATE_STEP;
+        let reason = error.split(':').next()?;
+        let is_broken = is_failed_pull(reason)
+            || reason.starts_with("CreateContainer")
+            || pod.is_crashing && age < UPDATE_STEP;
         let message = format!("a pod on {} reports {error}", pod.node.as_ref()?);
-        (is_broken && age >= THREE_PULLS)
-            .then(|| UpdateRow::failed(object.to_owned(), "PodCannotStart", message))
+        (is_broken && age >= FIRST_RETRY)
+            .then(|| UpdateRow::failed(object.to_owned(), POD_CANNOT_START, message))
     }
 
     pub(super) fn daemon_set(&self, name: &str) -> Option<&DaemonSet> {
