@@ -28,7 +28,7 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
-      # The control plane, Helm and cargo-deny take long to build. A release runs no cached
+      # The control plane and Helm take long to build. A release runs no cached
       # program, because each of its jobs can upload files that the release then signs.
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         if: github.ref_type != 'tag'

@@ -6,7 +6,7 @@ use crate::base::field_error::FieldError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{kind} {name} is ignored: {error}")]
 pub struct IgnoredObject {
-    pub kind: String,
+    pub kind: Box<str>,
     pub name: String,
     pub error: FieldError,
 }

@@ -74,7 +74,7 @@ impl Cluster {
             }),
             _ => Ok(()),
         };
-        let (kind, name) = (kind.to_owned(), name.to_owned());
+        let (kind, name) = (kind.into(), name.to_owned());
         ignored.extend(
             result
                 .err()

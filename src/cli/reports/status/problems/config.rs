@@ -13,7 +13,7 @@ use crate::{
 impl Problems<'_> {
     pub(super) fn check_config(&mut self) {
         match &self.report.config {
-            unknown if unknown.is_unknown_kind() => self.add(
+            unknown @ Readable::Unreadable(_) if unknown.is_unknown_kind() => self.add(
                 "the CRD sriovoperatorconfigs.sriovnetwork.openshift.io is not installed",
                 "kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -",
             ),
