@@ -17,6 +17,15 @@ pub struct Preview {
 }
 
 impl Preview {
+    /// Returns an object before and after a merge patch.
+    pub(crate) fn of_patch(before: Option<Value>, patch: Option<Value>) -> Self {
+        let mut after = before.clone();
+        if let Some((after, patch)) = after.as_mut().zip(patch) {
+            json_patch::merge(after, &patch);
+        }
+        Self { before, after }
+    }
+
     /// Returns an object before and after the operator changes a finalizer.
     pub(crate) fn of_finalizer(object: &Value, change: FinalizerChange, finalizer: &str) -> Self {
         let mut after = object.clone();

@@ -35,3 +35,12 @@ pub(crate) fn has_recent_step(live: &DaemonSet, now: Timestamp) -> bool {
         .filter_map(|write| write.time.as_ref())
         .any(|time| span(time.0, now) < UPDATE_STEP)
 }
+
+pub(crate) fn has_image(live: &DaemonSet, image: &str) -> bool {
+    let pod = live
+        .spec
+        .iter()
+        .filter_map(|spec| spec.template.spec.as_ref());
+    pod.flat_map(|pod| pod.init_containers.iter().flatten().chain(&pod.containers))
+        .any(|container| container.image.as_deref() == Some(image))
+}

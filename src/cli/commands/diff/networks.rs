@@ -135,24 +135,16 @@ fn add_nads(
 
 /// Returns a network before and after the operator changes its metadata.
 fn with_metadata(object: &Value, plan: &NetworkPlan) -> Preview {
-    let mut after = object.clone();
-    if let Some(change) = plan.finalizer {
-        change.preview(&mut after, NETWORK_FINALIZER);
-    }
     let namespace = match &plan.last_namespace {
         LastNamespaceChange::None => None,
         LastNamespaceChange::Set(namespace) => Some(json!(namespace)),
         LastNamespaceChange::Remove => Some(Value::Null),
     };
-    if let Some(namespace) = namespace {
-        let annotations = json!({LAST_NAMESPACE_ANNOTATION: namespace});
-        json_patch::merge(
-            &mut after,
-            &json!({"metadata": {"annotations": annotations}}),
-        );
+    let patch =
+        namespace.map(|it| json!({"metadata": {"annotations": {LAST_NAMESPACE_ANNOTATION: it}}}));
+    let mut preview = Preview::of_patch(Some(object.clone()), patch);
+    if let Some((change, after)) = plan.finalizer.zip(preview.after.as_mut()) {
+        change.preview(after, NETWORK_FINALIZER);
     }
-    Preview {
-        before: Some(object.clone()),
-        after: Some(after),
-    }
+    preview
 }

@@ -6,10 +6,13 @@ use serde_json::json;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
-    base::{object::ObjectTexts as _, text::ShortList, time},
-    cli::preview::operator::{
-        cluster_preview::{ClusterPreview, NodeOutcome, PlannedState},
-        held_nodes::HeldGroup,
+    base::{object::ObjectTexts as _, time},
+    cli::{
+        output::join_names,
+        preview::operator::{
+            cluster_preview::{ClusterPreview, NodeOutcome, PlannedState},
+            held_nodes::HeldGroup,
+        },
     },
     k8s::apply::Preview,
     rules::{
@@ -35,8 +38,7 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     }
     let preview = ClusterPreview::new(&cluster.state, time::now());
     for group in HeldGroup::all(preview.holds()) {
-        let nodes: ShortList = group.nodes.iter().collect();
-        let nodes = nodes.join(", ");
+        let nodes = join_names(&group.nodes, false);
         let warning = format!("these nodes keep their settings: {nodes}: {}", group.text);
         report.warnings.push(warning);
     }
@@ -83,10 +85,8 @@ fn add_unselected(cluster: &DiffCluster, name: &str, report: &mut DiffReport) {
 
 fn add_planned(cluster: &DiffCluster, name: &str, planned: &PlannedState, report: &mut DiffReport) {
     let allocation = cluster.state.nodes.get(name).map(NodeSummary::allocation);
-    let has_vfs = cluster
-        .state
-        .node_state(name)
-        .is_some_and(NodeStateSummary::has_vfs);
+    let state = cluster.state.node_state(name);
+    let has_vfs = state.is_some_and(NodeStateSummary::has_vfs);
     let label = allocation
         .unwrap_or_default()
         .label(planned.plan.enabled, has_vfs);
@@ -111,12 +111,8 @@ fn with_plugin_label(cluster: &DiffCluster, name: &str, value: Option<&str>) -> 
         let labels = &node["metadata"]["labels"];
         json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}})
     });
-    let mut after = before.clone();
-    if let Some(after) = &mut after {
-        let labels = json!({"metadata": {"labels": {DEVICE_PLUGIN_LABEL: value}}});
-        json_patch::merge(after, &labels);
-    }
-    Preview { before, after }
+    let labels = json!({"metadata": {"labels": {DEVICE_PLUGIN_LABEL: value}}});
+    Preview::of_patch(before, Some(labels))
 }
 
 /// Returns a node state before and after the operator writes its spec.
@@ -141,14 +137,7 @@ fn with_spec(
         ..WrittenState::new(spec, hash_spec(spec), Some(owner.into()))
     };
     let patch = state_patch(uid, &state.written, Some(spec), &written);
-    let mut after = live.clone();
-    if let Some(patch) = patch {
-        json_patch::merge(&mut after, &patch);
-    }
-    Ok(Preview {
-        before: Some(live.clone()),
-        after: Some(after),
-    })
+    Ok(Preview::of_patch(Some(live.clone()), patch))
 }
 
 /// Returns a ConfigMap of the device plugin before and after a patch.

@@ -172,10 +172,7 @@ fn without_volatile(mut object: Value) -> Value {
     }
     if let Some(metadata) = object["metadata"].as_object_mut() {
         metadata.retain(|name, _| !VOLATILE.contains(&name.as_str()));
-        if let Some(annotations) = metadata
-            .get_mut("annotations")
-            .and_then(Value::as_object_mut)
-        {
+        if let Some(Value::Object(annotations)) = metadata.get_mut("annotations") {
             annotations.remove(TEMPLATE_GENERATION);
         }
         // An empty object means the same as a missing one.

@@ -17,6 +17,7 @@ use crate::{
         model::label_selector::ParsedLabelSelector,
         render::{Component, INJECTOR_WEBHOOK_CONFIG, skipped_namespaces},
         validate::network_devices::NEEDS_NEWER_PLUGIN,
+        workload::daemon_set::has_image,
     },
 };
 
@@ -85,15 +86,5 @@ fn receives(injector: &Value, namespace: &Value) -> bool {
 /// Returns true if the live config daemon installs another image of the InfiniBand CNI plugin.
 fn replaces_infiniband_plugin(cluster: &DiffCluster) -> bool {
     let image = &cluster.state.settings.components.images.infiniband_cni;
-    cluster
-        .daemon
-        .as_ref()
-        .and_then(|daemon| daemon.spec.as_ref()?.template.spec.as_ref())
-        .is_some_and(|pod| {
-            pod.init_containers
-                .iter()
-                .flatten()
-                .chain(&pod.containers)
-                .all(|container| container.image.as_ref() != Some(image))
-        })
+    cluster.daemon.iter().any(|it| !has_image(it, image))
 }

@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::{CheckedObject, pod_annotations, pod_check::check_pod};
 use crate::{
     api::annotations::{DEFAULT_NETWORK, NETWORKS},
+    base::object::ObjectTexts as _,
     cli::{
         input::files::{
             Document,
@@ -19,12 +20,12 @@ use crate::{
 pub(super) fn check_workload(state: &ClusterState, document: &Document) -> Option<CheckedObject> {
     let object = &document.object;
     let templates = PodTemplate::all(object);
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+
     let mut checked = CheckedObject {
         source: document.source.clone(),
-        kind: text(&object["kind"]),
+        kind: object.kind().to_owned(),
         namespace: namespace_of(object).to_owned(),
-        name: text(&object["metadata"]["name"]),
+        name: object.name().to_owned(),
         allowed: true,
         ..CheckedObject::default()
     };

@@ -123,17 +123,11 @@ pub(crate) fn all(
     read: &BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>>,
     nads: &Readable<Vec<ListedNad>>,
 ) -> Readable<Vec<NetworkStatus>> {
-    let mut networks = Vec::new();
-    for (kind, part) in read {
-        match part {
-            Readable::Read(all) => {
-                networks.extend(all.iter().map(|it| network(*kind, it, nads)));
-            }
-            // A user has the same permissions for all kinds.
-            Readable::Unreadable(_) => return part.as_ref().map(|_| Vec::new()),
-        }
-    }
-    Readable::Read(networks)
+    let parts = read.iter().map(|(kind, part)| {
+        part.as_ref()
+            .map(|all| all.iter().map(|it| network(*kind, it, nads)).collect())
+    });
+    Readable::<Vec<Vec<_>>>::from_iter(parts).map(|all| all.concat())
 }
 
 fn network(

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment};
+use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
 
 use super::workloads::{REPLACING_PODS, UpdateRow, WorkloadPod, Workloads, with_error};
@@ -18,7 +18,7 @@ use crate::{
     rules::{
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         workload::{
-            daemon_set::UPDATE_STEP,
+            daemon_set::{UPDATE_STEP, has_image},
             deployment::{count_outdated, has_recent_step},
         },
     },
@@ -146,13 +146,4 @@ fn lacks_image(workloads: &Workloads<'_>) -> bool {
             .zip(workloads.daemon_set(name))
             .is_some_and(|(image, live)| !has_image(live, image))
     })
-}
-
-fn has_image(live: &DaemonSet, image: &str) -> bool {
-    let pod = live
-        .spec
-        .iter()
-        .filter_map(|spec| spec.template.spec.as_ref());
-    pod.flat_map(|pod| pod.init_containers.iter().flatten().chain(&pod.containers))
-        .any(|container| container.image.as_deref() == Some(image))
 }
