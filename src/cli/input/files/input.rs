@@ -4,7 +4,9 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use memchr::memmem;
 use serde_json::Value;
+use serde_saphyr::NonFiniteFloatPolicy;
 
 use super::{
     FileLimit, file, invisible,
@@ -107,8 +109,14 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
 /// Parses like [`parse`], and also returns the probable mistakes in the text of each document.
 pub(crate) fn parse_with_warnings(text: &str) -> Result<Vec<(Value, Vec<String>)>> {
     let limit = FileLimit::Objects;
-    let documents = parse_documents(text, limit, check_entries(text, limit)?)?.into_iter();
-    Ok(documents.map(|it| (it.value, it.warnings)).collect())
+    let mut documents = parse_documents(text, limit, check_entries(text, limit)?)?;
+    for document in &mut documents {
+        normalize(&mut document.value);
+    }
+    Ok(documents
+        .into_iter()
+        .map(|it| (it.value, it.warnings))
+        .collect())
 }
 
 /// Estimates the entries before they need any memory, and returns the limit for the file.
@@ -120,10 +128,12 @@ fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
     let too_many = |subject, most| {
         format!("{subject} has more than {most} lines, commas and brackets, which is the limit")
     };
-    let mut total = 0;
+    let (mut total, nested) = (0, memmem::Finder::new("- - "));
     for object in text.split("metadata") {
-        let marks = object.bytes().filter(|it| b"\n,[{".contains(it));
-        let entries = marks.count() + object.matches("- - ").count() * 2;
+        let marks = object
+            .bytes()
+            .filter(|it| matches!(it, b'\n' | b',' | b'[' | b'{'));
+        let entries = marks.count() + 2 * nested.find_iter(object.as_bytes()).count();
         total += entries;
         ensure!(
             entries <= MAX_OBJECT_ENTRIES,
@@ -136,28 +146,24 @@ fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
 
 fn parse_documents(text: &str, limit: FileLimit, most: usize) -> Result<Vec<ParsedDocument>> {
     // Files that a user has concatenated keep their byte order marks.
-    let unmarked = text
-        .contains("\n\u{feff}")
-        .then(|| text.replace("\n\u{feff}", "\n"));
+    let has = |text: &str, part: &str| memmem::find(text.as_bytes(), part.as_bytes()).is_some();
+    let unmarked = has(text, "\n\u{feff}").then(|| text.replace("\n\u{feff}", "\n"));
     let text = unmarked.as_deref().unwrap_or(text);
     // A dump gets no line numbers, because they would double its memory.
     let has_lines = limit != FileLimit::Dump;
     let is_json = text.trim_start().starts_with('{');
-    let mut documents = match is_json.then(|| parse_json(text, has_lines, most)) {
+    Ok(match is_json.then(|| parse_json(text, has_lines, most)) {
         Some(Ok(documents)) => documents,
         Some(Err(_)) if has_more_levels(text, MAX_JSON_DEPTH) => {
             bail!("the document has more than {MAX_JSON_DEPTH} levels, which is the limit")
         }
+        _ if has_lines || has(text, "<<:") => located::parse(text, 0, most)?,
         // Only the parser with lines can read the text of a number that is too large.
-        _ => match (!has_lines).then(|| yaml::decode::<Value>(text, most, false)) {
-            Some(Ok(values)) => values.into_iter().map(ParsedDocument::from).collect(),
-            _ => located::parse(text, 0, most)?,
+        _ => match yaml::decode::<Value>(text, most, NonFiniteFloatPolicy::Reject) {
+            Ok(values) => values.into_iter().map(ParsedDocument::from).collect(),
+            Err(_) => located::parse(text, 0, most)?,
         },
-    };
-    for document in &mut documents {
-        drop_fractions(&mut document.value);
-    }
-    Ok(documents)
+    })
 }
 
 fn parse_json(text: &str, has_lines: bool, most: usize) -> serde_json::Result<Vec<ParsedDocument>> {
@@ -178,24 +184,16 @@ fn parse_json(text: &str, has_lines: bool, most: usize) -> serde_json::Result<Ve
     Ok(documents)
 }
 
-/// kubectl sends a whole number without a fraction.
-fn drop_fractions(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(drop_fractions),
-        Value::Object(fields) => fields.values_mut().for_each(drop_fractions),
-        Value::Number(number) if number.is_f64() => {
-            if let Some(Ok(whole)) = number.as_f64().map(|it| it.to_string().parse::<i64>()) {
-                *value = whole.into();
-            }
-        }
-        _ => {}
+/// Drops the fraction of each whole number, as kubectl does. Returns the number of all values.
+fn normalize(value: &mut Value) -> usize {
+    if value.is_f64()
+        && let Some(Ok(whole)) = value.as_f64().map(|it| it.to_string().parse::<i64>())
+    {
+        *value = whole.into();
     }
-}
-
-fn count_values(value: &Value) -> usize {
     1 + match value {
-        Value::Array(items) => items.iter().map(count_values).sum(),
-        Value::Object(fields) => fields.values().map(count_values).sum(),
+        Value::Array(items) => items.iter_mut().map(normalize).sum(),
+        Value::Object(fields) => fields.values_mut().map(normalize).sum(),
         _ => 0,
     }
 }
@@ -252,7 +250,7 @@ fn add_objects(
         return Ok(());
     }
     ensure!(
-        count_values(&object) <= MAX_OBJECT_ENTRIES,
+        normalize(&mut object) <= MAX_OBJECT_ENTRIES,
         "{}: an object has more than {MAX_OBJECT_ENTRIES} values, which is the limit",
         place()
     );
@@ -408,8 +406,23 @@ mod tests {
 
     #[test]
     fn a_merge_replaces_the_keys_before_it_as_in_kubectl() {
-        let value = &parse("a: 1\nb: 1\n<<: [{a: 2, c: 2}, {a: 3, d: 3}]\nc: 4").unwrap()[0];
-        assert_eq!(*value, serde_json::json!({"a": 2, "b": 1, "c": 4, "d": 3}));
+        let text = "a: 1\nb: 1\n<<: [{a: 2, c: 2}, {a: 3, d: 3}]\nc: 4";
+        for limit in [FileLimit::Objects, FileLimit::Dump] {
+            let value = &parse_documents(text, limit, MAX_ENTRIES).unwrap()[0].value;
+            assert_eq!(*value, serde_json::json!({"a": 2, "b": 1, "c": 4, "d": 3}));
+        }
+    }
+
+    #[test]
+    fn a_control_character_is_an_error_and_ends_no_file() {
+        for text in [
+            "kind: A\n\0b: 1",
+            "kind: A # \x1a",
+            "k\0i\0n\0d\0",
+            "a: \"\x07\"",
+        ] {
+            assert!(parse(text).is_err(), "{text:?}");
+        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use serde::{
     de::{MapAccess, SeqAccess, Visitor},
 };
 use serde_json::{Map, Number, Value};
-use serde_saphyr::{Location, Spanned};
+use serde_saphyr::{Location, NonFiniteFloatPolicy::PassThrough, Spanned};
 
 use super::{invisible, lines::Lines, yaml};
 use crate::base::text::quote;
@@ -36,7 +36,7 @@ impl From<Value> for ParsedDocument {
 
 /// Parses the documents of a text that follows `skipped` lines.
 pub(super) fn parse(text: &str, skipped: usize, max_entries: usize) -> Result<Vec<ParsedDocument>> {
-    let nodes: Vec<Spanned<Located>> = yaml::decode(text, max_entries, true)?;
+    let nodes: Vec<Spanned<Located>> = yaml::decode(text, max_entries, PassThrough)?;
     let starts = nodes.iter().map(|node| bytes(node.defined).start);
     let starts: Vec<usize> = starts.chain([text.len()]).collect();
     let mut documents: Vec<ParsedDocument> = Vec::new();

@@ -1,11 +1,9 @@
 //! Decodes YAML with the scalars of YAML 1.1, as kubectl does, and within the limits of a file.
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, anyhow};
 use serde::de::DeserializeOwned;
 use serde_saphyr::{
-    DuplicateKeyPolicy, Error, MergeKeyPolicy,
-    NonFiniteFloatPolicy::{PassThrough, Reject},
-    budget::BudgetBreach,
+    DuplicateKeyPolicy, Error, MergeKeyPolicy, NonFiniteFloatPolicy, budget::BudgetBreach,
 };
 
 use super::{invisible, unrendered};
@@ -17,19 +15,13 @@ const MAX_REPEATED: usize = 256 << 20;
 /// The most keys and values that aliases may add to a file.
 const MAX_REPEATED_VALUES: usize = 500_000;
 
-/// Decodes the documents that are not empty. An error names the line, but does not quote it. With
-/// `is_raw`, `T` gets the merge keys and the infinite numbers too.
+/// Decodes the documents that are not empty. An error names the line, but does not quote it. `T`
+/// gets a merge key as an ordinary key.
 pub(super) fn decode<T: DeserializeOwned>(
     text: &str,
     max_entries: usize,
-    is_raw: bool,
+    infinite: NonFiniteFloatPolicy,
 ) -> Result<Vec<T>> {
-    // The parser would end at a null byte, as UTF-16 without a byte order mark has them.
-    let is_control = |byte: u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
-    if let Some(at) = text.bytes().position(is_control) {
-        let line = text[..=at].lines().count();
-        bail!("line {line}: control characters are not allowed; save the file as UTF-8 text");
-    }
     let all = usize::MAX;
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! {
@@ -43,13 +35,12 @@ pub(super) fn decode<T: DeserializeOwned>(
             max_aliases: all,
             max_anchors: all,
             max_documents: all,
-            max_merge_keys: all,
             enforce_alias_anchor_ratio: false,
         },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_REPEATED_VALUES },
         duplicate_keys: DuplicateKeyPolicy::PassThrough,
-        merge_keys: if is_raw { MergeKeyPolicy::AsOrdinary } else { MergeKeyPolicy::Merge },
-        non_finite_float_policy: if is_raw { PassThrough } else { Reject },
+        merge_keys: MergeKeyPolicy::AsOrdinary,
+        non_finite_float_policy: infinite,
         legacy_octal_numbers: true,
         emit_comments: false,
         with_snippet: false,
@@ -83,6 +74,7 @@ fn describe(error: &Error, text: &str) -> anyhow::Error {
              the limit",
             MAX_REPEATED >> 20
         ),
+        _ if text.contains('\0') => anyhow!("{error}; save the file as UTF-8 text"),
         // The parser can fail at a later line, and its message does not show these causes.
         _ => match invisible::describe_first(text, 0).or(unrendered::describe_first(text, line)) {
             Some(cause) => anyhow!("{error}; {cause}"),
