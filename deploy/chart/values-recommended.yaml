@@ -2,15 +2,10 @@
 # The chart has other defaults, so that a migration from the upstream chart changes nothing.
 
 sriovOperatorConfig:
-  # Without the SriovOperatorConfig, the operator deploys no component.
+  # Without the SriovOperatorConfig, the operator deploys no component and no webhook.
   deploy: true
   # With the default of 2, nearly all lines of the log are for debugging.
   logLevel: 0
-
-operator:
-  admissionControllers:
-    # The injector adds the requests for virtual functions to pods, and the operator webhook denies invalid policies.
-    enabled: true
 
 # Eight more NIC models, such as the Intel 82599 and X520. In an existing installation, preview this
 # change first, because a policy that selects only a vendor also configures a newly listed NIC.
