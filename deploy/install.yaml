@@ -13,7 +13,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   podSelector:
     matchLabels:
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   maxUnavailable: 1
   # A replica that is not ready does not block a drain.
@@ -64,7 +64,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
@@ -88,7 +88,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 data:
   Intel_i40e_158a: "8086 158a 154c"
   Intel_i40e_158b: "8086 158b 154c"
@@ -148,7 +148,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -166,7 +166,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
@@ -194,7 +194,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The provider of its node, and the annotation that requests a drain.
   - apiGroups: [""]
@@ -210,7 +210,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # Nodes: policies and pools select them by label. The operator labels a node for the device plugin, and cordons it for a drain.
   - apiGroups: [""]
@@ -361,7 +361,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources:
@@ -432,7 +432,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -450,7 +450,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -471,7 +471,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The init container annotates its own pod, and waits until the config daemon removes the annotation.
   - apiGroups: [""]
@@ -488,7 +488,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
@@ -506,7 +506,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovoperatorconfigs, sriovnetworknodepolicies, sriovnetworknodestates, sriovnetworkpoolconfigs]
@@ -533,7 +533,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The log level.
   - apiGroups: [sriovnetwork.openshift.io]
@@ -561,7 +561,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The daemon restarts the device plugin of its node, and removes the annotation that keeps it waiting.
   - apiGroups: [""]
@@ -595,7 +595,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 rules:
   # The config: its finalizer (patch), its status, and owner references that block its deletion, which some clusters allow only
   # to those who may set its finalizers.
@@ -900,7 +900,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -919,7 +919,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -938,7 +938,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
   annotations:
     sriovnetwork.openshift.io/release-has-config: "false"
 spec:
@@ -1001,7 +1001,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: operator
-          image: "sriov-operator:0.9.0"
+          image: "sriov-operator:0.10.0"
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -1044,7 +1044,7 @@ spec:
             - name: "RDMA_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0"
             - name: "RELEASEVERSION"
-              value: "0.9.0"
+              value: "0.10.0"
             - name: "RESOURCE_PREFIX"
               value: "openshift.io"
             - name: "SRIOV_CNI_BIN_PATH"
@@ -1108,7 +1108,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
@@ -1146,7 +1146,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   matchingPrecedence: 990
   priorityLevelConfiguration:
@@ -1175,7 +1175,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   type: Limited
   limited:
@@ -1199,7 +1199,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1279,7 +1279,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1317,7 +1317,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1416,7 +1416,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1465,7 +1465,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1495,7 +1495,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1531,7 +1531,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1586,7 +1586,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1622,7 +1622,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1665,7 +1665,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1682,7 +1682,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1695,7 +1695,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1712,7 +1712,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1725,7 +1725,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1738,7 +1738,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1755,7 +1755,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1772,7 +1772,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1789,7 +1789,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
 spec:
   policyName: service-ports.sriovnetwork.openshift.io
   validationActions: [Deny]
