@@ -70,8 +70,9 @@ const NAMESPACE_HELP: &str =
 ///
 /// You need the permissions to create, get and delete pods in their namespace, and to get
 /// network-attachment-definitions. Without --image, you also need to list deployments in the
-/// namespace of the operator. A search for the operator or for the network lists
-/// sriovoperatorconfigs or network-attachment-definitions in all namespaces.
+/// namespace of the operator. If the command must find the operator, you need to list
+/// sriovoperatorconfigs in all namespaces. If it must find the namespace of the network, the same
+/// applies to network-attachment-definitions.
 ///
 /// The report is more exact if you may list events and sriovnetworknodepolicies, get and list
 /// nodes, and get sriovnetworknodestates and sriovoperatorconfigs.
