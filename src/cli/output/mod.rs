@@ -93,7 +93,7 @@ impl ReportArgs {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct ColorArgs {
-    /// The use of colors. With auto, the command uses them on a terminal, unless the variable
+    /// When to use colors. With auto, the command uses them on a terminal, unless the variable
     /// NO_COLOR is set.
     #[arg(long, value_enum, value_name = "WHEN", default_value_t)]
     color: ColorChoice,

@@ -40,13 +40,13 @@ use crate::{
 /// the virtual functions that a policy uses, the NetworkAttachmentDefinition of a network, what the
 /// injector adds to a pod, and the node states that change.
 ///
-/// The pod template of a Deployment or another workload with networks is checked like a pod. Its
-/// findings are warnings, because the API server admits the workload.
+/// The pod template of a Deployment or another workload with networks is checked like a pod.
+/// Mistakes in the template are only warnings, because the API server admits the workload.
 ///
-/// The verdict is that of `kubectl apply`, which merges an object into the stored one. Valid
-/// objects count for the objects after them. Nodes, node states, NetworkAttachmentDefinitions and
-/// ConfigMaps in the files count as part of the cluster. The command names each file that it cannot
-/// use, and checks the others.
+/// Like `kubectl apply`, the command merges each object into the stored one. It checks each object
+/// as if the valid objects before it were applied. Nodes, node states, NetworkAttachmentDefinitions
+/// and ConfigMaps in the files count as part of the cluster. The command names each file that it
+/// cannot use, and checks the others.
 ///
 /// The exit code is 0 if all objects are valid, 1 if an object is denied, 2 if the input is not
 /// usable, and 3 for a warning with --fail-on.
@@ -56,7 +56,7 @@ use crate::{
   kubectl sriov check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
     /// YAML or JSON files with objects or Lists, or directories with such files. - means standard
-    /// input. Ordinary manifests fit up to 20 MiB per file, and no file can exceed 64 MiB.
+    /// input. The limit is 64 MiB per file, but a file over 20 MiB can fail too.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
     /// A file or a directory to check, as with kubectl. You can repeat the flag.

@@ -55,8 +55,8 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 
 /// Uninstall what the operator deployed, even if no operator runs.
 ///
-/// Afterwards, new pods get no VFs. The command asks no question, so read the steps and the
-/// warnings of --dry-run first.
+/// After the cleanup, new pods get no VFs. The command asks for no confirmation, so read the steps
+/// and the warnings of --dry-run first.
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all
 /// components and the certificates. Then it removes the finalizers, labels and annotations of the

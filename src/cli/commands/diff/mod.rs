@@ -47,18 +47,17 @@ use crate::{
 /// The command compares the objects that the operator manages with their desired state, and prints
 /// the differences like `kubectl diff`. It changes nothing, needs only read permissions, and also
 /// works while the upstream operator runs. So you can test a migration, an upgrade or a change of
-/// the settings.
+/// the operator's flags.
 ///
-/// Breaking changes come first, in lines that begin with `loss:`. They are stored fields that the
-/// CRDs of this version remove, used NICs that the list in the files lacks, and workloads whose
-/// next pods get no VF. Run the command before you apply CRDs.
+/// Breaking changes come first, in lines that begin with `loss:`. They name stored fields that the
+/// CRDs of this version remove, and workloads whose next pods get no VF. They also name NICs in use
+/// that are missing from the supported NICs in your files. Run the command before you apply CRDs.
 ///
-/// The settings are those of the Deployment of the operator. All flags and variables of
-/// `sriov-operator run` override them. Without a Deployment, they have the defaults of this
-/// version.
+/// The command reads the operator's flags and variables from its Deployment, or uses this version's
+/// defaults if there is no Deployment. To override one, pass it as for `sriov-operator run`.
 ///
-/// The exit code is 0 without a difference, 1 if the operator would change or lose something, and 2
-/// if the command fails or an object is invalid.
+/// The exit code is 0 without a difference, 1 for a difference or a breaking change, and 2 if the
+/// command fails or an object is invalid.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov diff
@@ -67,9 +66,9 @@ use crate::{
   helm template sriov-network-operator deploy/chart --kube-version 1.30.0 | kubectl sriov diff -f -")]
 pub(crate) struct DiffCommand {
     /// YAML or JSON file, or a directory of them, with objects that you want to apply: the
-    /// SriovOperatorConfig, policies, pools, networks, or the Deployment of the operator with its
-    /// settings. Custom resources are merged into the stored ones, as by `kubectl apply`. - means
-    /// standard input. You can repeat the flag.
+    /// SriovOperatorConfig, policies, pools, networks, or the Deployment of the operator. Custom
+    /// resources are merged into the stored ones, as by `kubectl apply`. - means standard input.
+    /// You can repeat the flag.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.

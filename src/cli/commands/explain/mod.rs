@@ -42,12 +42,13 @@ const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwi
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///
 /// Each answer names the fields on which it is based, and the next command. For a workload, the
-/// command explains a pod with a problem, or why the API server denies its pods. It reads the
-/// cluster with your permissions and changes nothing. It names the permissions that you lack.
+/// command explains one of its pods, preferably one with a problem. If the API server denies the
+/// workload's pods, the command says why. It changes nothing, and names the permissions that you
+/// lack.
 ///
-/// The exit code is 0 if nothing is wrong, 1 if something is wrong, and 2 if the command cannot
-/// read the object, or finds no problem but cannot check everything. A running pod that has all its
-/// interfaces needs no further check.
+/// The exit code is 0 if nothing is wrong, and 1 if something is wrong. It is 2 if the command
+/// cannot read the object, or finds no problem but cannot check everything. A running pod with all
+/// its interfaces counts as fully checked.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov explain node/worker-1

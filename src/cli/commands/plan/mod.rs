@@ -62,14 +62,14 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
 /// Show which nodes a change drains or reboots, and why.
 ///
 /// With files, the command shows what happens after `kubectl apply`, which merges their objects
-/// into the stored objects. Without a file or --delete, the command shows what is pending now. It
-/// reads the cluster with your permissions and changes nothing.
+/// into the stored objects. Without a file or --delete, the command shows the changes that have not
+/// reached the nodes yet. It changes nothing.
 ///
-/// `maybe` marks an effect that depends on something that the cluster does not show.
+/// `maybe` marks a possible effect that the cluster's objects cannot confirm.
 ///
-/// The exit code is 0 with a plan, 3 for a finding that --fail-on names, 2 if a file is not usable,
-/// and 1 after other errors, such as an invalid object. If no webhook denies that object, the
-/// command also prints the plan.
+/// The exit code is 0 on success, 3 for a finding that --fail-on names, 2 if a file is not usable,
+/// and 1 after other errors, such as an invalid object. If no webhook would deny the invalid
+/// object, the command still prints the plan.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov plan
@@ -78,8 +78,8 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
   kubectl sriov plan --prune -f policy.yaml")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file, or a directory of them, with policies, pools or the
-    /// SriovOperatorConfig. - means standard input. You can repeat the flag. Ordinary manifests fit
-    /// up to 20 MiB per file, and no file can exceed 64 MiB.
+    /// SriovOperatorConfig. - means standard input. You can repeat the flag. The limit is 64 MiB
+    /// per file, but a file over 20 MiB can fail too.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.
@@ -87,13 +87,13 @@ pub(crate) struct PlanCommand {
     files: Vec<PathBuf>,
     #[command(flatten)]
     deletions: DeletionArgs,
-    /// Assume that each policy and pool that the files lack is deleted in the same step, as by
-    /// Argo CD with pruning. This includes the networks in the namespace of the operator, if the
-    /// files have one of them.
+    /// Assume that you also delete each policy and pool that is not in the files, as Argo CD does
+    /// with pruning. If the files have a network in the operator's namespace, the networks of that
+    /// namespace are pruned too.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
-    /// Print the plan, and then exit with 3 if it has this finding. A reboot is also a drain, and
-    /// `maybe` counts. You can repeat the flag or use commas.
+    /// Print the plan, and then exit with 3 if it has this finding. A reboot also counts as a
+    /// drain. Effects marked `maybe` count too. You can repeat the flag or use commas.
     #[arg(long, value_enum, value_name = "FINDING", value_delimiter = ',')]
     fail_on: Vec<PlanFinding>,
     #[command(flatten)]

@@ -22,12 +22,12 @@ use crate::cli::{
     output::ReportArgs,
 };
 
-/// Check if the cluster is ready for the operator, and show how to fix it.
+/// Check if the cluster is ready for the operator, and show how to fix problems.
 ///
 /// The command checks the version of Kubernetes, the nodes and their operating systems, Multus,
-/// Whereabouts, Pod Security, your permissions, and if another SR-IOV operator, device plugin or
-/// injector runs. It works before the installation, and changes nothing. --namespace names the
-/// namespace into which you install the operator.
+/// Whereabouts, Pod Security and your permissions. It also looks for another SR-IOV operator,
+/// device plugin or injector. It works before the installation, and changes nothing. --namespace
+/// names the namespace into which you install the operator.
 ///
 /// The exit code is 0 if the cluster is ready, even with warnings, 1 if a check has failed or could
 /// not run, and 2 if the command cannot reach the cluster.

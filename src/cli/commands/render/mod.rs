@@ -34,10 +34,10 @@ use config::ConfigFile;
 
 /// Print the objects that a SriovOperatorConfig deploys, without a cluster.
 ///
-/// All flags and variables of `sriov-operator run` apply, so that the same settings give the same
-/// objects. Without any image, the images are those of `sriov-operator images`. If a component has
-/// an error, the command prints the other components and fails. Each mistake for which
-/// `check --offline` denies the file gets a warning.
+/// The command accepts all flags and variables of `sriov-operator run`, and prints the objects that
+/// the operator would deploy with them. If you set no image, it uses those of
+/// `sriov-operator images`. If a component has an error, the command prints the other components
+/// and fails. It warns about each mistake that `check --offline` would deny.
 #[derive(Debug, clap::Args)]
 #[command(mut_args(hide_setting), mut_arg("namespace", from_config))]
 #[command(mut_arg("cluster_type", from_platform))]

@@ -33,7 +33,8 @@ enum RolloutAction {
     ///
     /// The command sets the annotation sriovnetwork.openshift.io/rollout-paused on the
     /// SriovOperatorConfig or on a pool, and prints the number of paused nodes. A drain that has
-    /// begun continues. On OpenShift, no pause holds the reboots for a MachineConfig.
+    /// begun continues. A pause cannot stop OpenShift from rebooting nodes when a MachineConfig
+    /// changes.
     ///
     /// The exit code is 0 if the rollout is paused, and 2 if the command cannot set the annotation.
     #[command(after_help = "Examples:
@@ -45,7 +46,7 @@ enum RolloutAction {
     /// The command removes the annotation sriovnetwork.openshift.io/rollout-paused from the
     /// SriovOperatorConfig or from a pool. It names the other objects that still pause nodes.
     ///
-    /// The exit code is 0 if the object has no such annotation now, and 2 if the command cannot
+    /// The exit code is 0 if the annotation rollout-paused is gone, and 2 if the command cannot
     /// remove it.
     #[command(after_help = "Examples:
   kubectl sriov rollout resume

@@ -45,11 +45,11 @@ const NOT_ENDED: u8 = 3;
 
 /// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
 ///
-/// You can run the command directly after kubectl apply, because it ignores the conditions of
-/// earlier versions. It waits during a pause, for a maintenance window, for canaries and for
-/// drains. After an upgrade, it waits for the new replicas, config daemons and device plugins. It
-/// fails if a node or a canary fails, if a policy has no effect, if the operator or a node program
-/// cannot start, or if the Deployment of the operator is paused.
+/// You can run the command directly after kubectl apply, because it ignores conditions from before
+/// your change. It waits during a pause, for a maintenance window, for canaries and for drains.
+/// After an upgrade, it waits for the new replicas, config daemons and device plugins. It fails if
+/// a node or a canary fails, or if a policy has no effect. It also fails if the operator's
+/// Deployment is paused, or if the operator, a config daemon or a device plugin cannot start.
 ///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
 /// the cluster, and 3 if the rollout has not ended in time.
@@ -59,8 +59,9 @@ const NOT_ENDED: u8 = 3;
   kubectl sriov rollout status fast --timeout 30m
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
-    /// Policies to wait for. By default, the command waits for all policies, pools and nodes.
-    /// With only config/default, it waits for the operator and the node programs.
+    /// Policies to wait for. By default, the command waits for all policies, pools and nodes. If
+    /// you name only config/default, it waits for the operator, the config daemons and the device
+    /// plugins.
     #[arg(value_name = "POLICY", value_parser = policy_name)]
     policies: Vec<String>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.

@@ -31,13 +31,12 @@ const UNREADABLE: u8 = 2;
 /// Show the status of the installation, its problems and how to fix them.
 ///
 /// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read
-/// the main objects. The command reads the cluster with your permissions and changes nothing. It
-/// names the parts that you may not read. --output wide shows all nodes, policies, networks and
-/// certificates.
+/// the main objects. The command changes nothing, and names the parts that you may not read.
+/// --output wide shows all nodes, policies, networks and certificates.
 ///
 /// The exit code is 0 if the command can read the cluster, even if there are problems, and 1
-/// otherwise. With --exit-code or --wait, it is 1 for Unhealthy or after the time limit, and 2 for
-/// Unknown or if the command cannot read the cluster.
+/// otherwise. With --exit-code or --wait, 1 means Unhealthy or a timeout, and 2 means Unknown or
+/// that the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov status

@@ -53,10 +53,10 @@ Not in the archive:
 /// archive.
 ///
 /// The archive contains no Secret, and no configuration of networks that the operator does not
-/// manage. The ipam of its own networks can contain secrets, so read the archive before you publish
-/// it. It lists the parts that the command could not read. A supporter can pass it to
-/// --cluster-state of check and plan. The command changes nothing in the cluster, and never
-/// overwrites a file.
+/// manage. It does contain the field ipam of SR-IOV networks. That field can have secrets, so read
+/// the archive before you publish it. The archive lists the parts that the command could not read.
+/// You can pass the archive to --cluster-state of check and plan. The command changes nothing in
+/// the cluster, and never overwrites a file.
 ///
 /// The exit code is 0 if the command has written the archive, even if parts are missing, and 2
 /// otherwise.
@@ -68,8 +68,8 @@ pub(crate) struct SupportBundleCommand {
     /// Path of the archive. The default is sriov-support-DATE-TIME.tar.gz.
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
-    /// Nodes whose logs the archive gets, separated by commas. By default, it gets those of 10
-    /// nodes, first of nodes with problems.
+    /// Nodes whose logs the archive gets, separated by commas. By default, the command picks 10
+    /// nodes, and prefers nodes with problems.
     #[arg(long, alias = "node", value_name = "NAMES", value_delimiter = ',', value_parser = dns_subdomain)]
     nodes: Vec<String>,
     /// Format of the summary.

@@ -68,11 +68,11 @@ const NAMESPACE_HELP: &str =
 /// The pods use the image of the operator and one VF each. They run on two nodes if possible, and
 /// otherwise on one. The command explains a failure, and deletes the pods, also after Ctrl-C.
 ///
-/// You need the permissions to create, get and delete pods in their namespace, and to get
+/// You need the permissions to create, get and delete pods in the namespace of the test, and to get
 /// network-attachment-definitions. Without --image, you also need to list deployments in the
 /// namespace of the operator. If the command must find the operator, you need to list
-/// sriovoperatorconfigs in all namespaces. If it must find the namespace of the network, the same
-/// applies to network-attachment-definitions.
+/// sriovoperatorconfigs in all namespaces. If it must find the namespace of the network, you need
+/// to list network-attachment-definitions in all namespaces.
 ///
 /// The report is more exact if you may list events and sriovnetworknodepolicies, get and list
 /// nodes, and get sriovnetworknodestates and sriovoperatorconfigs.

@@ -36,9 +36,9 @@ const POD_PAGE: u32 = 500;
 
 /// List the capacity and the use of VFs, and their pods, for each node and resource.
 ///
-/// The command counts as the scheduler does: a pod uses its VFs from its binding to a node until it
-/// has finished. The total of free VFs leaves out NotReady and cordoned nodes. --output wide shows
-/// the VF and the PF of each pod.
+/// Like the scheduler, the command counts a pod's VFs as used from the time the pod is scheduled
+/// until it has finished. The total of free VFs leaves out NotReady and cordoned nodes. --output
+/// wide shows the VF and the PF of each pod.
 ///
 /// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a
 /// permission, and 2 if the command cannot read the nodes or the node states.
