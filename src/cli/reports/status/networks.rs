@@ -127,7 +127,8 @@ pub(crate) fn all(
         part.as_ref()
             .map(|all| all.iter().map(|it| network(*kind, it, nads)).collect())
     });
-    Readable::<Vec<Vec<_>>>::from_iter(parts).map(|all| all.concat())
+    let all: Readable<Vec<Vec<_>>> = parts.collect();
+    all.map(|all| all.concat())
 }
 
 fn network(
