@@ -32,10 +32,10 @@ const CONFIG_OF_FILES: &str = "--cluster-state lacks the SriovOperatorConfig, so
 /// The cluster that objects are compared with.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SourceArgs {
-    /// Use a dump instead of a cluster: the output of `kubectl get -A -o yaml` for nodes,
+    /// Use a dump instead of a cluster: the output of `kubectl get -A -o json` for nodes,
     /// configmaps, deployments, sriovoperatorconfigs, sriovnetworknodestates,
     /// sriovnetworknodepolicies, sriovnetworkpoolconfigs and network-attachment-definitions. A
-    /// support bundle also works. You can repeat the flag.
+    /// YAML file or a support bundle also works. You can repeat the flag.
     #[arg(long, value_name = "FILE")]
     cluster_state: Vec<PathBuf>,
     /// Prefix of the names of SR-IOV resources. The default is the prefix in the Deployment of the
