@@ -437,6 +437,10 @@ finish
 
 begin 'uninstall without the Job' right absent
 documented delete-resources
+# The pods and their own network still use the resource, so their nodes keep the VFs.
+keeps_vfs() { get sriovnetworknodestates '{.items[*].status.conditions[*].reason}' | grep -w ResourceInUse; }
+eventually keeps_vfs
+kubectl -n sriov-e2e scale deployment/app --replicas 0
 eventually have_vfs 0
 documented cleanup
 documented uninstall-without-job
