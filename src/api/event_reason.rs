@@ -36,7 +36,8 @@ reasons! {
     DriftRepaired: Warning Repair,
     /// Another field manager keeps changing an object, so the operator repairs it less often.
     FieldManagerConflict: Warning Repair,
-    /// The operator deleted a NetworkAttachmentDefinition that its network does not name.
+    /// The operator deleted a NetworkAttachmentDefinition, because its network is gone or names
+    /// another namespace.
     DefinitionDeleted: Warning Repair,
     /// A certificate was issued or renewed.
     CertificateRenewed: Normal Certificate,
@@ -82,9 +83,10 @@ reasons! {
     PodsNotRestarted: Warning CompleteDrain,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
-    /// The operator has reset a drain request whose cause can have gone.
+    /// The operator has canceled a requested drain, because the node may no longer need it.
     DrainCanceled: Normal DrainNode,
-    /// The operator has restarted a config daemon whose drain request can be outdated.
+    /// The operator has restarted a config daemon, so that the daemon checks if its node still
+    /// needs a drain.
     ConfigDaemonRestarted: Normal DrainNode,
     /// A new pod of the device plugin cannot start before the node is drained.
     DevicePluginWaiting: Warning ConfigureNode,
@@ -98,9 +100,10 @@ reasons! {
     RolloutContinued: Normal Rollout,
     /// The operator paused a new config, because the previous one was deleted during a pause.
     PauseRestored: Warning Rollout,
-    /// A node has made a step between the device plugin and the DRA driver.
+    /// A node has finished one step of its move between the device plugin and the DRA driver.
     NodeMoving: Normal ConfigureNode,
-    /// A node does not get the device allocation of its pool.
+    /// A node cannot move between the device plugin and the DRA driver, although its pool asks for
+    /// that.
     NodeNotMoved: Warning ConfigureNode,
     /// The operator cannot write the DRA driver or its objects.
     DraDriverFailed: Warning Configure,

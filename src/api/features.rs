@@ -45,9 +45,10 @@ macro_rules! features {
 features! {
     /// The config daemon configures several NICs at the same time.
     ParallelNicConfig: "parallelNicConfig", false;
-    /// The API server calls the injector only for pods that name networks or have the label of an injection. It denies these pods if the
-    /// injector does not answer (failure policy `Fail`). The injector does not see an annotation that a later webhook adds, because the API
-    /// server never calls a webhook in the second round if it skipped that webhook in the first.
+    /// The API server calls the injector only for pods that name a network, or that have a label
+    /// from the injector's `user-defined-injections`. It denies these pods if the injector does not
+    /// answer (failure policy `Fail`). If another webhook adds the network annotation later, the
+    /// API server does not call the injector again, so the pod gets no VFs.
     ResourceInjectorMatchCondition: "resourceInjectorMatchCondition", false;
     /// The operator deploys the metrics exporter.
     MetricsExporter: "metricsExporter", false;

@@ -72,7 +72,7 @@ metrics! {
     pub(crate) webhook_requests: Counter[webhook, code], "controller_runtime_webhook_requests",
         "Admission requests by HTTP status code";
     pub(crate) webhook_latency: Histogram[webhook], "controller_runtime_webhook_latency_seconds",
-        "Time from the head of an admission request to its answer";
+        "Time from receiving the headers of an admission request to answering it";
     pub(crate) decisions: Counter[webhook, operation, outcome], "sriov_operator_admission_decisions",
         "Decisions about objects, by operation and outcome";
     pub(crate) bugs: Counter[webhook, error], "sriov_operator_admission_errors",
@@ -80,15 +80,14 @@ metrics! {
 
     pub(crate) certificate_expiry: Timestamp[certificate],
         "sriov_operator_certificate_expiry_timestamp_seconds",
-        "End of validity of the certificates in use, or of the CA that ends their chain earlier, \
-         in seconds since 1970";
+        "Time at which the certificate in use or one of its CAs expires, whichever is first, in \
+         seconds since 1970";
     pub(crate) certificate_renewal: Timestamp[certificate],
         "sriov_operator_certificate_renewal_deadline_timestamp_seconds",
-        "When the last sixth of the lifetime of the certificates in use begins, in seconds since \
-         1970";
+        "Time at which the renewal of the certificate in use is overdue, because only a sixth of \
+         its lifetime is left, in seconds since 1970";
     pub(crate) certificate_reloads: Counter[certificate, result], "sriov_operator_certificate_reloads",
-        "Serving certificates that a Secret contained, by result: used (succeeded) or ignored \
-         (failed)";
+        "Attempts to load a serving certificate from its Secret, by result: succeeded or failed";
     pub(crate) certificate_invalid: Gauge[certificate], "sriov_operator_certificate_invalid",
         "1 while the Secret of an enabled webhook has a certificate that the operator cannot \
          use";

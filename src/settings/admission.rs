@@ -173,9 +173,9 @@ pub struct InjectorSettings {
     )]
     #[arg(value_name = "KEYS", default_value = "k8s.v1.cni.cncf.io/resourceName", value_parser = annotation_keys)]
     pub(crate) resource_name_keys: List<String>,
-    /// Add the resources of the networks to the resources that the pod already requests. Otherwise,
-    /// the injector only adds what is missing. The ConfigMap nri-control-switches overrides this
-    /// setting.
+    /// Request one VF for each network, in addition to the VFs that the pod already requests.
+    /// Otherwise, the injector requests only the VFs that are missing. The ConfigMap
+    /// nri-control-switches overrides this setting.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub(crate) honor_resources: bool,
     /// Add the hugepage requests and limits of a pod to its podnetinfo volume. The ConfigMap
@@ -183,8 +183,8 @@ pub struct InjectorSettings {
     /// value true.
     #[arg(long, env, value_name = "BOOLEAN", action = ArgAction::Set, default_value = "false", value_parser = boolean)]
     pub(crate) inject_hugepage_down_api: bool,
-    /// Namespace of Multus, in which the injector looks for default networks without a namespace.
-    /// On OpenShift, kube-system means openshift-multus.
+    /// Namespace of Multus. If a pod names a default network without a namespace, the injector
+    /// looks for that network here. On OpenShift, it uses openshift-multus instead of kube-system.
     #[arg(long, env, value_name = "NAMESPACE", default_value = MULTUS_NAMESPACE, value_parser = dns_label)]
     pub(crate) multus_namespace: String,
 }

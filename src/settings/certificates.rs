@@ -138,8 +138,9 @@ pub(crate) struct Lifetimes {
     )]
     #[arg(default_value = "365d", value_parser = positive_duration)]
     pub certificate: Duration,
-    /// Time for which every caBundle contains a new CA before the CA signs a serving certificate.
-    /// Must be shorter than a third of the lifetime of the certificate.
+    /// Time that the operator waits after it has added a new CA to every caBundle, before it signs
+    /// a serving certificate with that CA. Must be shorter than a third of the lifetime of the
+    /// certificate.
     #[arg(
         long = "rotation-settle-time",
         env = "ROTATION_SETTLE_TIME",

@@ -61,7 +61,7 @@ pub struct ComponentSettings {
     /// Value of the annotation release.openshift.io/version.
     #[arg(long, env, value_name = "VERSION")]
     releaseversion: Option<String>,
-    /// The same as --releaseversion, which wins.
+    /// Another name for --releaseversion. If you set both, --releaseversion applies.
     #[arg(long, env, value_name = "VERSION")]
     release_version: Option<String>,
     /// Pull secrets of all pods that the operator deploys, separated by commas.
@@ -96,22 +96,22 @@ pub struct ComponentSettings {
     #[arg(long, env, value_name = "DURATION", default_value = "30m", value_parser = positive_duration)]
     #[serde(skip)]
     pub(crate) node_progress_timeout: Duration,
-    /// Image of the DRA driver, for the feature gate draPools. With an image, the operator needs
-    /// the permissions of the chart value dra.enabled.
+    /// Image of the DRA driver, for the feature gate draPools. If you set it, the operator needs
+    /// the permissions that the chart grants with dra.enabled.
     #[arg(long = "sriov-dra-driver-image", env = "SRIOV_DRA_DRIVER_IMAGE")]
     #[arg(value_name = "IMAGE", default_value = "", value_parser = image)]
     #[serde(skip)]
     pub(crate) dra_driver_image: String,
-    /// Pods that are denied while the injector does not answer: with true, all pods with a network
-    /// annotation, and with false, none. By default, these are the pods that would lack their VFs,
-    /// unless you set --injector-failure-policy. Other pods follow that policy.
+    /// With true, the API server denies all pods with a network annotation while the injector does
+    /// not answer. With false, only --injector-failure-policy decides. If you set neither flag, the
+    /// API server denies only the pods that would lack their VFs.
     #[arg(long, env, value_name = "BOOLEAN", value_parser = boolean)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(help_heading = "Injector")]
     pub(crate) require_injector: Option<bool>,
-    /// Time for which a node keeps its settings, its pool and its holds after the key of a label
-    /// has disappeared. Policies and pools have the same time to return after a new installation.
-    /// With 0s, a missing label acts at once.
+    /// Time for which a node keeps its settings, its pool and its holds after you remove one of its
+    /// labels. After a new installation, the operator waits the same time for you to create the
+    /// policies and pools again. With 0s, it does not wait.
     #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
     #[arg(help_heading = "Rollouts")]
     pub(crate) missing_label_delay: Duration,

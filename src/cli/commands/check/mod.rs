@@ -43,10 +43,11 @@ use crate::{
 /// The pod template of a Deployment or another workload with networks is checked like a pod.
 /// Mistakes in the template are only warnings, because the API server admits the workload.
 ///
-/// Like `kubectl apply`, the command merges each object into the stored one. It checks each object
-/// as if the valid objects before it were applied. Nodes, node states, NetworkAttachmentDefinitions
-/// and ConfigMaps in the files count as part of the cluster. The command names each file that it
-/// cannot use, and checks the others.
+/// The command changes nothing in the cluster. If an object already exists, the command checks what
+/// `kubectl apply` would make of it. It checks the objects in their order, and assumes that the
+/// earlier valid ones have been applied. If the files contain Nodes, node states,
+/// NetworkAttachmentDefinitions or ConfigMaps, the command assumes that the cluster has them. The
+/// command names each file that it cannot use, and checks the others.
 ///
 /// The exit code is 0 if all objects are valid, 1 if an object is denied, 2 if the input is not
 /// usable, and 3 for a warning with --fail-on.
@@ -56,7 +57,7 @@ use crate::{
   kubectl sriov check --offline policy.yaml")]
 pub(crate) struct CheckCommand {
     /// YAML or JSON files with objects or Lists, or directories with such files. - means standard
-    /// input. The limit is 64 MiB per file, but a file over 20 MiB can fail too.
+    /// input. A file may have at most 64 MiB, and about 1.5 million values.
     #[arg(required_unless_present = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
     /// A file or a directory to check, as with kubectl. You can repeat the flag.

@@ -60,10 +60,10 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 ///
 /// The command deletes the SriovOperatorConfig named default, the webhook configurations, all
 /// components and the certificates. Then it removes the finalizers, labels and annotations of the
-/// operator from other objects, and deletes a Job that an interrupted uninstallation has left.
-/// Policies, networks, pools, the CRDs and the node states with settings stay. You can repeat the
-/// command. If it fails, it names what is left. It changes nothing if the operator is in another
-/// namespace.
+/// operator from other objects, and deletes a Job that an interrupted uninstallation has left. It
+/// keeps policies, networks, pools, the CRDs, and the node states that have settings. You can
+/// repeat the command. If it fails, it names what is left. If the operator is not in the namespace
+/// that you name, the command changes nothing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov cleanup --dry-run

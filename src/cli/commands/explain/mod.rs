@@ -47,8 +47,8 @@ const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwi
 /// lack.
 ///
 /// The exit code is 0 if nothing is wrong, and 1 if something is wrong. It is 2 if the command
-/// cannot read the object, or finds no problem but cannot check everything. A running pod with all
-/// its interfaces counts as fully checked.
+/// cannot read the object, or finds no problem but cannot check everything. For a running pod that
+/// has all its interfaces, a skipped check does not change the exit code.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov explain node/worker-1

@@ -61,15 +61,16 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
 
 /// Show which nodes a change drains or reboots, and why.
 ///
-/// With files, the command shows what happens after `kubectl apply`, which merges their objects
-/// into the stored objects. Without a file or --delete, the command shows the changes that have not
-/// reached the nodes yet. It changes nothing.
+/// With files, the command shows what would happen if you applied them with `kubectl apply`.
+/// Without a file or --delete, the command shows the changes that have not reached the nodes yet.
+/// It changes nothing.
 ///
-/// `maybe` marks a possible effect that the cluster's objects cannot confirm.
+/// If the command cannot tell whether an effect will occur, it marks the effect with `maybe`.
 ///
 /// The exit code is 0 on success, 3 for a finding that --fail-on names, 2 if a file is not usable,
-/// and 1 after other errors, such as an invalid object. If no webhook would deny the invalid
-/// object, the command still prints the plan.
+/// and 1 after other errors, such as an invalid object. If an object is invalid but the cluster
+/// would accept it, for example because the operator webhook is off, the command still prints the
+/// plan.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov plan
@@ -78,8 +79,8 @@ const ONE_STEP: &str = "the files are valid only without the pruned objects. The
   kubectl sriov plan --prune -f policy.yaml")]
 pub(crate) struct PlanCommand {
     /// YAML or JSON file, or a directory of them, with policies, pools or the
-    /// SriovOperatorConfig. - means standard input. You can repeat the flag. The limit is 64 MiB
-    /// per file, but a file over 20 MiB can fail too.
+    /// SriovOperatorConfig. - means standard input. You can repeat the flag. A file may have at
+    /// most 64 MiB, and about 1.5 million values.
     #[arg(short, long, value_name = "FILE")]
     filename: Vec<PathBuf>,
     /// Does the same, because users know the arguments from `check`.

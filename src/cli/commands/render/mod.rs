@@ -37,7 +37,8 @@ use config::ConfigFile;
 /// The command accepts all flags and variables of `sriov-operator run`, and prints the objects that
 /// the operator would deploy with them. If you set no image, it uses those of
 /// `sriov-operator images`. If a component has an error, the command prints the other components
-/// and fails. It warns about each mistake that `check --offline` would deny.
+/// and fails. If the config has a mistake that `check --offline` reports as an error, the command
+/// prints a warning.
 #[derive(Debug, clap::Args)]
 #[command(mut_args(hide_setting), mut_arg("namespace", from_config))]
 #[command(mut_arg("cluster_type", from_platform))]

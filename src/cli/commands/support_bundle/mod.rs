@@ -52,7 +52,7 @@ Not in the archive:
 /// Write the objects, Events and logs of the installation and the output of status into one
 /// archive.
 ///
-/// The archive contains no Secret, and no configuration of networks that the operator does not
+/// The archive leaves out all Secrets, and the configuration of networks that the operator does not
 /// manage. It does contain the field ipam of SR-IOV networks. That field can have secrets, so read
 /// the archive before you publish it. The archive lists the parts that the command could not read.
 /// You can pass the archive to --cluster-state of check and plan. The command changes nothing in

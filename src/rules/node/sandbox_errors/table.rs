@@ -353,8 +353,8 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
     lasting(
         Network,
         &["Network has host bits set"],
-        "The subnet of the network is the address of a host",
-        "Write the network address of the message in spec.ipam of the network",
+        "The subnet of the network is written with a host address, such as 192.0.2.1/24",
+        "In spec.ipam of the network, use the network address that the message suggests",
     ),
     lasting(
         Pod,
@@ -388,8 +388,8 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
             " overlaps with ",
         ],
         "An address or a range of the network is invalid",
-        "Correct the value of the message in spec.ipam of the network. A subnet needs its prefix \
-         length, its start and end must be inside it, and ranges must not overlap",
+        "In spec.ipam of the network, correct the value that the message names. A subnet needs its \
+         prefix length, its start and end must be inside it, and ranges must not overlap",
     ),
     lasting(
         Pod,
@@ -466,8 +466,8 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
     lasting(
         Vfs,
         &["GUID is not valid"],
-        "The InfiniBand VF has no GUID, and the pod brings none",
-        "Let the config daemon create the VFs again. The explanation of the node has the steps",
+        "The InfiniBand VF has no GUID, and the pod does not specify one",
+        "Let the config daemon create the VFs again. The command explain node prints the steps",
     ),
     passing(
         Programs,
@@ -665,7 +665,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         Network,
         &["spoofchk flag to", "trust flag to", "link state to"],
         "The NIC does not support spoofChk, trust or linkState of the network",
-        "Remove the setting of the message from the network",
+        "Remove the setting that the message names from the network",
     ),
     lasting(
         Pod,
@@ -690,7 +690,7 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         &["json: cannot unmarshal"],
         "A value in the configuration of the network has the wrong type, such as a number in \
          quotes",
-        "Correct the field of the message in spec.ipam, spec.metaPlugins or the \
+        "Correct the field that the message names. It is in spec.ipam, spec.metaPlugins or the \
          NetworkAttachmentDefinition",
     ),
 ];
