@@ -11,7 +11,8 @@ use crate::{
 
 /// Print the CRDs.
 ///
-/// Helm does not upgrade CRDs. Apply them with this command before you upgrade the operator.
+/// Helm does not upgrade CRDs. So before you upgrade the operator, apply the output of this command
+/// with kubectl.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Examples:\n  kubectl sriov crds | kubectl apply --server-side --force-conflicts -f -"

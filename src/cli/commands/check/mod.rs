@@ -40,8 +40,9 @@ use crate::{
 /// the virtual functions that a policy uses, the NetworkAttachmentDefinition of a network, what the
 /// injector adds to a pod, and the node states that change.
 ///
-/// The pod template of a Deployment or another workload with networks is checked like a pod.
-/// Mistakes in the template are only warnings, because the API server admits the workload.
+/// The command also checks the pod template of a workload, such as a Deployment, if the template
+/// names networks. Mistakes in the template are only warnings, because the API server admits the
+/// workload.
 ///
 /// The command changes nothing in the cluster. If an object already exists, the command checks what
 /// `kubectl apply` would make of it. It checks the objects in their order, and assumes that the

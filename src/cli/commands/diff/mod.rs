@@ -42,19 +42,21 @@ use crate::{
     settings::GivenSettings,
 };
 
-/// Show what the operator would change in the cluster if it started now.
+/// Show what this version of the operator would change in the cluster.
 ///
 /// The command compares the objects that the operator manages with their desired state, and prints
 /// the differences like `kubectl diff`. It changes nothing, needs only read permissions, and also
 /// works while the upstream operator runs. So you can test a migration, an upgrade or a change of
 /// the operator's flags.
 ///
-/// Breaking changes come first, in lines that begin with `loss:`. They name stored fields that the
-/// CRDs of this version remove, and workloads whose next pods get no VF. They also name NICs in use
-/// that are missing from the supported NICs in your files. Run the command before you apply CRDs.
+/// Breaking changes come first, in lines that begin with `loss:`. They name the fields that your
+/// objects would lose with the new CRDs, and the workloads whose new pods would get no VF. If your
+/// files change the list of supported NICs, they also name each NIC in use that the new list lacks.
+/// Run the command before you apply CRDs.
 ///
 /// The command reads the operator's flags and variables from its Deployment, or uses this version's
-/// defaults if there is no Deployment. To override one, pass it as for `sriov-operator run`.
+/// defaults if there is no Deployment. To try another value, add the operator's flag to this
+/// command.
 ///
 /// The exit code is 0 without a difference, 1 for a difference or a breaking change, and 2 if the
 /// command fails or an object is invalid.

@@ -36,8 +36,8 @@ use crate::{
 };
 
 /// The help of `--namespace`, which has a second meaning in this command.
-const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwise, the namespace \
-    of the operator, which the command finds by default";
+const NAMESPACE_HELP: &str = "Namespace of the pod or workload. If OBJECT is a node or includes a \
+    namespace, the flag names the namespace of the operator instead";
 
 /// Explain why a node is not configured, or why a pod has no virtual function.
 ///
@@ -46,9 +46,9 @@ const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwi
 /// workload's pods, the command says why. It changes nothing, and names the permissions that you
 /// lack.
 ///
-/// The exit code is 0 if nothing is wrong, and 1 if something is wrong. It is 2 if the command
-/// cannot read the object, or finds no problem but cannot check everything. For a running pod that
-/// has all its interfaces, a skipped check does not change the exit code.
+/// The exit code is 0 if nothing is wrong, and 1 if something is wrong. It is 2 if the answer is
+/// unknown, because the command could not read everything. A running pod with all its interfaces
+/// needs no further check, so it gives 0 in that case.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov explain node/worker-1
@@ -56,11 +56,11 @@ const NAMESPACE_HELP: &str = "With KIND/NAME, the namespace of the pods. Otherwi
   kubectl sriov explain deployment/default/example")]
 #[command(mut_arg("namespace", |namespace| namespace.help(NAMESPACE_HELP)))]
 pub(crate) struct ExplainCommand {
-    /// node/NAME, KIND/NAMESPACE/NAME, or KIND/NAME in the namespace that --namespace or the
-    /// kubeconfig names. KIND is pod, deployment, statefulset, daemonset or job.
+    /// node/NAME, KIND/NAME or KIND/NAMESPACE/NAME. KIND is pod, deployment, statefulset, daemonset
+    /// or job.
     #[arg(value_name = "OBJECT")]
     target: String,
-    /// The name, if OBJECT is only a kind.
+    /// The name as a separate word, as in `explain node worker-0`.
     name: Option<String>,
     #[command(flatten)]
     report: ReportArgs,

@@ -44,8 +44,8 @@ use crate::{
 /// nothing. If other policies use the NIC, the new one gets the next free VFs. The objects pass
 /// `check`. Warnings go to standard error.
 ///
-/// The exit code is 0 if the command has printed the objects, 1 if the network does not fit the
-/// cluster, and 2 if a flag is invalid or the command cannot read the cluster.
+/// The exit code is 0 if the command has printed the objects, 1 if your request does not fit the
+/// cluster's nodes or objects, and 2 if a flag is invalid or the command cannot read the cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov generate --nic enp1s0 --vfs 4 --subnet 192.0.2.0/24 > fast.yaml

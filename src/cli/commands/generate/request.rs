@@ -26,8 +26,8 @@ pub(super) struct NetworkRequest {
     /// Addresses of the pods, such as 192.0.2.0/24. Without the flag, pods get no address.
     #[arg(long, value_name = "CIDR", value_parser = subnet)]
     pub(super) subnet: Option<IpNet>,
-    /// IPAM plugin for the subnet. The default is whereabouts if the cluster has it. Otherwise, a
-    /// network on one node gets host-local.
+    /// IPAM plugin for the subnet. The default is whereabouts if the cluster has it. Otherwise, it
+    /// is host-local, which the command chooses only for a single node.
     #[arg(long, value_enum, value_name = "PLUGIN", requires = "subnet")]
     pub(super) ipam: Option<IpamPlugin>,
     /// Create VFs for DPDK.
@@ -42,8 +42,8 @@ pub(super) struct NetworkRequest {
     /// MTU of the NIC and its VFs, in bytes.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u16).range(68..))]
     pub(super) mtu: Option<u16>,
-    /// Name of the policy, the network and the resource. The default is the name of the NIC. To
-    /// replace existing objects, you must set this flag.
+    /// Name of the policy, the network and the resource. The default is the name of the NIC. The
+    /// command reuses the name of an existing object only if you give that name here.
     #[arg(long, value_parser = name)]
     pub(super) name: Option<String>,
     /// Use only this node. You can repeat the flag. The default is all nodes that have the NIC.

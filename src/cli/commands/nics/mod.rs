@@ -28,7 +28,8 @@ use crate::{
 
 /// List the NICs of the nodes, with their links, their VFs and the policies that use them.
 ///
-/// Nodes with equal NICs form a group. The command also names the nodes that report no NIC.
+/// The output lists nodes together if they have the same NICs and settings. The command also names
+/// the nodes that report no NIC.
 ///
 /// The exit code is 0 if the list is complete, 1 if a part is missing, for example because of a
 /// permission, and 2 if the command cannot read the node states.

@@ -89,8 +89,8 @@ pub(crate) struct PlanCommand {
     #[command(flatten)]
     deletions: DeletionArgs,
     /// Assume that you also delete each policy and pool that is not in the files, as Argo CD does
-    /// with pruning. If the files have a network in the operator's namespace, the networks of that
-    /// namespace are pruned too.
+    /// with pruning. The same applies to the networks of the operator's namespace, if the files
+    /// contain at least one of them.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
     /// Print the plan, and then exit with 3 if it has this finding. A reboot also counts as a

@@ -44,7 +44,8 @@ enum RolloutAction {
     /// Resume a paused rollout.
     ///
     /// The command removes the annotation sriovnetwork.openshift.io/rollout-paused from the
-    /// SriovOperatorConfig or from a pool. It names the other objects that still pause nodes.
+    /// SriovOperatorConfig or from a pool. If another pool or the config is still paused, the
+    /// command says so.
     ///
     /// The exit code is 0 if the annotation rollout-paused is gone, and 2 if the command cannot
     /// remove it.

@@ -45,10 +45,10 @@ const NOT_ENDED: u8 = 3;
 
 /// Wait until the policies and pools have reached their nodes, and say what the rollout waits for.
 ///
-/// You can run the command directly after kubectl apply, because it ignores conditions from before
-/// your change. It waits during a pause, for a maintenance window, for canaries and for drains.
-/// After an upgrade, it waits for the new replicas, config daemons and device plugins. It fails if
-/// a node or a canary fails, or if a policy has no effect. It also fails if the operator's
+/// You can run the command directly after kubectl apply, because it ignores each status that is
+/// older than your change. It waits during a pause, for a maintenance window, for canaries and for
+/// drains. After an upgrade, it waits for the new replicas, config daemons and device plugins. It
+/// fails if a node or a canary fails, or if a policy has no effect. It also fails if the operator's
 /// Deployment is paused, or if the operator, a config daemon or a device plugin cannot start.
 ///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
@@ -59,9 +59,9 @@ const NOT_ENDED: u8 = 3;
   kubectl sriov rollout status fast --timeout 30m
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
-    /// Policies to wait for. By default, the command waits for all policies, pools and nodes. If
-    /// you name only config/default, it waits for the operator, the config daemons and the device
-    /// plugins.
+    /// Policies to wait for. By default, the command waits for all policies, pools and nodes. To
+    /// wait only for the operator, the config daemons and the device plugins, write config/default
+    /// instead of a policy.
     #[arg(value_name = "POLICY", value_parser = policy_name)]
     policies: Vec<String>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.

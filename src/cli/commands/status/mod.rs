@@ -35,8 +35,8 @@ const UNREADABLE: u8 = 2;
 /// --output wide shows all nodes, policies, networks and certificates.
 ///
 /// The exit code is 0 if the command can read the cluster, even if there are problems, and 1
-/// otherwise. With --exit-code or --wait, 1 means Unhealthy or a timeout, and 2 means Unknown or
-/// that the command cannot read the cluster.
+/// otherwise. With --exit-code or --wait, the exit code depends on the verdict. It is then 1 for
+/// Unhealthy or a timeout, and 2 for Unknown or a cluster that cannot be read.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov status

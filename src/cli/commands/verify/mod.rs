@@ -60,8 +60,9 @@ const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its 
 const NOT_TESTED: u8 = 2;
 /// The longest `--timeout`. The pods hold their VFs for this time if the command is killed.
 const MAX_TIMEOUT: Duration = Duration::from_secs(86_400);
-const NAMESPACE_HELP: &str =
-    "Namespace of the network, or of the operator. By default, the command finds both";
+const NAMESPACE_HELP: &str = "Namespace in which to look for the network. By default, the command \
+    tries the namespace of the context, and then all others. If the command cannot find the \
+    operator, give the operator's namespace here instead";
 
 /// Test a network with two pods: addresses, packets in both directions, and the MTU.
 ///
@@ -69,13 +70,11 @@ const NAMESPACE_HELP: &str =
 /// otherwise on one. The command explains a failure, and deletes the pods, also after Ctrl-C.
 ///
 /// You need the permissions to create, get and delete pods in the namespace of the test, and to get
-/// network-attachment-definitions. Without --image, you also need to list deployments in the
-/// namespace of the operator. If the command must find the operator, you need to list
-/// sriovoperatorconfigs in all namespaces. If it must find the namespace of the network, you need
-/// to list network-attachment-definitions in all namespaces.
+/// network-attachment-definitions. Without --image, the command looks up the operator, so you also
+/// need the permission to list deployments and sriovoperatorconfigs. To search other namespaces for
+/// the network, it needs to list network-attachment-definitions in all namespaces.
 ///
-/// The report is more exact if you may list events and sriovnetworknodepolicies, get and list
-/// nodes, and get sriovnetworknodestates and sriovoperatorconfigs.
+/// The report is more exact if you may also read events, nodes and the SR-IOV custom resources.
 ///
 /// The exit code is 0 if the test passes, 1 if it fails, 2 if the command cannot run the test, and
 /// 130 after Ctrl-C.
