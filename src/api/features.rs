@@ -48,7 +48,7 @@ features! {
     /// The API server calls the injector only for pods that name a network, or that have a label
     /// from the injector's `user-defined-injections`. It denies these pods if the injector does not
     /// answer (failure policy `Fail`). If another webhook adds the network annotation later, the
-    /// API server does not call the injector again, so the pod gets no VFs.
+    /// API server has already skipped the injector, so the pod gets no VFs.
     ResourceInjectorMatchCondition: "resourceInjectorMatchCondition", false;
     /// The operator deploys the metrics exporter.
     MetricsExporter: "metricsExporter", false;

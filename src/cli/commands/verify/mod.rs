@@ -70,9 +70,10 @@ const NAMESPACE_HELP: &str = "Namespace in which to look for the network. By def
 /// otherwise on one. The command explains a failure, and deletes the pods, also after Ctrl-C.
 ///
 /// You need the permissions to create, get and delete pods in the namespace of the test, and to get
-/// network-attachment-definitions. Without --image, the command looks up the operator, so you also
-/// need the permission to list deployments and sriovoperatorconfigs. To search other namespaces for
-/// the network, it needs to list network-attachment-definitions in all namespaces.
+/// network-attachment-definitions. Without --image, the command looks up the operator, which needs
+/// the permission to list deployments in the operator's namespace, and sriovoperatorconfigs in all
+/// namespaces. To search other namespaces for the network, it needs to list
+/// network-attachment-definitions in all namespaces.
 ///
 /// The report is more exact if you may also read events, nodes and the SR-IOV custom resources.
 ///
