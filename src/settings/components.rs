@@ -103,15 +103,16 @@ pub struct ComponentSettings {
     #[serde(skip)]
     pub(crate) dra_driver_image: String,
     /// With true, the API server denies all pods with a network annotation while the injector does
-    /// not answer. With false, only --injector-failure-policy decides. If you set neither flag, the
-    /// API server denies only the pods that would lack their VFs.
+    /// not answer. With false, only the injector's failure policy decides. If you set neither this
+    /// flag nor that policy, the API server denies only the pods that would lack their VFs.
     #[arg(long, env, value_name = "BOOLEAN", value_parser = boolean)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(help_heading = "Injector")]
     pub(crate) require_injector: Option<bool>,
     /// Time for which a node keeps its settings, its pool and its holds after you remove one of its
-    /// labels. After a new installation, the operator waits the same time for you to create the
-    /// policies and pools again. With 0s, it does not wait.
+    /// labels. With 0s, removing a label takes effect at once. After a new installation, the
+    /// operator waits for your first policy, and then for this time, so that you can create the
+    /// other policies and pools.
     #[arg(long, env, value_name = "DURATION", default_value = "2m", value_parser = duration)]
     #[arg(help_heading = "Rollouts")]
     pub(crate) missing_label_delay: Duration,

@@ -62,8 +62,8 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// components and the certificates. Then it removes the operator's finalizers, labels and
 /// annotations from other objects. It also deletes the cleanup Job of an interrupted uninstallation
 /// with Helm. It keeps policies, networks, pools, the CRDs, and the node states that have settings.
-/// You can repeat the command. If it fails, it names what is left. If the operator is not in the
-/// namespace that you name, the command changes nothing.
+/// You can repeat the command. If it fails, it names what is left. If you name a namespace, and the
+/// operator is installed in another one, the command changes nothing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kubectl sriov cleanup --dry-run

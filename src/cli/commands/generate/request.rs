@@ -42,8 +42,8 @@ pub(super) struct NetworkRequest {
     /// MTU of the NIC and its VFs, in bytes.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u16).range(68..))]
     pub(super) mtu: Option<u16>,
-    /// Name of the policy, the network and the resource. The default is the name of the NIC. The
-    /// command reuses the name of an existing object only if you give that name here.
+    /// Name of the policy, the network and the resource. The default is the name of the NIC. If the
+    /// output should replace an existing policy or network, give its name here.
     #[arg(long, value_parser = name)]
     pub(super) name: Option<String>,
     /// Use only this node. You can repeat the flag. The default is all nodes that have the NIC.
