@@ -36,6 +36,14 @@ fn bounded() -> ProptestConfig {
     }
 }
 
+/// The control character in the name makes the JSON invalid, and the answer has the decoded uid.
+#[test]
+fn an_invalid_review_with_an_escape_in_its_uid() {
+    let review = b"{\"apiVersion\":\"admission.k8s.io/v1\",\"kind\":\"AdmissionReview\",\
+        \"request\":{\"dryRun\":0,\"name\":\"\x01\",\"uid\":\"\\u0000\"}}";
+    targets::review(0, review);
+}
+
 proptest! {
     #![proptest_config(bounded())]
 

@@ -85,8 +85,8 @@ pub(crate) fn review(route: usize, body: &[u8]) {
         assert_eq!(response["uid"], uid);
     } else {
         // If the review does not decode, the answer has the uid that the webhook found in the text.
-        let uid = response["uid"].as_str().unwrap().as_bytes();
-        assert!(body.windows(uid.len()).any(|part| part == uid));
+        let uid = response["uid"].as_str().unwrap();
+        assert!(contains_text(body, uid), "{uid:?}");
     }
     if response["allowed"] == true {
         assert!(response.get("status").is_none());
@@ -106,6 +106,14 @@ pub(crate) fn review(route: usize, body: &[u8]) {
     for warning in response["warnings"].as_array().into_iter().flatten() {
         assert_warning(warning.as_str().unwrap());
     }
+}
+
+/// Returns true if the body has the text, either as it is or as a JSON string with escapes.
+fn contains_text(body: &[u8], text: &str) -> bool {
+    (0..body.len()).map(|start| &body[start..]).any(|rest| {
+        let mut strings = serde_json::Deserializer::from_slice(rest).into_iter::<String>();
+        rest.starts_with(text.as_bytes()) || matches!(strings.next(), Some(Ok(it)) if it == text)
+    })
 }
 
 /// Parses any text as a network annotation. The selected names are safe in a path.
