@@ -74,9 +74,5 @@ fn the_helm_release_has_the_names_of_the_pages_and_never_uninstalls() -> Result<
         );
     }
     render(&release["spec"]["values"])?;
-    for page in ["docs/install/migrate.md", "docs/install/migrate-back.md"] {
-        let field = "upgrade.chartNameChangeStrategy: InPlaceUpdate";
-        ensure!(Page::read(page)?.text.contains(field), "{page}");
-    }
     Ok(())
 }

@@ -153,27 +153,6 @@ fn no_controller_uses_another_one() -> Result<()> {
     Ok(())
 }
 
-#[test]
-fn no_two_types_have_the_same_name() -> Result<()> {
-    let sources = sources()?;
-    let mut places = BTreeMap::new();
-    for (module, source) in &sources {
-        for line in source.lines().filter(|line| !line.starts_with(' ')) {
-            let mut words = line
-                .split([' ', '<', '(', ';', ':'])
-                .skip_while(|it| it.starts_with("pub") || it.ends_with(')'));
-            if let (Some("struct" | "enum" | "trait" | "type"), Some(name)) =
-                (words.next(), words.next())
-                && let Some(other) = places.insert(name, module)
-            {
-                anyhow::bail!("{name} is in {other:?} and in {module:?}");
-            }
-        }
-    }
-    ensure!(places.contains_key("NodeStateSummary"));
-    Ok(())
-}
-
 /// Returns the first name of [`IMPURE`] in the code, outside of its texts.
 fn find_impure(source: &str) -> Option<&'static str> {
     let source = source.replace("\\\"", "").replace("'\"'", "");

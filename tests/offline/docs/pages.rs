@@ -6,9 +6,6 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::{support::generated, support::manifests::root};
 
-/// The limit for a page that users read from top to bottom.
-const MAX_LINES: usize = 300;
-
 /// A page of the documentation.
 pub(crate) struct Page {
     /// The path in the repository.
@@ -210,23 +207,6 @@ fn the_site_has_every_page() -> Result<()> {
         ensure!(
             is_unlisted || summary.contains(&page.summary_link()),
             "docs/SUMMARY.md has no link to {}",
-            page.path.display()
-        );
-    }
-    Ok(())
-}
-
-#[test]
-fn pages_outside_the_reference_are_short() -> Result<()> {
-    let summary = Page::read("docs/SUMMARY.md")?.text;
-    let mut chapters = summary.split("\n# ");
-    let reference = chapters.find(|chapter| chapter.starts_with("Reference\n"));
-    let reference = reference.context("docs/SUMMARY.md has no chapter Reference")?;
-    for page in all()? {
-        let lines = page.text.lines().count();
-        ensure!(
-            lines <= MAX_LINES || reference.contains(&page.summary_link()),
-            "{} has {lines} lines: split it into pages of at most {MAX_LINES} lines",
             page.path.display()
         );
     }

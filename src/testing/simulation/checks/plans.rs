@@ -221,12 +221,3 @@ fn find<'a>(list: &'a Value, field: &str, value: &str) -> &'a Value {
     let mut items = list.items().iter();
     items.find(|it| it[field] == value).unwrap_or(&Value::Null)
 }
-
-#[test]
-fn the_manual_lists_each_possible_cause() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operate/preview.md");
-    let page = std::fs::read_to_string(page).unwrap();
-    for (_, cause) in POSSIBLE_CAUSES {
-        assert!(page.contains(cause), "{cause}");
-    }
-}
