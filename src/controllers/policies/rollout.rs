@@ -3,17 +3,16 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jiff::{Timestamp, Unit};
-use kube::{Resource, ResourceExt};
+use jiff::Timestamp;
+use kube::Resource;
 
 use super::{
     HoldSource, PolicyController, ReconcileOutcome, deleted_states::unknown_state,
     key::BATCH_DELAY, writer::NodeWriteError,
 };
 use crate::{
-    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, event_reason::Reason},
+    api::event_reason::Reason,
     base::{
-        fingerprint::fingerprint,
         object::Cached,
         time::{self, span},
     },
@@ -21,14 +20,11 @@ use crate::{
         shared::node_table::StateWithVerdict,
         writes::calls::{POOL, ResourceRef},
     },
-    k8s::{call::CallError as Error, object::ObjectKey},
+    k8s::call::CallError as Error,
     rules::{
         drain::protocol::has_drain_request,
-        model::{Cluster, NodeSummary, pool::Pool, rollout_settings::RolloutSettings},
-        node::config_daemon::ReportedNode,
-        node_state::hash_spec,
+        model::{NodeSummary, pool::Pool, rollout_settings::RolloutSettings},
         rollout::{
-            change::next::SpecEffect,
             hold::{
                 HoldDecision, RolloutDecisions, RolloutInput, RolloutMember, Trials, decide,
                 hold_new_canaries, rollout_settings,
@@ -37,8 +33,8 @@ use crate::{
                 judge::{JudgeSettings, NodeHistory},
                 tracker::{RolloutEvent, RolloutTracker},
             },
-            stored::{NodeStateSummary, WrittenState},
-            terms::{CanaryMark, MarkChange, NodeWait, WaitReason, origin::SpecOrigin},
+            stored::NodeStateSummary,
+            terms::{NodeWait, WaitReason},
         },
     },
 };
@@ -47,8 +43,6 @@ use crate::{
 const MARK_RETRY: Duration = Duration::from_secs(10);
 /// The delay between two decisions while not all nodes are compared.
 const INCOMPLETE_CHECK: Duration = Duration::from_secs(3);
-/// Up to this number, node states are read one by one.
-const MAX_SINGLE_READS: usize = 10;
 
 impl PolicyController {
     /// Returns the node state, or the deleted one.
@@ -158,29 +152,6 @@ impl PolicyController {
         }
     }
 
-    /// Writes the marks of the canaries. Returns the first denial, which must not stop other pools.
-    async fn change_marks(
-        &self,
-        decisions: &RolloutDecisions<'_>,
-        now: Timestamp,
-    ) -> Result<Option<Error>, NodeWriteError> {
-        let mut denial = None;
-        for (node, change) in &decisions.marks {
-            // The reconcile of a released node writes the node state at the same time, with a new
-            // mark.
-            if let Some(HoldDecision::Release { .. }) = decisions.nodes.get(node) {
-                continue;
-            }
-            match self.change_mark(node, *change, now).await {
-                Err(NodeWriteError::Call(error)) if !error.is_unanswered() => {
-                    denial = denial.or(Some(error));
-                }
-                other => other?,
-            }
-        }
-        Ok(denial)
-    }
-
     /// Returns the nodes with a change or a mark, and those that wait for a drain if the drain can
     /// be held. With canaries, all nodes count, because their settings prove changes.
     fn relevant_nodes(
@@ -255,105 +226,6 @@ impl PolicyController {
         StateWithVerdict { state, verdict }
     }
 
-    /// Returns the new spec of a node with its hash, if its config daemon has reported all NICs.
-    fn new_spec(
-        &self,
-        node: &str,
-        state: &NodeStateSummary,
-    ) -> Option<(SriovNetworkNodeStateSpec, u64)> {
-        let selected = self.snapshot(node, Some(state)).ok()?.selected;
-        if !self.is_report_complete(node, state) {
-            return None;
-        }
-        let spec = selected.plan(None).spec;
-        let spec_hash = hash_spec(&spec);
-        Some((spec, spec_hash))
-    }
-
-    /// Returns a hash of all facts that decide if a spec needs a drain. If one of them changes, the
-    /// tracker discards the earlier result.
-    pub(super) fn fingerprint_change(
-        &self,
-        spec_hash: u64,
-        state: Option<&NodeStateSummary>,
-    ) -> u64 {
-        let report = state.map(|state| {
-            (
-                &state.nics,
-                state.is_in_progress,
-                &state.error,
-                state.drain_request(None),
-                state.has_partial_drain(),
-            )
-        });
-        let settings = self.cluster.read(Cluster::daemon_settings);
-        fingerprint((spec_hash, report, settings))
-    }
-
-    /// Finds out which changes need a drain.
-    async fn compare(&self, nodes: &[Box<str>]) -> Result<(), NodeWriteError> {
-        let compare = |state: &SriovNetworkNodeState| {
-            if nodes.binary_search(&state.name_any().into()).is_ok() {
-                self.compare_state(state);
-            }
-        };
-        if nodes.len() <= MAX_SINGLE_READS {
-            for node in nodes {
-                self.writer.read_states(Some(node), compare).await?;
-            }
-        } else {
-            self.writer.read_states(None, compare).await?;
-        }
-        for node in nodes {
-            let waiting = self.delays.get(node).waiting;
-            if let Some(waiting) = waiting.filter(|waiting| waiting.change.needs_drain.is_none()) {
-                // Assume a drain, because the node has not reported its NICs.
-                self.queue.record(RolloutEvent::Compared {
-                    node,
-                    spec_hash: waiting.spec_hash,
-                    needs_drain: true,
-                });
-            }
-        }
-        Ok(())
-    }
-
-    fn compare_state(&self, read: &SriovNetworkNodeState) {
-        let node = &read.name_any();
-        let waiting = self.delays.get(node).waiting;
-        let is_restoration = waiting.is_some_and(|waiting| waiting.content.is_restoration);
-        if let Some((spec_hash, needs_drain)) = self.find_effect(read, is_restoration) {
-            self.queue.record(RolloutEvent::Compared {
-                node,
-                spec_hash,
-                needs_drain,
-            });
-        }
-    }
-
-    /// Returns the fingerprint of the next spec of a node, and true if that spec needs a drain.
-    pub(super) fn find_effect(
-        &self,
-        read: &SriovNetworkNodeState,
-        is_restoration: bool,
-    ) -> Option<(u64, bool)> {
-        let name = read.name_any();
-        let state = self.states.get(&self.namespace, &name)?;
-        let (new, spec_hash) = self.new_spec(&name, &state)?;
-        let effect = SpecEffect {
-            state: &state,
-            reported: &ReportedNode::from(read.status.as_ref()?),
-            stored: &read.spec,
-            new: &new,
-            is_restoration,
-        };
-        let needs_drain = effect.needs_drain(self.cluster.read(Cluster::daemon_settings));
-        Some((
-            self.fingerprint_change(spec_hash, Some(&state)),
-            needs_drain,
-        ))
-    }
-
     /// Shares the decisions, and reconciles the nodes that may change.
     fn apply(&self, decisions: &RolloutDecisions<'_>) {
         self.queue.record(RolloutEvent::Decided(&decisions.nodes));
@@ -404,53 +276,5 @@ impl PolicyController {
         if let Some(about) = about {
             self.events.publish(&about, reason, note);
         }
-    }
-
-    /// Writes the mark of a canary.
-    async fn change_mark(
-        &self,
-        node: &str,
-        change: MarkChange,
-        now: Timestamp,
-    ) -> Result<(), NodeWriteError> {
-        let Some(state) = self.states.get(&self.namespace, node) else {
-            return Ok(());
-        };
-        let Some(mark) = state.written.canary else {
-            return Ok(());
-        };
-        let canary = match change {
-            MarkChange::Remove => None,
-            MarkChange::Ready => Some(CanaryMark {
-                ready_since: now.round(Unit::Second).ok(),
-                ..mark
-            }),
-            MarkChange::NotReady => Some(CanaryMark {
-                ready_since: None,
-                ..mark
-            }),
-        };
-        let written = WrittenState {
-            canary,
-            ..state.written.clone()
-        };
-        self.write_state_metadata(node, &state, written, &state.origin)
-            .await
-    }
-
-    /// Writes the metadata of a node state, and keeps its spec.
-    pub(super) async fn write_state_metadata(
-        &self,
-        node: &str,
-        state: &Cached<NodeStateSummary>,
-        written: WrittenState,
-        origin: &SpecOrigin,
-    ) -> Result<(), NodeWriteError> {
-        let written = self.writer.change_state(node, state, None, written, origin);
-        if let Some(state) = written.await? {
-            self.states
-                .record(&ObjectKey::new(&self.namespace, node), state);
-        }
-        Ok(())
     }
 }
