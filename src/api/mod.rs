@@ -24,8 +24,8 @@
 //! ```
 
 pub mod annotations;
+pub(crate) mod causes;
 pub mod condition;
-pub(crate) mod condition_message;
 pub(crate) mod condition_reason;
 pub mod crd;
 pub(crate) mod dry_run;

@@ -70,6 +70,15 @@ pub(crate) fn annotation_text(at: Timestamp) -> String {
     at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
+/// Describes the earliest end of a wait, which can have passed.
+pub(crate) fn deadline_text(end: Timestamp, now: Timestamp) -> String {
+    if end > now {
+        format!("at about {}", annotation_text(end))
+    } else {
+        "at any moment".to_owned()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -13,8 +13,9 @@ use super::{
 use crate::{
     api::{
         API_VERSION, DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState,
-        SriovNetworkPoolConfig, SriovOperatorConfig, annotations::RESOURCE_ANNOTATION,
-        condition_message,
+        SriovNetworkPoolConfig, SriovOperatorConfig,
+        annotations::RESOURCE_ANNOTATION,
+        causes::{Cause, DUTY_BLOCKED},
     },
     base::object::Cached,
     k8s::{
@@ -256,24 +257,32 @@ impl Caches {
         self.reflectors.status()
     }
 
-    /// Names what the operator cannot do because it cannot read objects, each with the answers of
-    /// the API server.
-    pub(crate) fn blocked_duties(&self) -> Vec<String> {
-        let mut blocked: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for cache in self.status() {
+    /// Returns each duty that the operator cannot do because it cannot read objects, with a text
+    /// that has the answers of the API server. Several duties can have the same text.
+    pub(crate) fn blocked_duties(&self) -> Vec<(Cause, String)> {
+        let mut blocked: BTreeMap<Vec<&str>, Vec<String>> = BTreeMap::new();
+        for mut cache in self.status() {
             if let Some(error) = cache.lasting_error {
-                let duties = match cache.duties.as_slice() {
-                    [] => "notice changes of objects".to_owned(),
-                    duties => duties.join(", "),
-                };
-                let errors = blocked.entry(duties).or_default();
-                errors.push(error.to_string());
+                if cache.duties.is_empty() {
+                    cache.duties.push("notice changes of objects");
+                }
+                blocked
+                    .entry(cache.duties)
+                    .or_default()
+                    .push(error.to_string());
             }
         }
-        blocked
-            .into_iter()
-            .map(|(duties, errors)| condition_message::blocked_duties(&duties, &errors.join("; ")))
-            .collect()
+        let found = blocked.iter().flat_map(|(duties, errors)| {
+            let text = format!(
+                "the operator cannot {}: {}",
+                duties.join(", "),
+                errors.join("; ")
+            );
+            duties
+                .iter()
+                .map(move |duty| (Cause::new(DUTY_BLOCKED, Some(duty)), text.clone()))
+        });
+        found.collect()
     }
 }
 
@@ -329,13 +338,17 @@ mod tests {
         let caches = Caches::new(reflectors, "sriov");
         caches.services().health().add_duty("deploy");
         sleep(LASTING_AFTER / 2).await;
-        assert_eq!(caches.blocked_duties(), [""; 0]);
+        assert_eq!(caches.blocked_duties(), []);
         sleep(LASTING_AFTER).await;
-        let blocked = caches.blocked_duties().concat();
+        let blocked = caches
+            .blocked_duties()
+            .into_iter()
+            .map(|(_, text)| text)
+            .collect::<String>();
         let expected = "the operator cannot deploy: failed to list services";
         assert!(blocked.starts_with(expected), "{blocked}");
         api.fail("services", None);
         sleep(LASTING_AFTER / 2).await;
-        assert_eq!(caches.blocked_duties(), [""; 0]);
+        assert_eq!(caches.blocked_duties(), []);
     }
 }

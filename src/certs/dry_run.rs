@@ -14,7 +14,7 @@ use serde_json::json;
 use super::published::WebhookConfiguration;
 use crate::{
     api::{
-        DEFAULT_CONFIG_NAME, SriovOperatorConfig, condition_message,
+        DEFAULT_CONFIG_NAME, SriovOperatorConfig,
         dry_run::{ANSWER, ENTRY_PREFIX, LABEL},
     },
     k8s::call::call,
@@ -50,7 +50,7 @@ impl WebhookTest {
     pub(crate) fn failed(configuration: WebhookConfiguration, error: &str) -> Self {
         Self {
             result: TestResult::Failed,
-            message: condition_message::unreachable_webhook(configuration, error),
+            message: format!("the API server cannot call {configuration}: {error}"),
         }
     }
 

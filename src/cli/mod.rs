@@ -15,7 +15,7 @@
 pub(crate) mod commands;
 pub(crate) mod input;
 mod leading_flags;
-mod output;
+pub(crate) mod output;
 pub(crate) mod preview;
 pub(crate) mod reports;
 

@@ -9,6 +9,7 @@ use crate::{
     cli::{
         commands::{explain, plan::PlanCommand, rollout},
         input::{cluster::ConnectedCluster, files::Document},
+        output::Report as _,
         reports::status::StatusReport,
     },
     settings::SecretNames,
@@ -23,11 +24,28 @@ impl Commands {
     }
 
     pub(crate) async fn status(&self) -> Value {
+        json!(self.status_report().await)
+    }
+
+    /// Returns the commands that only the screens of `status` and `rollout status` suggest.
+    pub(crate) async fn hints(&self) -> Vec<String> {
+        let rollout = Box::pin(rollout::current_report(&self.0)).await.unwrap();
+        let screens = [
+            json!(self.status_report().await.screen(false)),
+            json!(rollout.screen(false)),
+        ];
+        screens
+            .iter()
+            .flat_map(|it| [it["hint"].to_string(), it["advice"].to_string()])
+            .collect()
+    }
+
+    async fn status_report(&self) -> StatusReport {
         let secrets = SecretNames {
             operator: "operator-webhook-cert".to_owned(),
             injector: "network-resources-injector-cert".to_owned(),
         };
-        json!(Box::pin(StatusReport::read(&self.0, &secrets)).await)
+        Box::pin(StatusReport::read(&self.0, &secrets)).await
     }
 
     pub(crate) async fn explain_node(&self, name: &str) -> Value {

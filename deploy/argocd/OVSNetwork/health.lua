@@ -25,16 +25,19 @@ if degraded ~= nil and degraded.status == "True" then
   return { status = "Degraded", message = degraded.message }
 end
 
--- The reasons of states that end only after a change by a user.
 local health = {
-  CanaryFailed = "Degraded",
-  DevicePluginConfigFull = "Degraded",
   NetworkAttachmentDefinitionInvalid = "Degraded",
   NoMatchingNodes = "Suspended",
-  NoPolicy = "Suspended",
-  OutsideMaintenanceWindow = "Suspended",
+  -- `make generate` writes the waits.
   Paused = "Suspended",
+  WaitingForCanary = "Progressing",
+  CanaryFailed = "Degraded",
+  OutsideMaintenanceWindow = "Suspended",
+  LabelMissing = "Progressing",
+  ObjectMissing = "Progressing",
+  NoPolicy = "Suspended",
   ResourceInUse = "Suspended",
+  DevicePluginConfigFull = "Degraded",
 }
 local progressing = conditions.Progressing or ready
 return {

@@ -58,7 +58,7 @@ impl ConditionMetrics {
         for kind in NetworkKind::ALL {
             self.export_networks(kind, metrics);
         }
-        for reason in WaitReason::ALL {
+        for reason in WaitReason::documented() {
             let count = self.delays.read(|tracker| tracker.count_held(reason));
             let count = i64::try_from(count).unwrap_or(i64::MAX);
             metrics.held_nodes.with([reason.as_str()]).set(count);

@@ -158,10 +158,7 @@ async fn an_unreadable_kind_has_no_series_and_hides_no_other_kind() {
 async fn waiting_nodes_count_until_the_leadership_ends() {
     let api = FakeApi::default();
     let mut replica = Replica::start(&api);
-    let wait = NodeWait {
-        reason: WaitReason::NoPolicy,
-        text: "x".into(),
-    };
+    let wait = NodeWait::new(WaitReason::NoPolicy, "x");
     replica.source.delays.record(RolloutEvent::Waits {
         node: "a",
         wait: &wait,

@@ -14,7 +14,10 @@ use super::{
     service_ca::{ServiceCaCheck, TakenSecrets},
 };
 use crate::{
-    api::{SriovOperatorConfigSpec, condition_message::invalid_secret},
+    api::{
+        SriovOperatorConfigSpec,
+        causes::{Cause, INVALID_SECRET},
+    },
     base::time,
     certs::{
         bundle::Bundle,
@@ -124,7 +127,7 @@ impl CertificateReconciler {
             .into_iter()
             .filter_map(|status| Some((status.endpoint.secret, status.unusable?)));
         unusable
-            .map(|(secret, error)| invalid_secret(&secret, error))
+            .map(|(secret, error)| invalid_secret(&secret, error).1)
             .collect()
     }
 
@@ -271,10 +274,10 @@ impl CertificateReconciler {
                 }
                 _ => "no other certificate exists".to_owned(),
             };
-            report.add_warning(invalid_secret(
+            report.add_warnings([invalid_secret(
                 &status.endpoint.secret,
                 format_args!("{unusable}; {meanwhile}"),
-            ));
+            )]);
         }
     }
 
@@ -308,7 +311,7 @@ impl CertificateReconciler {
         if let Err(error) = certificate.verify(service, Some(bundle), now) {
             let missing = format!("a certificate in Secret {secret} that {variable} verifies");
             report.wait_for("certificates", missing);
-            report.add_warning(invalid_secret(secret, error));
+            report.add_warnings([invalid_secret(secret, error)]);
         }
     }
 
@@ -319,4 +322,11 @@ impl CertificateReconciler {
                 .set_validity("ca", validity.not_after, validity.urgent_at());
         }
     }
+}
+
+fn invalid_secret(secret: &str, error: impl std::fmt::Display) -> (Cause, String) {
+    (
+        Cause::new(INVALID_SECRET, Some(secret)),
+        format!("Secret {secret}: {error}"),
+    )
 }

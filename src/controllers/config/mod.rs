@@ -202,7 +202,7 @@ impl ConfigController {
     ) -> Result<ReconcileOutcome, Error> {
         let (report, ..) = self.progress.lock().summarize(config);
         if !report.is_ready() {
-            self.status.write(config, &report).await?;
+            self.status.write(config, report).await?;
         }
         Ok(ReconcileOutcome::Done)
     }

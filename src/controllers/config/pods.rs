@@ -20,7 +20,7 @@ use tracing::debug;
 
 use super::ConfigKey;
 use crate::{
-    api::condition_message,
+    api::causes::{PODS_NOT_CREATED, PODS_NOT_READY},
     base::{
         json_scan::decode_limited,
         text::{one_line, shorten},
@@ -44,6 +44,7 @@ use crate::{
         workload::{
             component_pod::{ComponentPod, PodCause, PodHealth, find_failing},
             pod::MAX_CAUSE_BYTES,
+            pod_state::PodVerdict,
         },
     },
 };
@@ -92,8 +93,8 @@ fn count_kept_pods(live: &LiveObject) -> Option<(i32, i32)> {
 /// The problems of the components' pods.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PodFindings {
-    /// One text for each component whose pods fail.
-    pub(crate) failing: Vec<(Component, String)>,
+    /// The reason and the text for each component whose pods fail.
+    pub(crate) failing: Vec<(&'static str, Component, String)>,
     /// The time until the findings change, even if no pod changes.
     pub(crate) changes_in: Option<Duration>,
 }
@@ -179,9 +180,12 @@ impl ComponentPods {
         // The conditions of the node state show if a reboot or the start of a device plugin takes
         // too long.
         let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
-            pod.node.as_ref().is_some_and(|node| {
-                health.is_starting() && rebooting.contains(node)
-                    || health.is_slow() && pod.plugin_since.is_some() && self.is_changing(node)
+            let verdict = health.state.judge(now);
+            pod.node.as_ref().is_some_and(|node| match verdict {
+                PodVerdict::Ready | PodVerdict::Updating | PodVerdict::Crashing => false,
+                _ if rebooting.contains(node) => true,
+                PodVerdict::Starting => pod.plugin_since.is_some() && self.is_changing(node),
+                PodVerdict::Retrying | PodVerdict::CannotStart => false,
             })
         };
         let has_ignored = Cell::new(false);
@@ -211,7 +215,9 @@ impl ComponentPods {
                     must_check_again = true;
                 }
             }
-            findings.failing.push((pods.component, pods.text()));
+            findings
+                .failing
+                .push((PODS_NOT_READY, pods.component, pods.text()));
             causes.insert(pods.component, pods.cause);
         }
         *self.causes.lock() = causes;
@@ -258,12 +264,13 @@ impl ComponentPods {
             if is_overdue
                 && let Some(warning) = self.last_warning(DENIED_PODS, name, completed).await
             {
-                let text = if lacking.is_some() {
-                    condition_message::missing_pods(name, missing, desired, &warning)
-                } else {
-                    condition_message::missing_successors(name, missing, &warning)
+                let scope = match lacking {
+                    None => format!(" to replace {missing} of its old ones"),
+                    Some(_) if missing < desired => format!(" on {missing} of {desired} nodes"),
+                    Some(_) => String::new(),
                 };
-                findings.failing.push((component, text));
+                let text = format!("DaemonSet {name} has no pods{scope}: {warning}");
+                findings.failing.push((PODS_NOT_CREATED, component, text));
             } else {
                 is_explained = false;
             }

@@ -3,7 +3,10 @@
 use std::{fmt::Display, time::Duration};
 
 use crate::{
-    api::{condition_message, condition_reason::WAITING_FOR_YOUNG_PODS},
+    api::{
+        causes::{Cause, NOT_DEPLOYED, OTHER_WARNING},
+        condition_reason::WAITING_FOR_YOUNG_PODS,
+    },
     certs::secrets::SecretError,
     controllers::ReconcileOutcome,
     rules::workload::young_pods,
@@ -38,6 +41,7 @@ pub(crate) struct KeyReport {
     unsupported: Option<String>,
     warnings: Vec<String>,
     conflicts: Vec<String>,
+    causes: Vec<Cause>,
     requeue_after: Option<Duration>,
     has_to_retry: bool,
 }
@@ -51,8 +55,21 @@ impl KeyReport {
 
     /// Adds an error that lasts until somebody changes something. A watch shows the change.
     pub(crate) fn add_lasting_error(&mut self, subject: impl Display, error: impl Display) {
+        self.add_failure(NOT_DEPLOYED, subject, error);
+    }
+
+    /// Like [`Self::add_lasting_error`], with the reason for the condition `Causes`.
+    pub(crate) fn add_failure(&mut self, reason: &str, subject: impl Display, error: impl Display) {
         self.has_failure = true;
-        push(&mut self.errors, condition_message::entry(subject, error));
+        self.add_unready(reason, subject, error);
+    }
+
+    fn add_unready(&mut self, reason: &str, subject: impl Display, text: impl Display) {
+        push(&mut self.errors, format!("{subject}: {text}"));
+        push(
+            &mut self.causes,
+            Cause::new(reason, Some(&subject.to_string())),
+        );
     }
 
     /// Adds an error of a Secret. Only a transient error causes a retry.
@@ -66,8 +83,7 @@ impl KeyReport {
 
     /// Adds something that is missing and that a watch will show.
     pub(crate) fn wait_for(&mut self, subject: impl Display, missing: impl Display) {
-        let text = condition_message::entry(subject, format!("waiting for {missing}"));
-        push(&mut self.errors, text);
+        self.add_unready(NOT_DEPLOYED, subject, format_args!("waiting for {missing}"));
     }
 
     /// Adds a wait that ends by itself. `reason` is for the condition `Ready`.
@@ -117,11 +133,20 @@ impl KeyReport {
     /// Records that the platform does not support the config.
     pub(crate) fn set_unsupported(&mut self, reason: impl Into<String>) {
         self.unsupported.get_or_insert(reason.into());
+        push(&mut self.causes, Cause::new(NOT_DEPLOYED, None));
     }
 
     /// Adds something that works but needs attention.
     pub(crate) fn add_warning(&mut self, warning: impl Into<String>) {
-        push(&mut self.warnings, warning.into());
+        self.add_warnings([(Cause::new(OTHER_WARNING, None), warning.into())]);
+    }
+
+    /// Adds warnings whose causes the commands need.
+    pub(crate) fn add_warnings(&mut self, warnings: impl IntoIterator<Item = (Cause, String)>) {
+        for (cause, text) in warnings {
+            push(&mut self.causes, cause);
+            push(&mut self.warnings, text);
+        }
     }
 
     /// Reconciles the key again after this time, even if nothing changes.
@@ -141,6 +166,9 @@ impl KeyReport {
             for text in from {
                 push(into, text);
             }
+        }
+        for cause in other.causes {
+            push(&mut self.causes, cause);
         }
         self.settling_reason = self.settling_reason.or(other.settling_reason);
         self.unsupported = self.unsupported.take().or(other.unsupported);
@@ -164,6 +192,10 @@ impl KeyReport {
     /// The objects that another field manager keeps changing, one text each.
     pub(crate) fn conflicts(&self) -> &[String] {
         &self.conflicts
+    }
+
+    pub(crate) fn causes(&self) -> &[Cause] {
+        &self.causes
     }
 
     /// The warnings for the condition `Degraded`.
@@ -197,9 +229,9 @@ impl KeyReport {
     }
 }
 
-fn push(list: &mut Vec<String>, text: String) {
-    if !list.contains(&text) {
-        list.push(text);
+fn push<T: PartialEq>(list: &mut Vec<T>, item: T) {
+    if !list.contains(&item) {
+        list.push(item);
     }
 }
 

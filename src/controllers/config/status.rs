@@ -20,7 +20,10 @@ use super::{
 };
 use crate::{
     api::{
-        Condition, FIELD_MANAGER, SriovOperatorConfig, condition::READY, condition_reason,
+        Condition, FIELD_MANAGER, SriovOperatorConfig,
+        causes::Cause,
+        condition::{READY, WEBHOOK_UNREACHABLE},
+        condition_reason,
         event_reason::Reason,
     },
     base::time,
@@ -53,10 +56,10 @@ impl ConfigStatusWriter {
             .publish_current(config, Reason::FieldManagerConflict, report.conflicts());
         let was_ready = is_ready(config);
         let pods = self.pods.check(was_ready, time::now()).await;
-        for (component, text) in pods.failing {
-            report.add_lasting_error(component, text);
+        for (reason, component, text) in pods.failing {
+            report.add_failure(reason, component, text);
         }
-        self.write(config, &report).await?;
+        self.write(config, report).await?;
         Ok(ReconcileOutcome::Done.requeue_within(pods.changes_in))
     }
 
@@ -71,12 +74,10 @@ impl ConfigStatusWriter {
         let unknown_gates = config.spec.features().warnings();
         self.events
             .publish_current(config, Reason::UnknownFeatureGate, &unknown_gates);
-        for warning in unknown_gates
-            .into_iter()
-            .chain(self.warnings.report(config))
-        {
+        for warning in unknown_gates {
             report.add_warning(warning);
         }
+        report.add_warnings(self.warnings.report(config));
         let loaded = control_switches.borrow().clone();
         let invalid: Vec<String> = loaded
             .ignored
@@ -101,21 +102,25 @@ impl ConfigStatusWriter {
     pub(crate) async fn write(
         &self,
         config: &SriovOperatorConfig,
-        report: &KeyReport,
+        mut report: KeyReport,
     ) -> Result<(), CallError> {
         let readiness = report.readiness();
         let before = config.conditions();
         let generation = config.metadata.generation;
         let now = time::now();
         let unreachable = self.webhook_tester.condition(before, generation, now);
-        let mut warnings = report.warnings().to_vec();
+
         if let Some(unreachable) = &unreachable
             && unreachable.status == "True"
         {
-            warnings.push(unreachable.message.clone());
+            report.add_warnings([(
+                Cause::new(WEBHOOK_UNREACHABLE, None),
+                unreachable.message.clone(),
+            )]);
         }
-        let mut conditions = conditions(before, &readiness, &warnings, generation, now);
+        let mut conditions = conditions(before, &readiness, report.warnings(), generation, now);
         conditions.extend(unreachable);
+        conditions.extend(Cause::condition(report.causes(), before, generation, now));
         if conditions
             .iter()
             .all(|condition| before.contains(condition))

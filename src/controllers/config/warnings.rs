@@ -10,7 +10,11 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovOperatorConfig, node_policy::DEFAULT_POLICY_NAME},
+    api::{
+        DEFAULT_CONFIG_NAME, SriovOperatorConfig,
+        causes::{Cause, IGNORED_ANNOTATION, NO_DAEMON_NODES, OTHER_WARNING},
+        node_policy::DEFAULT_POLICY_NAME,
+    },
     base::{text::ShortList, time},
     caches::node_selector,
     controllers::{ControllerContext, shared::NodeTable},
@@ -43,7 +47,7 @@ pub(crate) struct ClusterWarnings {
     policies: Cache<StoredPolicy>,
     pools: Cache<StoredPool>,
     /// The last result of [`Self::report`], or `None` before the first one.
-    reported: Mutex<Option<Vec<String>>>,
+    reported: Mutex<Option<Vec<(Cause, String)>>>,
 }
 
 impl ClusterWarnings {
@@ -85,7 +89,7 @@ impl ClusterWarnings {
     }
 
     /// Returns the warnings for the condition, and remembers them.
-    pub(crate) fn report(&self, config: &SriovOperatorConfig) -> Vec<String> {
+    pub(crate) fn report(&self, config: &SriovOperatorConfig) -> Vec<(Cause, String)> {
         let warnings = self.find(config);
         *self.reported.lock() = Some(warnings.clone());
         warnings
@@ -123,16 +127,15 @@ impl ClusterWarnings {
     }
 
     /// Returns the warnings. Those about watches come last, because they can fill the message.
-    fn find(&self, config: &SriovOperatorConfig) -> Vec<String> {
-        let mut warnings = Vec::new();
-        warnings.extend(
-            self.check_daemon_nodes(config)
-                .or_else(|| self.check_left_nodes()),
-        );
-        warnings.extend(self.check_nic_ids());
-        warnings.extend(self.check_held_states());
+    fn find(&self, config: &SriovOperatorConfig) -> Vec<(Cause, String)> {
+        let with = |reason| move |text| (Cause::new(reason, None), text);
+        let no_nodes = self.check_daemon_nodes(config).map(with(NO_DAEMON_NODES));
+        let mut warnings =
+            Vec::from_iter(no_nodes.or_else(|| self.check_left_nodes().map(with(OTHER_WARNING))));
+        warnings.extend(self.check_nic_ids().map(with(OTHER_WARNING)));
+        warnings.extend(self.check_held_states().map(with(OTHER_WARNING)));
         warnings.extend(self.context.shared.failures.warnings());
-        warnings.extend(self.check_annotations(config));
+        warnings.extend(self.check_annotations(config).map(with(IGNORED_ANNOTATION)));
         warnings.extend(self.context.caches.blocked_duties());
         warnings
     }

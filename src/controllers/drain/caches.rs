@@ -24,7 +24,7 @@ use crate::{
         rollout::{
             hold::{CurrentHolds, rollout_settings},
             stored::{NodeStateSummary, StoredPool},
-            terms::{NodePhase, NodeWait},
+            terms::{NodePhase, NodeWait, WaitReason},
         },
     },
     settings::ClusterType,
@@ -155,7 +155,7 @@ impl DrainCaches {
             if state.origin.selected_by.awaits_pool(&node.labels, &pools) {
                 let text =
                     "the drain waits, because the pool of the node or a label for it is missing";
-                return Some(NodeWait::paused(text.to_owned()));
+                return Some(NodeWait::new(WaitReason::PoolMissing, text));
             }
             let (hold, _) = holds.hold(&holds.pools_of(|key| node.labels.get(key)), true)?;
             Some(hold.clone())

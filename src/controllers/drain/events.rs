@@ -14,7 +14,11 @@ use crate::{
         writes::calls::{NODE_STATE, ResourceRef},
     },
     k8s::events::Events,
-    rules::rollout::{progress::tracker::RolloutEvent, stored::NodeStateSummary},
+    rules::rollout::{
+        progress::tracker::RolloutEvent,
+        stored::NodeStateSummary,
+        terms::{NodeWait, WaitReason},
+    },
 };
 
 /// The number of pods that a warning names.
@@ -64,6 +68,26 @@ impl DrainEvents {
         }
     }
 
+    /// Records why a drain waits. Call this at each reconcile. The Event gets `note`, which can
+    /// change more often than the wait.
+    pub(crate) fn record_wait(
+        &self,
+        node: &str,
+        state: &Cached<NodeStateSummary>,
+        wait: &NodeWait,
+        note: &str,
+    ) {
+        // The controller of policies records the holds.
+        let own = Some(wait).filter(|it| it.reason.is_of_drain());
+        self.set_wait(node, own);
+        let reason = match own {
+            Some(wait) if wait.reason.needs_repair() => Reason::DrainBlocked,
+            _ => Reason::DrainWaiting,
+        };
+        let about = self.reference(node, state);
+        self.events.publish_current(&about, reason, &[note]);
+    }
+
     /// Records why a node waits or makes no progress. Call this at each reconcile.
     pub(crate) fn record_cause(
         &self,
@@ -73,7 +97,8 @@ impl DrainEvents {
         note: &str,
     ) {
         if !matches!(reason, Reason::NodeStalled | Reason::DevicePluginWaiting) {
-            self.set_blocked(node, (reason == Reason::DrainBlocked).then_some(note));
+            let blocked = NodeWait::new(WaitReason::DrainBlocked, note);
+            self.set_wait(node, (reason == Reason::DrainBlocked).then_some(&blocked));
         }
         let about = self.reference(node, state);
         self.events.publish_current(&about, reason, &[note]);
@@ -107,7 +132,7 @@ impl DrainEvents {
 
     /// Records that the node can drain, or does not need to.
     pub(crate) fn unblock(&self, node: &str) {
-        self.set_blocked(node, None);
+        self.set_wait(node, None);
     }
 
     /// Records the invalid annotations of a pool. Call this at each change.
@@ -120,10 +145,8 @@ impl DrainEvents {
         ResourceRef::new(NODE_STATE, &self.namespace, node, &state.uid).for_events()
     }
 
-    fn set_blocked(&self, node: &str, reason: Option<&str>) {
-        let next = self
-            .delays
-            .record(RolloutEvent::DrainBlocked { node, reason });
+    fn set_wait(&self, node: &str, wait: Option<&NodeWait>) {
+        let next = self.delays.record(RolloutEvent::DrainWaits { node, wait });
         if !next.outdated_status.is_empty() {
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }

@@ -190,6 +190,13 @@ impl Controller for DrainController {
     const DUTY: &'static str = crate::api::condition::DRAIN_DUTY;
     const WORKERS: usize = 32;
 
+    fn node_of(key: &DrainKey) -> Option<&str> {
+        match key {
+            DrainKey::Node(name) => Some(name),
+            _ => None,
+        }
+    }
+
     async fn follow(&self) {
         self.lists
             .follow(|node| self.queue.add(DrainKey::Node(node)))

@@ -95,7 +95,7 @@ impl DrainController {
             Some(DRAINING) => {
                 other < draining
                     && state.drain_started().is_some()
-                    && self.delays.get(other).blocked_drain.is_none()
+                    && self.delays.get(other).blocked_drain().is_none()
             }
             _ => false,
         };

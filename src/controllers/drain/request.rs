@@ -19,10 +19,11 @@ use crate::{
         model::{Cluster, NodeSummary},
         rollout::{
             drains::drain_request::{
-                PendingRequest, RequestDecision, RequestObstacles, RequestWait, UNREACHABLE,
+                PendingRequest, RequestDecision, RequestObstacles, RequestWait,
                 cause::describe_start, decide_request,
             },
             stored::NodeStateSummary,
+            terms::NodeWait,
         },
     },
 };
@@ -110,16 +111,7 @@ impl DrainController {
         wait: &RequestWait,
         until_change: ReconcileOutcome,
     ) -> ReconcileOutcome {
-        let hold_for = |reason, note: &str| {
-            self.caches.record_held(name);
-            self.events.record_cause(name, state, reason, note);
-        };
         match wait {
-            RequestWait::Uninstalled => {
-                let note = "the drain waits, because the SriovOperatorConfig is deleted";
-                hold_for(Reason::DrainWaiting, note);
-                ReconcileOutcome::Done
-            }
             RequestWait::Canceling | RequestWait::Confirming | RequestWait::Incomplete => {
                 self.postpone(name);
                 ReconcileOutcome::Done
@@ -132,37 +124,33 @@ impl DrainController {
                 ReconcileOutcome::RequeueAfter(limit.remaining(time::now()))
             }
             RequestWait::Held(hold) => {
-                hold_for(Reason::DrainWaiting, &hold.text);
+                self.caches.record_held(name);
+                self.events.record_wait(name, state, hold, &hold.text);
                 until_change
             }
             RequestWait::Comparison => ReconcileOutcome::RequeueAfter(COMPARISON_CHECK),
             RequestWait::NewSpec => {
                 let note = "the policies have changed, so the drain waits until the config daemon \
                             has read the new settings; see: kubectl sriov status";
-                hold_for(Reason::DrainWaiting, note);
+                self.caches.record_held(name);
+                self.events
+                    .record_cause(name, state, Reason::DrainWaiting, note);
                 ReconcileOutcome::RequeueAfter(OUTDATED_CHECK)
-            }
-            RequestWait::RebootLoop(other) => {
-                let note = format!(
-                    "node {other} reboots in a loop with the same settings, so this node does not \
-                     begin its reboot; see: kubectl sriov explain node/{other}"
-                );
-                hold_for(Reason::DrainBlocked, &note);
-                until_change
-            }
-            RequestWait::Unreachable => {
-                hold_for(Reason::DrainWaiting, UNREACHABLE);
-                until_change
             }
             RequestWait::Pool(denial) => {
                 let (note, needs_person) = self.describe_denial(name, denial);
-                let reason = if needs_person {
-                    self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
-                    Reason::DrainBlocked
-                } else {
-                    Reason::DrainWaiting
-                };
-                self.events.record_cause(name, state, reason, &note);
+                match denial {
+                    _ if needs_person => {
+                        self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
+                        self.events
+                            .record_cause(name, state, Reason::DrainBlocked, &note);
+                    }
+                    DrainDenial::Full { pool, .. } => {
+                        let wait = NodeWait::of_full_pool(pool.as_deref());
+                        self.events.record_wait(name, state, &wait, &note);
+                    }
+                    _ => self.events.unblock(name),
+                }
                 // The conditions say how many nodes wait for a stalled node.
                 self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
                 until_change

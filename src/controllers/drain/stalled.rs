@@ -14,7 +14,6 @@ use tracing::debug;
 
 use super::caches::DrainCaches;
 use crate::{
-    api::condition_message,
     base::{
         json_scan::decode_limited,
         object::Cached,
@@ -60,7 +59,7 @@ impl StalledNodes {
     pub(crate) fn message(&self) -> String {
         let mut nodes = ShortList::new(self.listed.len()).with_noun("node");
         for node in &self.listed {
-            nodes.add(|| condition_message::entry(&node.name, &node.description));
+            nodes.add(|| format!("{}: {}", node.name, node.description));
         }
         nodes.add_unlisted(self.count.saturating_sub(self.listed.len()));
         nodes.join("; ")
@@ -101,16 +100,7 @@ impl StalledNodeFinder {
     pub(super) async fn find(&self, table: &NodeTable) -> StalledNodes {
         let mut found = StalledNodes::default();
         let mut stalled = table.failed();
-        // In these phases, the config daemon has finished, or waits for the operator.
-        stalled.retain(|(_, node)| {
-            !matches!(
-                node.verdict.phase,
-                NodePhase::NotOffered
-                    | NodePhase::VfsLost
-                    | NodePhase::OfferLost
-                    | NodePhase::NoRoom
-            )
-        });
+        stalled.retain(|(_, node)| node.verdict.phase.is_stall());
         // List draining and drained nodes first, because other nodes wait for them.
         stalled.sort_by_key(|(_, node)| !node.verdict.drain.has_begun());
         let names: Vec<&str> = stalled.iter().map(|(name, ..)| &**name).collect();

@@ -157,6 +157,13 @@ impl Controller for PolicyController {
     // Nodes that wait for a write of the ConfigMap share the write.
     const WORKERS: usize = 256;
 
+    fn node_of(key: &PolicyKey) -> Option<&str> {
+        match key {
+            PolicyKey::Node(name) => Some(name),
+            _ => None,
+        }
+    }
+
     async fn follow(&self) {
         self.lists
             .follow(|node| self.queue.add(PolicyKey::Node(node)))

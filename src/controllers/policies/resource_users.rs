@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 
 use super::key::{PolicyKey, PolicyQueue};
 use crate::{
+    base::time,
     caches::PodWatch,
     controllers::ControllerContext,
     k8s::cache::{Cache, CacheChange, Subscription},
@@ -128,7 +129,9 @@ impl ResourceUsers {
         orphaned.resources = resources;
         orphaned.has_begun |= uses.iter().any(|it| it.wait().is_some());
         let wait = find_wait(&uses, orphaned.has_begun, self.delay);
-        orphaned.timers.record(Vec::from_iter(wait), now.into_std())
+        orphaned
+            .timers
+            .record(Vec::from_iter(wait), now.into_std(), time::now())
     }
 
     pub(super) fn forget(&self, node: &str) {

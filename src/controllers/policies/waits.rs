@@ -8,9 +8,12 @@ use std::{
 
 use parking_lot::Mutex;
 
-use crate::rules::rollout::{
-    change::waits::{Absence, AbsenceTimers, edits_end_at},
-    terms::NodeWait,
+use crate::{
+    base::time,
+    rules::rollout::{
+        change::waits::{Absence, AbsenceTimers, edits_end_at},
+        terms::NodeWait,
+    },
 };
 
 fn now() -> Instant {
@@ -65,7 +68,7 @@ impl WaitTimes {
             return None;
         }
         let timers = times.absences.entry(node.into()).or_default();
-        timers.record(absences, now())
+        timers.record(absences, now(), time::now())
     }
 
     /// Returns true if the policies and pools were listed after this time.

@@ -228,8 +228,8 @@ impl RolloutStatusController {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
         let hold = delay.shown_hold();
-        let blocked = delay.blocked_drain.as_deref();
-        let conditions = verdict.conditions_of(name, &state, hold, blocked, time::now());
+        let drain_wait = delay.drain_wait.as_ref();
+        let conditions = verdict.conditions_of(name, &state, hold, drain_wait, time::now());
         if state.conditions.is_equal_to(&conditions) {
             return Ok(done);
         }

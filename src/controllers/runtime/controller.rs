@@ -29,6 +29,11 @@ pub(crate) trait Controller: Sized + Send + Sync + 'static {
     /// to check `ControllerInputs::lists`.
     const WAITS_FOR_LISTS: bool = true;
 
+    /// Returns the node that a key is about, so that its errors do not count for other nodes.
+    fn node_of(_key: &Self::Key) -> Option<&str> {
+        None
+    }
+
     /// Adds keys to the queue for changes that no cache shows. Runs beside the reconciles, for as
     /// long as this replica is the leader.
     fn follow(&self) -> impl Future<Output = ()> + Send {

@@ -6,8 +6,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    api::condition_message,
-    base::text::shorten,
+    api::causes::{Cause, DUTY_BLOCKED},
+    base::text::{ShortList, shorten},
     k8s::{call::CallError, health::LASTING_AFTER},
 };
 
@@ -27,13 +27,20 @@ type FailingKeys = BTreeMap<String, FailingKey>;
 struct FailingKey {
     /// The time of the first failure after the last success.
     since: Instant,
+    node: Option<Box<str>>,
     lasting_error: Option<String>,
 }
 
 impl ReconcileFailures {
     /// Records a failed reconcile. Returns true if the error is lasting, which means that the key
     /// has been failing for at least [`lasts_after`].
-    pub(crate) fn record(&self, duty: &'static str, key: &impl Debug, error: &CallError) -> bool {
+    pub(crate) fn record(
+        &self,
+        duty: &'static str,
+        key: &impl Debug,
+        node: Option<&str>,
+        error: &CallError,
+    ) -> bool {
         let mut duties = self.0.lock();
         let failing = duties
             .entry(duty)
@@ -41,6 +48,7 @@ impl ReconcileFailures {
             .entry(format!("{key:?}"))
             .or_insert_with(|| FailingKey {
                 since: Instant::now(),
+                node: node.map(Box::from),
                 lasting_error: None,
             });
         let is_lasting = failing.since.elapsed() >= lasts_after(error);
@@ -65,11 +73,24 @@ impl ReconcileFailures {
     }
 
     /// Returns one warning for each controller that has lasting errors.
-    pub(crate) fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<(Cause, String)> {
         let duties = self.0.lock();
         let warnings = duties.iter().filter_map(|(duty, keys)| {
-            let errors = keys.values().filter_map(|key| key.lasting_error.as_ref());
-            condition_message::failed_requests(duty, errors)
+            let mut lasting = keys.values().filter(|key| key.lasting_error.is_some());
+            let mut errors = ShortList::new(1).with_noun("failure");
+            errors.extend(lasting.clone().flat_map(|key| &key.lasting_error));
+            let cause = Cause {
+                node: lasting
+                    .next()?
+                    .node
+                    .clone()
+                    .filter(|_| lasting.next().is_none()),
+                ..Cause::new(DUTY_BLOCKED, Some(duty))
+            };
+            Some((
+                cause,
+                format!("the operator cannot {duty}: {}", errors.join(", ")),
+            ))
         });
         warnings.collect()
     }
@@ -104,23 +125,22 @@ mod tests {
     async fn an_error_lasts_if_a_late_retry_fails_too() {
         for (code, seconds) in [(400, 10), (403, 10), (422, 10), (409, 60), (500, 60)] {
             let failures = ReconcileFailures::default();
-            let fail = || failures.record("drain nodes", &"a", &error(code));
+            let fail = || failures.record("drain nodes", &"a", Some("a"), &error(code));
             assert!(!fail());
             sleep(Duration::from_secs(seconds - 1)).await;
             assert!(!fail(), "{code}");
             sleep(Duration::from_secs(1)).await;
-            assert_eq!(failures.warnings(), [""; 0], "the next retry can succeed");
+            assert_eq!(failures.warnings(), [], "the next retry can succeed");
             assert!(fail(), "{code}");
+            let (cause, text) = failures.warnings().remove(0);
             assert_eq!(
-                failures.warnings(),
-                ["the operator cannot drain nodes: failed to patch Node a: not today"]
+                text,
+                "the operator cannot drain nodes: failed to patch Node a: not today"
             );
-            let warning = failures.warnings().remove(0);
-            let read = condition_message::LastingError::all(&warning).next();
-            assert_eq!(read.unwrap().node, Some("a"));
+            assert_eq!(cause.node.as_deref(), Some("a"));
             failures.forget_key("drain nodes", &"a");
             assert!(!fail());
-            assert_eq!(failures.warnings(), [""; 0]);
+            assert_eq!(failures.warnings(), []);
         }
     }
 
@@ -129,15 +149,16 @@ mod tests {
         let failures = ReconcileFailures::default();
         for _ in 0..2 {
             for key in 0..100 {
-                failures.record("drain nodes", &key, &error(403));
+                failures.record("drain nodes", &key, Some("a"), &error(403));
             }
             sleep(DENIAL_LASTS_AFTER).await;
         }
         failures.forget_key("drain nodes", &0);
         let warnings = failures.warnings();
         assert_eq!(warnings.len(), 1);
-        assert!(warnings[0].ends_with("not today, and 98 more failures"));
+        assert_eq!(warnings[0].0, Cause::new(DUTY_BLOCKED, Some("drain nodes")));
+        assert!(warnings[0].1.ends_with("not today, and 98 more failures"));
         failures.forget_duty("drain nodes");
-        assert_eq!(failures.warnings(), [""; 0]);
+        assert_eq!(failures.warnings(), []);
     }
 }

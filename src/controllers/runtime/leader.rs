@@ -136,7 +136,7 @@ async fn reconcile<C: Controller>(
             (outcome, result)
         }
         Err(error) => {
-            let is_lasting = failures.record(C::DUTY, &key, &error);
+            let is_lasting = failures.record(C::DUTY, &key, C::node_of(&key), &error);
             if error.is_outdated() && !is_lasting {
                 debug!(controller = C::NAME, ?key, %error, "an object changed during the reconcile, retrying");
                 (ReconcileOutcome::Retry, "requeue_after")
@@ -234,8 +234,8 @@ mod tests {
             reconcile(&writer, queue.next().await, &queue, &metrics, &failures).await;
         }
         assert_eq!(
-            failures.warnings(),
-            ["the operator cannot write: failed to patch Node a: no"]
+            failures.warnings()[0].1,
+            "the operator cannot write: failed to patch Node a: no"
         );
     }
 
@@ -338,7 +338,7 @@ mod tests {
             assert_eq!(failures.warnings().len(), usize::from(is_error));
             sleep(Duration::from_secs(150)).await;
             assert_eq!(count("success"), 1);
-            assert_eq!(failures.warnings(), [""; 0]);
+            assert_eq!(failures.warnings(), []);
             controller.abort();
         }
     }

@@ -84,10 +84,7 @@ mod tests {
     fn a_new_hold_is_reported_once_and_counted() {
         let delays = NodeDelays::default();
         let paused = WaitReason::Paused;
-        let hold = NodeWait {
-            reason: WaitReason::Paused,
-            text: "x".into(),
-        };
+        let hold = NodeWait::new(WaitReason::Paused, "x");
         let decisions = [("held", HoldDecision::Hold { hold, pool: None })].into();
         for expected in [Some(["held".into()].into()), None] {
             delays.record(RolloutEvent::Decided(&decisions));

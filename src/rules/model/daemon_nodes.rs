@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Cluster, ClusterView, Nodes, nic_selector::Nic};
 use crate::{
-    api::{condition_message, labels::WORKER_LABEL, node_policy::DEFAULT_POLICY_NAME},
+    api::{labels::WORKER_LABEL, node_policy::DEFAULT_POLICY_NAME},
     base::text::ShortList,
 };
 
@@ -53,7 +53,11 @@ pub(crate) fn describe_empty_selection(
         .iter()
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
-    Some(condition_message::no_daemon_nodes(&labels.join(",")))
+    Some(format!(
+        "spec.configDaemonNodeSelector: the config daemon runs on no node, because no node has the \
+         labels {}",
+        labels.join(",")
+    ))
 }
 
 /// Returns true if a policy wants VFs on one of the NICs of a node.

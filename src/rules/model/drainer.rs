@@ -13,6 +13,14 @@ pub(crate) enum Drainer {
 }
 
 impl Drainer {
+    pub(crate) fn new(disables_drain: bool, is_external: bool) -> Self {
+        match (disables_drain, is_external) {
+            (true, _) => Self::Disabled,
+            (false, true) => Self::External,
+            (false, false) => Self::Operator,
+        }
+    }
+
     /// Returns why the limits of the pools have no effect, or `None` if they apply.
     pub(crate) fn cause_without_limits(self) -> Option<&'static str> {
         match self {

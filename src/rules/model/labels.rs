@@ -28,6 +28,13 @@ impl LabelList {
         }
     }
 
+    /// Returns true if a node selector selects these labels.
+    pub(crate) fn has_all(&self, selector: &BTreeMap<String, String>) -> bool {
+        selector
+            .iter()
+            .all(|(key, value)| self.get(key) == Some(value))
+    }
+
     /// Returns the labels, sorted by key.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.lines().filter_map(|label| label.split_once('='))

@@ -50,11 +50,10 @@ use std::{
 
 #[cfg(test)]
 pub(crate) use self::nodes::work;
-use self::rollout_settings::RolloutSettings;
 use self::{
     daemon_settings::DaemonSettings, drainer::Drainer, host_report::HostReport,
     installation::Installation, nic_search::NicSearches, nic_selector::Nic, policies::Policies,
-    pool::Pool, pools::Pools, supported_nics::NicIds,
+    pool::Pool, pools::Pools, rollout_settings::RolloutSettings, supported_nics::NicIds,
 };
 pub(crate) use self::{
     ignored_object::IgnoredObject,
@@ -230,13 +229,9 @@ impl Cluster {
 
     /// Returns the program that drains the nodes once the config has these settings.
     pub(crate) fn drainer_with(&self, settings: DaemonSettings) -> Drainer {
-        if settings.disables_drain {
-            Drainer::Disabled
-        } else if self.installation.has_external_drainer || !self.externally_drained.is_empty() {
-            Drainer::External
-        } else {
-            Drainer::Operator
-        }
+        let is_external =
+            self.installation.has_external_drainer || !self.externally_drained.is_empty();
+        Drainer::new(settings.disables_drain, is_external)
     }
 
     pub(crate) fn remove_state(&mut self, name: &str) {

@@ -51,9 +51,7 @@ impl Node {
 
     /// Returns true if the node has all labels of a node selector.
     pub(crate) fn has_labels(&self, selector: &BTreeMap<String, String>) -> bool {
-        selector
-            .iter()
-            .all(|(key, value)| self.label(key) == Some(value))
+        self.labels.has_all(selector)
     }
 
     /// Returns the labels as `key=value`.

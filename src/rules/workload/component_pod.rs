@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::container::pod_condition;
 use crate::{
-    api::{STARTED_EARLY, WAIT_FOR_CONFIG, condition_message, labels::DRA_DRIVER_LABEL},
+    api::{STARTED_EARLY, WAIT_FOR_CONFIG, labels::DRA_DRIVER_LABEL},
     base::time::after,
     rules::{
         render::{CONFIG_DAEMON, Component, DEVICE_PLUGIN},
@@ -17,6 +17,7 @@ use crate::{
             container::{Container, containers},
             daemon_update::PluginPod,
             pod::{container_starts, describe_cause, is_creating, ready_since, waiting_cause},
+            pod_state::{PodState, PodVerdict},
         },
     },
 };
@@ -112,9 +113,7 @@ fn steady_reason(reason: &str) -> &str {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct PodHealth {
     component: Component,
-    is_ready: bool,
-    /// True if a container is in a crash loop. The pod can be ready between two crashes.
-    is_crashing: bool,
+    pub(crate) state: PodState,
     /// The time since which the pod is ready or not ready.
     since: Timestamp,
     /// The reason why it is not ready.
@@ -132,35 +131,27 @@ pub(crate) struct PodCause {
 }
 
 impl PodHealth {
-    /// Returns `None` if the pod is being deleted, if it waits for the configuration of its node,
-    /// or if its node does not report.
+    /// Returns `None` if the node of the pod does not report.
     pub(crate) fn new(pod: &Pod) -> Option<Self> {
         let app = pod.metadata.labels.as_ref()?.get("app")?;
         let component = Component::ALL
             .into_iter()
             .find(|component| component.daemon_set() == Some(app))?;
         pod.status.as_ref()?;
-        let waits_for_config =
-            pod.annotations().contains_key(WAIT_FOR_CONFIG) && waiting_cause(pod).is_none();
-        if pod.metadata.deletion_timestamp.is_some() || waits_for_config {
-            return None;
-        }
+        let state = PodState::new(pod);
         let ready = pod_condition(pod, "Ready");
-        let is_ready = ready.is_some_and(|ready| ready.status == "True");
-        let is_crashing = containers(pod).any(Container::is_crashing);
         let ready_cause = || ready.map_or((&None, &None), |ready| (&ready.reason, &ready.message));
         let (reason, message) = waiting_cause(pod).unwrap_or_else(ready_cause);
         let reason = match reason.as_deref().unwrap_or_default() {
-            "" if !is_ready => return None,
-            _ if is_crashing => "CrashLoopBackOff",
+            "" if !state.is_ready => return None,
+            _ if state.crashed.is_some() => "CrashLoopBackOff",
             reason => steady_reason(reason),
         };
         let created = pod.metadata.creation_timestamp.as_ref();
         let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
         Some(Self {
             component,
-            is_ready,
-            is_crashing,
+            state,
             since: changed.or(created)?.0,
             cause: PodCause {
                 reason: reason.to_owned(),
@@ -169,32 +160,6 @@ impl PodHealth {
                     .any(|it| it.status.name == GATE_CONTAINER && it.has_failed()),
             },
         })
-    }
-
-    /// Returns true if a reboot of the node explains why the pod is not ready.
-    pub(crate) fn is_starting(&self) -> bool {
-        !self.is_ready && !self.is_crashing
-    }
-
-    /// Returns true if the pod only needs more time to start, as far as it says.
-    pub(crate) fn is_slow(&self) -> bool {
-        let reason = self.cause.reason.as_str();
-        self.is_starting() && (is_creating(reason) || reason == "ContainersNotReady")
-    }
-
-    /// Returns when the pod counts as failing. `None` if it is healthy.
-    fn fails_from(&self, was_ready: bool) -> Option<Timestamp> {
-        match (self.is_ready, self.is_crashing) {
-            (true, false) => None,
-            (_, true) => Some(self.since),
-            (false, false) if !was_ready => Some(self.since),
-            (false, false) => Some(after(self.since, GRACE)),
-        }
-    }
-
-    /// Returns when a pod that is ready counts as healthy although it has crashed.
-    fn recovers_at(&self) -> Option<Timestamp> {
-        self.is_ready.then(|| after(self.since, GRACE))
     }
 }
 
@@ -226,7 +191,10 @@ impl FailingPods {
             fails_at_gate,
         } = &self.cause;
         let cause = describe_cause(reason, message);
-        let text = condition_message::unready_pods(self.failing, self.total, &cause);
+        let text = format!(
+            "{} of {} pods are not ready: {cause}",
+            self.failing, self.total
+        );
         if *fails_at_gate {
             format!("{text}. {GATE_ADVICE}")
         } else {
@@ -248,15 +216,17 @@ pub(crate) fn find_failing<'a>(
         let mut total = 0;
         let mut failing = Vec::new();
         for (name, pod) in pods.clone().filter(|(_, pod)| pod.component == component) {
-            total += 1;
-            let from = pod.fails_from(was_ready);
-            let until = pod.recovers_at();
-            let next = from
-                .into_iter()
-                .chain(until)
-                .filter(|at| from.is_some() && *at > now);
+            let verdict = pod.state.judge(now);
+            total += usize::from(verdict != PodVerdict::Updating);
+            let grace_end = after(pod.since, GRACE);
+            let (is_failing, next) = match verdict {
+                PodVerdict::Ready | PodVerdict::Updating => (false, None),
+                PodVerdict::Crashing => (true, pod.state.recovers_at),
+                _ if was_ready && now < grace_end => (false, Some(grace_end)),
+                _ => (true, None),
+            };
             changes_at = changes_at.into_iter().chain(next).min();
-            if from.is_some_and(|from| from <= now) && until.is_none_or(|until| now < until) {
+            if is_failing {
                 failing.push((name, pod));
             }
         }
@@ -438,10 +408,9 @@ mod tests {
                 "metadata": {"creationTimestamp": CREATED, "labels": {"app": "sriov-device-plugin"}, "annotations": annotations},
                 "status": {"conditions": [ready]},
             });
-            serde_json::from_value::<ComponentPod>(pod)
-                .unwrap()
-                .health
-                .is_some()
+            let health = PodHealth::new(&serde_json::from_value(pod).unwrap()).unwrap();
+            let (failing, _) = find_failing(&[("plugin", &health)].into_iter(), false, at(600));
+            !failing.is_empty()
         };
         assert!(is_counted(json!({})));
         assert!(!is_counted(json!({WAIT_FOR_CONFIG: "true"})));

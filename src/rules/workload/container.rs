@@ -11,7 +11,7 @@ use crate::base::{names::check_dns_label, time::span};
 /// time.
 const CRASH_LOOP: Duration = Duration::from_secs(600);
 /// The time within which a program ends if it cannot start.
-const START_TIME: Duration = Duration::from_secs(60);
+pub(super) const START_TIME: Duration = Duration::from_secs(60);
 
 /// A container or an init container of a pod.
 #[derive(Clone, Copy)]
@@ -183,12 +183,22 @@ impl<'a> Container<'a> {
         })
     }
 
+    pub(super) fn running_since(self) -> Option<Timestamp> {
+        Some(
+            self.status
+                .state
+                .as_ref()?
+                .running
+                .as_ref()?
+                .started_at
+                .as_ref()?
+                .0,
+        )
+    }
+
     fn started_at(self) -> Option<Timestamp> {
-        let time = match &self.status.state.as_ref()?.running {
-            Some(running) => &running.started_at,
-            None => &self.present_end()?.started_at,
-        };
-        Some(time.as_ref()?.0)
+        self.running_since()
+            .or_else(|| Some(self.present_end()?.started_at.as_ref()?.0))
     }
 }
 

@@ -7,4 +7,5 @@ pub(crate) mod daemon_set;
 pub(crate) mod daemon_update;
 pub(crate) mod deployment;
 pub(crate) mod pod;
+pub(crate) mod pod_state;
 pub(crate) mod young_pods;

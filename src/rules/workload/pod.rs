@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodCondition, PodStatus};
 use kube::ResourceExt as _;
 
-use super::container::{containers, pod_condition, sandbox_condition};
+use super::container::{Container, containers, pod_condition, sandbox_condition};
 use crate::base::text::{one_line, shorten_middle};
 
 /// The longest reason and message of a pod, in bytes.
@@ -167,17 +167,7 @@ pub(crate) fn sandbox_ready_at(pod: &Pod) -> Option<Timestamp> {
 
 /// Returns the start of each running container.
 pub(crate) fn container_starts(pod: &Pod) -> impl Iterator<Item = Timestamp> {
-    containers(pod)
-        .filter_map(|it| {
-            it.status
-                .state
-                .as_ref()?
-                .running
-                .as_ref()?
-                .started_at
-                .as_ref()
-        })
-        .map(|started| started.0)
+    containers(pod).filter_map(Container::running_since)
 }
 
 #[cfg(test)]

@@ -234,7 +234,7 @@ spec:
             summary: The node {{ "{{ $labels.name }}" }} cannot drain.
             description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ "{{ $labels.name }}" }} names the cause.
         - alert: SriovOperatorRolloutStopped
-          # The other reasons are the choice of an administrator, or have a time limit.
+          # `make generate` writes the reasons. The others are a choice, or have a time limit.
           expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy|ResourceInUse",{{ $here }}}[2m])) > 0
           for: 15m
           labels:

@@ -82,13 +82,17 @@ impl Baseline {
     /// Adds the state between the deletions and the files. The config daemon acts on it at once,
     /// unless the rollout is paused.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
-        let paused = Some(WaitReason::Paused);
         let preview = ClusterPreview::new(state, time::now());
         let mut effects = NodeEffects::new(state, self);
         let nodes = preview
             .nodes
             .iter()
-            .filter(|(_, node)| node.hold.as_ref().map(|hold| hold.reason) != paused)
+            .filter(|(_, node)| {
+                !node
+                    .hold
+                    .as_ref()
+                    .is_some_and(|hold| hold.reason.is_pause())
+            })
             .filter_map(|(name, node)| effects.describe(name, node))
             .map(|mut node| {
                 node.changes

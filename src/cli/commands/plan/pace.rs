@@ -10,6 +10,7 @@ use crate::{
     cli::preview::state::ClusterState,
     rules::{
         drain::{NodeResult, queue::drain_queues},
+        model::drainer::Drainer,
         node::config_daemon::NodeEffect,
     },
 };
@@ -38,12 +39,13 @@ pub(super) struct PlannedDrains {
 
 /// Returns why the operator does not decide when a node drains or reboots.
 fn find_lack_of_control(state: &ClusterState, node: &str) -> Option<&'static str> {
-    if state.cluster.daemon_settings().disables_drain {
-        return Some(WITHOUT_DRAINS);
-    }
     let is_external = state.settings.components.use_external_drainer
         || state.node_state(node).is_some_and(|it| it.view().external);
-    is_external.then_some(EXTERNAL_DRAINER)
+    match Drainer::new(state.cluster.daemon_settings().disables_drain, is_external) {
+        Drainer::Operator => None,
+        Drainer::External => Some(EXTERNAL_DRAINER),
+        Drainer::Disabled => Some(WITHOUT_DRAINS),
+    }
 }
 
 /// Names the failed nodes that the plan does not drain, and that can therefore stop other drains.

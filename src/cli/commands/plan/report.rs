@@ -15,6 +15,7 @@ use super::{
     protected_pods::ProtectedPod,
     resources::{self, ShrinkingResource},
 };
+
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     base::{text::ShortList, time},
@@ -279,7 +280,7 @@ fn describe_timed_waits(
         let wait = TimedWait::find(state.nodes.get(name)?, state.node_state(name)?)?;
         Some((name, wait))
     });
-    TimedWait::describe_all(waits)
+    TimedWait::describe_all(waits, time::now())
         .map(|(_, text)| text)
         .collect()
 }

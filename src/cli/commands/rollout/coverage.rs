@@ -44,15 +44,12 @@ impl PauseCoverage {
             }
         };
         let mut with_state = BTreeSet::new();
-        let mut drainer = Drainer::Operator;
+        let mut is_external = false;
         let add_state = |state: PartialObjectMeta| {
-            if state
+            is_external |= state
                 .annotations()
                 .get(EXTERNAL_DRAINER)
-                .is_some_and(|it| it == "true")
-            {
-                drainer = Drainer::External;
-            }
+                .is_some_and(|it| it == "true");
             with_state.insert(state.name_any());
         };
         let nodes = Collection::of::<Node>(None).metadata_only();
@@ -65,11 +62,12 @@ impl PauseCoverage {
             reader.get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME),
             reader.api_groups(),
         );
-        if let Some(Some(config)) = config.read()
-            && config.spec.disable_drain == Some(true)
-        {
-            drainer = Drainer::Disabled;
-        }
+        let disables_drain = config
+            .read()
+            .into_iter()
+            .flatten()
+            .any(|it| it.spec.disable_drain == Some(true));
+        let drainer = Drainer::new(disables_drain, is_external);
         let mut notes =
             Vec::from_iter(drainer.cause_without_limits().map(|cause| {
                 format!("nodes that have their new settings continue, because {cause}")

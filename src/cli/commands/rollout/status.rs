@@ -8,6 +8,7 @@ use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
     core::v1::{Node, Pod},
 };
+use kube::ResourceExt as _;
 use tokio::time::Instant;
 
 use crate::{
@@ -27,7 +28,7 @@ use crate::{
         },
         output::{ReportArgs, progress::ProgressLines},
         reports::rollout::{
-            RolloutPhase, RolloutReport, by_name,
+            RolloutPhase, RolloutReport,
             updates::{DAEMON_SETS, WorkloadPod, Workloads, find_running_operator},
         },
     },
@@ -161,35 +162,27 @@ impl RolloutStatusCommand {
             .list_own::<SriovNetworkNodePolicy>()
             .await
             .required()?;
-        let mut report = RolloutReport::default();
-        let policies = by_name(&policies);
+
         for name in self.policies.iter().filter(|name| *name != CONFIG) {
             ensure!(
-                policies.contains_key(name),
+                policies.iter().any(|it| it.name_any() == *name),
                 "there is no SriovNetworkNodePolicy {name} in namespace {namespace}"
             );
         }
-        report.add_config(&config);
-        let waits_for_config = report.state == RolloutPhase::Waiting;
-        for (name, policy) in &policies {
-            if self.policies.is_empty() || self.policies.contains(name) {
-                report.add_policy(policy);
-            }
-        }
-        if self.policies.is_empty() {
-            for pool in reader
-                .list_own::<SriovNetworkPoolConfig>()
-                .await
-                .required()?
-            {
-                report.add_pool(&pool);
-            }
-        }
+        let pools = reader.list_own::<SriovNetworkPoolConfig>().await;
+        let mut report = if self.policies.is_empty() {
+            RolloutReport::new(Some(&config), &policies, &pools.required()?)
+        } else {
+            let named = policies
+                .iter()
+                .filter(|it| self.policies.contains(&it.name_any()));
+            RolloutReport::new(Some(&config), named, &[]).with_pauses_of(&if_permitted(pools)?)
+        };
         if self.policies.is_empty() && report.depends_on_nodes(&config) {
             let nodes = read_nodes(&reader).await?;
             let add = |_: &_, state: ListedNodeState| {
                 if let Some(node) = nodes.get(state.name()) {
-                    report.add_node(node, &state, &policies, time::now());
+                    report.add_node(node, &state, time::now());
                 }
             };
             let states = cluster.collection::<SriovNetworkNodeState>();
@@ -199,9 +192,7 @@ impl RolloutStatusCommand {
                 bail!(reason);
             }
         }
-        report.wait_for_held_daemons();
-        // A pod that cannot start can be the reason why the config is not ready.
-        if report.state != RolloutPhase::Waiting || waits_for_config {
+        if report.prepare_for_updates() {
             match add_updates(&mut report, &reader).await {
                 // The permissions for the DaemonSets and the pods are optional.
                 Err(error) if !is_temporary(&error) => {

@@ -47,8 +47,7 @@ pub(crate) struct NodeWithVerdict {
     /// yet that of the operator.
     pub(crate) is_current: bool,
     pub(crate) hold: Option<NodeWait>,
-    /// The reason why the node cannot drain until a user does something.
-    pub(crate) blocked_drain: Option<String>,
+    pub(crate) drain_wait: Option<NodeWait>,
     now: Timestamp,
 }
 
@@ -120,6 +119,15 @@ impl NodeWithVerdict {
         Some(Self::judge(node, state, object, context, now))
     }
 
+    /// Returns why the node cannot drain until a user does something.
+    pub(crate) fn blocked_drain(&self) -> Option<&str> {
+        let blocked = self
+            .drain_wait
+            .as_ref()
+            .filter(|it| it.reason.needs_repair());
+        blocked.map(|it| &*it.text)
+    }
+
     /// Returns true if the operator begins the drain of the node only after the node is back.
     pub(crate) fn awaits_return(&self) -> bool {
         self.node.is_unreachable
@@ -130,7 +138,7 @@ impl NodeWithVerdict {
     /// Returns true if the node has lost its VFs, and gets them back only after other drains.
     pub(crate) fn awaits_turn_without_vfs(&self) -> bool {
         self.verdict.phase == NodePhase::WaitingWithoutVfs
-            && self.blocked_drain.is_none()
+            && self.blocked_drain().is_none()
             && !self.state.view().external
     }
 
@@ -167,18 +175,29 @@ impl NodeWithVerdict {
         {
             verdict.text = message_of(failure).into();
         }
-        let hold = object
-            .current(ConditionKind::Progressing.name())
-            .and_then(|condition| {
-                Some(NodeWait {
-                    reason: WaitReason::parse(&condition.reason)?,
-                    text: message_of(condition).into(),
-                })
-            });
+        let message = |kind: ConditionKind| Some(message_of(object.current(kind.name())?).into());
+        let with_text = |wait, text: Option<_>| {
+            Some(NodeWait {
+                text: text?,
+                ..wait
+            })
+        };
+        let hold = stored
+            .change_wait()
+            .and_then(|it| with_text(it, message(ConditionKind::Progressing)));
         let blocked = object.current(ConditionKind::DrainDegraded.name());
+        let drain_wait = match (stored.drain_wait().cloned(), blocked) {
+            (wait, Some(blocked)) if blocked.status == "True" => {
+                let wait = wait.unwrap_or_else(|| NodeWait::new(WaitReason::DrainBlocked, ""));
+                with_text(wait, message(ConditionKind::DrainDegraded))
+            }
+            (wait, _) => {
+                wait.and_then(|it| with_text(it, message(ConditionKind::DrainProgressing)))
+            }
+        };
         Self {
             hold: if verdict.is_in_rollout() { hold } else { None },
-            blocked_drain: blocked.filter(|it| it.status == "True").map(message_of),
+            drain_wait,
             node,
             state,
             verdict,
@@ -208,11 +227,7 @@ impl NodeWithVerdict {
     pub(crate) fn has_daemon_work(&self) -> bool {
         match self.verdict.phase {
             NodePhase::Starting | NodePhase::Reading | NodePhase::Configuring => true,
-            NodePhase::NotOffered
-            | NodePhase::VfsLost
-            | NodePhase::OfferLost
-            | NodePhase::NoRoom => false,
-            phase => phase.is_failure(),
+            phase => phase.is_stall(),
         }
     }
 
@@ -349,7 +364,7 @@ mod tests {
         let (node, _) = read(&json!({"syncStatus": "InProgress", "conditions": conditions}));
         assert!(node.is_current && node.verdict.phase.is_failure());
         assert_eq!(node.verdict.text, "no progress");
+        assert_eq!(node.blocked_drain(), Some("a pod stays"));
         assert_eq!(node.hold.unwrap().reason.as_str(), "CanaryFailed");
-        assert_eq!(node.blocked_drain.unwrap(), "a pod stays");
     }
 }

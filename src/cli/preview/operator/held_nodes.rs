@@ -20,7 +20,11 @@ use crate::{
     },
     rules::{
         model::ParsedPolicy,
-        rollout::{hold::rollout_settings, stored::StoredPool, terms::NodeWait},
+        rollout::{
+            hold::rollout_settings,
+            stored::StoredPool,
+            terms::{NodeWait, WaitReason},
+        },
     },
     settings::GivenSettings,
 };
@@ -35,6 +39,8 @@ pub(crate) struct HeldGroup {
     pub(crate) text: String,
     /// Sorted by name.
     pub(crate) nodes: Vec<String>,
+    #[serde(skip)]
+    wait: NodeWait,
 }
 
 impl HeldGroup {
@@ -43,24 +49,31 @@ impl HeldGroup {
         format!("{count} of them ({names}): {}", self.text)
     }
 
+    /// Returns the object for which the nodes wait, if the wait has this reason.
+    pub(crate) fn object_of(&self, reason: WaitReason) -> Option<&str> {
+        self.wait
+            .object
+            .as_deref()
+            .filter(|_| self.wait.reason == reason)
+    }
+
     /// Groups nodes by their holds.
     pub(crate) fn all<'a>(nodes: impl IntoIterator<Item = (&'a str, &'a NodeWait)>) -> Vec<Self> {
-        let mut groups: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
-        for (name, hold) in nodes {
-            let group = groups.entry((hold.reason.as_str(), &*hold.text));
-            group.or_default().push(name.to_owned());
-        }
-        groups
-            .into_iter()
-            .map(|((reason, text), mut nodes)| {
-                nodes.sort_unstable();
-                Self {
+        let mut groups = BTreeMap::new();
+        for (name, wait) in nodes {
+            let reason = wait.reason.as_str();
+            let group = groups
+                .entry((reason, &wait.text, &wait.object))
+                .or_insert_with(|| Self {
                     reason,
-                    text: text.to_owned(),
-                    nodes,
-                }
-            })
-            .collect()
+                    text: wait.text.to_string(),
+                    nodes: Vec::new(),
+                    wait: wait.clone(),
+                });
+            let place = group.nodes.partition_point(|it| **it < *name);
+            group.nodes.insert(place, name.to_owned());
+        }
+        groups.into_values().collect()
     }
 }
 

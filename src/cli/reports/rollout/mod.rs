@@ -20,8 +20,8 @@ use crate::{
     api::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
         SriovOperatorConfig,
+        causes::{Cause, PODS_NOT_CREATED},
         condition::{DRAINING, MatchedNodesStatus, NODES_STALLED, READY},
-        condition_message::has_missing_pods,
         condition_reason::{
             DRAIN_BLOCKED, NO_MATCHING_NODES, UNSUPPORTED_CONFIGURATION, WAITING_FOR_NODES,
         },
@@ -38,6 +38,7 @@ use crate::{
         rollout::{
             change::moves::{NO_DRIVER, is_used},
             conditions::ConditionKind,
+            hold::rollout_settings,
             stored::StoredPool,
             terms::{DaemonReport, NodePhase, WaitReason},
         },
@@ -92,6 +93,12 @@ pub(crate) struct RolloutReport {
     pub(crate) unlisted_nodes: usize,
     #[serde(skip)]
     listed_nodes: usize,
+    /// True if an annotation of the config pauses the rollout.
+    #[serde(skip)]
+    is_paused: bool,
+    /// True if a pod runs again after its crashes, so that its failure can still end.
+    #[serde(skip)]
+    may_recover: bool,
     /// The pools that were added.
     #[serde(skip)]
     pools: Vec<Pool>,
@@ -111,6 +118,20 @@ impl ObjectProgress {
 }
 
 impl RolloutReport {
+    pub(crate) fn new<'a>(
+        config: Option<&SriovOperatorConfig>,
+        policies: impl IntoIterator<Item = &'a SriovNetworkNodePolicy>,
+        pools: &[SriovNetworkPoolConfig],
+    ) -> Self {
+        let mut report = Self::default();
+        config.inspect(|config| report.add_config(config));
+        policies.into_iter().for_each(|it| report.add_policy(it));
+        for pool in pools {
+            report.add_pool(pool);
+        }
+        report
+    }
+
     /// Returns the objects that give the rollout its state.
     pub(crate) fn deciding(&self) -> impl Iterator<Item = &ObjectProgress> {
         self.objects.iter().filter(|it| it.state == self.state)
@@ -120,6 +141,7 @@ impl RolloutReport {
     pub(crate) fn final_after(&self) -> Option<Duration> {
         let seconds = match self.state {
             RolloutPhase::Waiting => return None,
+            RolloutPhase::Failed if self.may_recover => return None,
             // A new label of a node changes no generation, so the operator needs a moment.
             RolloutPhase::Complete => 2,
             // The kubelet repeats a failed pull after 10 seconds, and again after 20.
@@ -167,12 +189,14 @@ impl RolloutReport {
         self.add(object, RolloutPhase::Waiting, "NotReconciled", message);
     }
 
-    pub(crate) fn add_config(&mut self, config: &SriovOperatorConfig) {
+    fn add_config(&mut self, config: &SriovOperatorConfig) {
         let object = || format!("config/{}", config.name_any());
+        let causes = Cause::read_all(config.conditions());
+        self.is_paused = rollout_settings(Some(config)).is_paused;
         match config.current(READY) {
             None => self.add_unreconciled(object()),
             Some(ready) if ready.status == "True" => {}
-            Some(ready) if has_missing_pods(&ready.message, "") => {
+            Some(ready) if causes.iter().any(|it| *it.reason == *PODS_NOT_CREATED) => {
                 self.add(
                     object(),
                     RolloutPhase::Failed,
@@ -213,7 +237,7 @@ impl RolloutReport {
         }
     }
 
-    pub(crate) fn add_policy(&mut self, policy: &SriovNetworkNodePolicy) {
+    fn add_policy(&mut self, policy: &SriovNetworkNodePolicy) {
         let name = policy.name_any();
         if name != DEFAULT_POLICY_NAME {
             // Neither a policy without VFs nor one for an empty node pool is `Ready`.
@@ -230,7 +254,17 @@ impl RolloutReport {
         }
     }
 
-    pub(crate) fn add_pool(&mut self, pool: &SriovNetworkPoolConfig) {
+    /// Adds pools without their progress, so that the hint can name a paused one.
+    pub(crate) fn with_pauses_of(mut self, pools: &[SriovNetworkPoolConfig]) -> Self {
+        self.pools.extend(
+            pools
+                .iter()
+                .filter_map(|it| StoredPool::from(it.clone()).nodes),
+        );
+        self
+    }
+
+    fn add_pool(&mut self, pool: &SriovNetworkPoolConfig) {
         self.pools.extend(StoredPool::from(pool.clone()).nodes);
         // A pool with hardware offload has no conditions.
         if pool.spec.offload_pool().is_none() {
@@ -261,7 +295,10 @@ impl RolloutReport {
         let has_work = status.ready_node_count.unwrap_or_default() < matched;
         let (state, reason) = if ready.status == "True" {
             (RolloutPhase::Complete, None)
-        } else if progress == Some(WaitReason::CanaryFailed.as_str()) {
+        } else if progress
+            .and_then(WaitReason::parse)
+            .is_some_and(WaitReason::needs_repair)
+        {
             (RolloutPhase::Failed, progress)
         } else if let Some(degraded) = degraded.filter(|it| it.status == "True") {
             (RolloutPhase::Failed, Some(&*degraded.reason))
@@ -283,12 +320,11 @@ impl RolloutReport {
         }
     }
 
-    /// Adds a node that has not finished. `policies` has all policies by name.
+    /// Adds a node that has not finished. The report must have all policies.
     pub(crate) fn add_node(
         &mut self,
         node: &NodeSummary,
         listed: &ListedNodeState,
-        policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
         now: Timestamp,
     ) {
         let Some(read) =
@@ -297,7 +333,8 @@ impl RolloutReport {
             return;
         };
         let state = &listed.object;
-        let found = find_unfinished(&read, state, policies).or_else(|| self.find_unmoved(&read));
+        let found =
+            find_unfinished(&read, state, &self.selectors).or_else(|| self.find_unmoved(&read));
         let Some((phase, reason, message)) = found else {
             return;
         };
@@ -358,7 +395,7 @@ impl RolloutReport {
 fn find_unfinished(
     read: &NodeWithVerdict,
     state: &SriovNetworkNodeState,
-    policies: &BTreeMap<String, &SriovNetworkNodePolicy>,
+    selectors: &BTreeMap<String, BTreeMap<String, String>>,
 ) -> Option<(RolloutPhase, String, String)> {
     let node = &read.node;
     let verdict = &read.verdict;
@@ -376,9 +413,10 @@ fn find_unfinished(
         return Some((RolloutPhase::Failed, reason.to_owned(), text()));
     }
     if let Some(hold) = &read.hold {
-        let phase = match hold.reason {
-            WaitReason::CanaryFailed => RolloutPhase::Failed,
-            _ => RolloutPhase::Waiting,
+        let phase = if hold.reason.needs_repair() {
+            RolloutPhase::Failed
+        } else {
+            RolloutPhase::Waiting
         };
         return Some((
             phase,
@@ -386,13 +424,14 @@ fn find_unfinished(
             hold.text.to_string(),
         ));
     }
-    let selects_node = |policy: &&SriovNetworkNodePolicy| {
-        let mut labels = policy.spec.iter().flat_map(|spec| &spec.node_selector);
-        labels.all(|(key, value)| node.labels.get(key) == Some(value))
+    let selects_node = |name| {
+        selectors
+            .get(name)
+            .is_some_and(|it| node.labels.has_all(it))
     };
     let groups = nics.iter().flat_map(|nic| nic.vf_groups.iter().flatten());
     let mut used = groups.filter_map(|group| group.policy_name.as_ref());
-    if let Some(policy) = used.find(|name| !policies.get(*name).is_some_and(selects_node)) {
+    if let Some(policy) = used.find(|name| !selects_node(*name)) {
         let message = format!("the operator has not removed the VFs of the policy {policy} yet");
         return Some((RolloutPhase::Waiting, "NotReconciled".to_owned(), message));
     }
@@ -406,11 +445,4 @@ fn find_unfinished(
         _ => "NotReconciled",
     };
     Some((RolloutPhase::Waiting, reason.to_owned(), text()))
-}
-
-/// Returns the policies by name, for [`RolloutReport::add_node`].
-pub(crate) fn by_name(
-    policies: &[SriovNetworkNodePolicy],
-) -> BTreeMap<String, &SriovNetworkNodePolicy> {
-    policies.iter().map(|it| (it.name_any(), it)).collect()
 }

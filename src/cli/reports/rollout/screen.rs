@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::{ObjectProgress, RolloutPhase, RolloutReport};
 use crate::{
-    api::condition_message::Pause,
     cli::output::{ColoredText, Report, Shortened},
+    rules::rollout::terms::WaitReason,
 };
 
 /// The most objects that the default output shows.
@@ -67,18 +67,19 @@ fn state_text(state: RolloutPhase) -> ColoredText {
 }
 
 fn hint(report: &RolloutReport) -> Option<String> {
-    let mut objects = report.objects.iter();
-    let pause = objects.clone().find_map(|it| Pause::find(&it.message));
+    let has = |reason: &str| report.objects.iter().any(|it| it.reason == reason);
     let resume = "To end the pause, run: kubectl sriov rollout resume";
-    Some(match pause {
+    let is_held = has(WaitReason::Paused.as_str());
+    let paused_pool = report.pools.iter().find(|it| it.rollout().is_paused);
+    Some(match paused_pool {
         _ if report.state == RolloutPhase::Failed => {
             "For the causes and their remedies, run: kubectl sriov status".to_owned()
         }
-        Some(Pause::Config) => resume.to_owned(),
-        Some(Pause::Pool(pool)) => format!("{resume} --pool {pool}"),
-        None if objects.any(|it| it.reason == "NotReconciled") => {
+        _ if is_held && report.is_paused => resume.to_owned(),
+        Some(pool) if is_held => format!("{resume} --pool {}", pool.name()),
+        _ if has("NotReconciled") => {
             "To check that the operator runs: kubectl sriov status".to_owned()
         }
-        None => return None,
+        _ => return None,
     })
 }

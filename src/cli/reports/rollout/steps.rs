@@ -66,9 +66,7 @@ impl RolloutReport {
             Some(("policy", name)) => self
                 .selectors
                 .get(name)
-                .into_iter()
-                .flatten()
-                .all(|(key, value)| node.labels.get(key) == Some(value.as_str())),
+                .is_none_or(|selector| node.labels.has_all(selector)),
             Some(("pool", name)) => self
                 .pools
                 .iter()

@@ -4,11 +4,11 @@ use serde_json::json;
 
 use super::{RolloutPhase::*, *};
 use crate::{
-    api::condition_message::Pause,
+    api::annotations::PAUSED,
     cli::{input::cluster::node::NodesByName, output::Report},
     rules::rollout::{
         conditions::SelectedNodes,
-        terms::{DrainPhase, NodeHold, NodeReadiness},
+        terms::{DrainPhase, NodeReadiness, NodeWait},
     },
     testing::{object, recordings::verdict},
 };
@@ -34,11 +34,8 @@ fn policy(nodes: &SelectedNodes, invalid: Option<&str>) -> SriovNetworkNodePolic
 
 fn one_node(report: &DaemonReport, hold: Option<WaitReason>) -> SelectedNodes {
     let mut nodes = SelectedNodes::default();
-    let hold = hold.map(|reason| NodeHold {
-        reason: reason.as_str(),
-        text: "the text of the hold",
-    });
-    nodes.add("a", readiness(report), hold);
+    let hold = hold.map(|reason| NodeWait::new(reason, "the text of the hold"));
+    nodes.add("a", readiness(report), hold.as_ref());
     nodes
 }
 
@@ -69,10 +66,10 @@ fn a_policy_ends_waits_or_fails_with_its_nodes() {
     ] {
         assert_eq!(judge(&policy(&one_node(&report, None), None)).0, expected);
     }
-    for hold in WaitReason::ALL {
+    for hold in WaitReason::documented() {
         let held = policy(&one_node(&DaemonReport::Applied, Some(hold)), None);
         let state = match hold {
-            WaitReason::CanaryFailed => Failed,
+            WaitReason::CanaryFailed | WaitReason::PluginConfigFull => Failed,
             _ => Waiting,
         };
         assert_eq!(judge(&held), (state, hold.as_str().to_owned()));
@@ -137,7 +134,8 @@ fn a_node_that_a_policy_has_left_is_awaited() {
         }));
         let mut report = RolloutReport::default();
         for _ in 0..nodes {
-            report.add_node(&node, &state, &by_name(policies), Timestamp::UNIX_EPOCH);
+            report.selectors = RolloutReport::new(None, policies, &[]).selectors;
+            report.add_node(&node, &state, Timestamp::UNIX_EPOCH);
         }
         report
     };
@@ -157,12 +155,7 @@ fn a_node_that_a_policy_has_left_is_awaited() {
     let failed =
         object(json!({"metadata": {"name": "z"}, "spec": {}, "status": {"syncStatus": "Failed"}}));
     for _ in 0..3 {
-        mixed.add_node(
-            &NodeSummary::default(),
-            &failed,
-            &by_name(&[]),
-            Timestamp::UNIX_EPOCH,
-        );
+        mixed.add_node(&NodeSummary::default(), &failed, Timestamp::UNIX_EPOCH);
     }
     assert_eq!((mixed.deciding().count(), mixed.unlisted_nodes), (3, 4993));
 }
@@ -212,20 +205,19 @@ fn each_step_has_one_short_line() {
 
 #[test]
 fn only_a_pause_by_the_annotation_gets_the_advice_to_resume() {
-    let invalid = "the rollout waits until you correct an annotation of pool a: x".to_owned();
-    for (text, end) in [
-        (Pause::Config.message(), "rollout resume\n"),
-        (Pause::Pool("a").message(), "rollout resume --pool a\n"),
-        (invalid, "of pool a: x\n"),
+    let held = policy(
+        &one_node(&DaemonReport::Applied, Some(WaitReason::Paused)),
+        None,
+    );
+    for (of_config, of_pool, end) in [
+        ("true", "false", "rollout resume\n"),
+        ("false", "true", "rollout resume --pool a\n"),
+        ("false", "x", "the text of the hold\n"),
     ] {
-        let mut nodes = SelectedNodes::default();
-        let hold = NodeHold {
-            reason: WaitReason::Paused.as_str(),
-            text: &text,
-        };
-        nodes.add("a", readiness(&DaemonReport::Applied), Some(hold));
-        let mut report = RolloutReport::default();
-        report.add_policy(&policy(&nodes, None));
+        let paused = |value: &str| json!({"metadata": {"name": "a", "annotations": {PAUSED: value}}, "spec": {}});
+        let mut report = RolloutReport::new(Some(&object(paused(of_config))), [&held], &[])
+            .with_pauses_of(&[object(paused(of_pool))]);
+        report.objects.retain(|it| it.reason != "NotReconciled");
         let screen = report.text(false).unwrap();
         assert!(screen.ends_with(end), "{screen}");
     }

@@ -11,37 +11,32 @@ use crate::rules::validate::{
     stored_annotation_gaps,
 };
 
-/// Returns a warning for each mistake that no problem quotes. The condition `Degraded` names some
-/// of them, but only the first few, and only while the operator runs.
-pub(super) fn warnings(gathered: &StatusObjects, problems: &[StatusProblem]) -> Vec<StatusProblem> {
+/// The number of mistakes that the condition `Degraded` names.
+const REPORTED: usize = 3;
+
+/// Returns a warning for each mistake that no problem quotes. `is_reported` is true if the
+/// condition `Degraded` has the first ones of the config, the pools and the policies.
+pub(super) fn warnings(gathered: &StatusObjects, is_reported: bool) -> Vec<StatusProblem> {
+    let configs = gathered.config.read().into_iter().flatten();
+    let pools = gathered.pools.read().into_iter().flatten();
+    let policies = gathered.policies.read().into_iter().flatten();
+    let mut found: Vec<_> = configs
+        .flat_map(|it| find(OperatorConfig, it, &Value::Null))
+        .chain(pools.flat_map(|it| find(PoolConfig, it, &json!(it.spec))))
+        .chain(policies.flat_map(|it| find(NodePolicy, it, &Value::Null)))
+        .collect();
+    if is_reported && found.len() <= REPORTED {
+        found.clear();
+    }
     let mut gaps = GapList::default();
-    let mut add = |kind: &'static str, name: &str, found: Vec<ProtectionGap>| {
-        for gap in found {
-            let quote = format!(" {name}: {}", gap.what);
-            if !problems.iter().any(|it| it.what.contains(&quote)) {
-                gaps.add(kind, name, gap);
-            }
-        }
-    };
-    for config in gathered.config.read().into_iter().flatten() {
-        let found = find(OperatorConfig, config, &Value::Null);
-        add(OperatorConfig.as_str(), &config.name_any(), found);
-    }
-    for pool in gathered.pools.read().into_iter().flatten() {
-        let found = find(PoolConfig, pool, &json!(pool.spec));
-        add(PoolConfig.as_str(), &pool.name_any(), found);
-    }
-    for policy in gathered.policies.read().into_iter().flatten() {
-        let found = find(NodePolicy, policy, &Value::Null);
-        add(NodePolicy.as_str(), &policy.name_any(), found);
+    for (kind, name, gap) in found {
+        gaps.add(kind.as_str(), &name, gap);
     }
     for (kind, networks) in &gathered.networks {
         for network in networks.read().into_iter().flatten() {
-            add(
-                kind.as_str(),
-                &network.key(),
-                network.annotation_gaps.clone(),
-            );
+            for gap in &network.annotation_gaps {
+                gaps.add(kind.as_str(), &network.key(), gap.clone());
+            }
         }
     }
     gaps.into_named()
@@ -49,6 +44,11 @@ pub(super) fn warnings(gathered: &StatusObjects, problems: &[StatusProblem]) -> 
         .collect()
 }
 
-fn find(kind: ResourceKind, object: &impl ResourceExt, spec: &Value) -> Vec<ProtectionGap> {
-    stored_annotation_gaps(kind, &json!(object.annotations()), spec)
+fn find(
+    kind: ResourceKind,
+    object: &impl ResourceExt,
+    spec: &Value,
+) -> Vec<(ResourceKind, String, ProtectionGap)> {
+    let gaps = stored_annotation_gaps(kind, &json!(object.annotations()), spec).into_iter();
+    gaps.map(|gap| (kind, object.name_any(), gap)).collect()
 }

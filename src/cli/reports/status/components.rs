@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use k8s_openapi::{
     api::{
         apps::v1::{DaemonSet, Deployment},
@@ -24,9 +25,9 @@ use crate::{
             daemon_set::{count_outdated, has_recent_step},
             deployment,
             pod::{
-                MAX_CAUSE_BYTES, has_labels, is_creating, is_ready, node_of, unpulled_image,
-                why_not_running,
+                MAX_CAUSE_BYTES, has_labels, is_ready, node_of, unpulled_image, why_not_running,
             },
+            pod_state::{PodState, PodVerdict},
         },
     },
 };
@@ -73,19 +74,21 @@ pub(crate) struct PodsByNode {
 }
 
 impl PodsByNode {
-    fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
+    fn find(gathered: &StatusObjects, selector: Option<&LabelSelector>) -> Option<Self> {
         let labels = selector?.match_labels.as_ref()?;
         let is_own =
             |pod: &&Pod| has_labels(pod, labels) && pod.metadata.deletion_timestamp.is_none();
         let mut found = Self::default();
-        for pod in pods.read()?.iter().filter(is_own) {
+        for pod in gathered.pods.read()?.iter().filter(is_own) {
             let Some(node) = node_of(pod) else {
                 continue;
             };
             if is_ready(pod) {
                 found.ready.insert(node.to_owned());
             } else {
-                found.unready.insert(node.to_owned(), FailingPod::new(pod));
+                found
+                    .unready
+                    .insert(node.to_owned(), FailingPod::new(pod, gathered.now));
             }
         }
         Some(found)
@@ -97,6 +100,8 @@ pub(crate) struct FailingPod {
     pub(crate) name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reason: Option<String>,
+    #[serde(skip)]
+    pub(crate) verdict: PodVerdict,
     #[serde(skip)]
     pub(crate) failed_pull: Option<FailedPull>,
     /// The flags of `kubectl logs` for a container that has crashed.
@@ -114,8 +119,9 @@ pub(crate) struct FailedPull {
 }
 
 impl FailingPod {
-    fn new(pod: &Pod) -> Self {
+    fn new(pod: &Pod, now: Timestamp) -> Self {
         Self {
+            verdict: PodState::new(pod).judge(now),
             name: pod.name_any(),
             reason: why_not_running(pod),
             failed_pull: None,
@@ -124,20 +130,23 @@ impl FailingPod {
     }
 
     /// Finds a failing pod of the workload with this selector.
-    fn find(pods: &Readable<Vec<Pod>>, selector: Option<&LabelSelector>) -> Option<Self> {
+    fn find(gathered: &StatusObjects, selector: Option<&LabelSelector>) -> Option<Self> {
         let labels = selector?.match_labels.as_ref()?;
+        let new = |pod| Self::new(pod, gathered.now);
         let is_failing = |pod: &&Pod| {
-            has_labels(pod, labels) && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
+            has_labels(pod, labels)
+                && pod.metadata.deletion_timestamp.is_none()
+                && (!is_ready(pod) || PodState::new(pod).judge(gathered.now).is_broken())
         };
-        let failing = pods.read()?.iter().filter(is_failing);
+        let failing = gathered.pods.read()?.iter().filter(is_failing);
         let Some(image) = failing.clone().find_map(unpulled_image) else {
             return failing
-                .map(Self::new)
-                .max_by_key(|pod| (pod.has_error(), pod.reason.is_some()));
+                .map(new)
+                .max_by_key(|pod| (pod.verdict, pod.reason.is_some()));
         };
         let (same, others): (Vec<_>, Vec<_>) =
             failing.partition(|pod| unpulled_image(pod) == Some(image));
-        let other = others.into_iter().map(Self::new).find(Self::has_error);
+        let other = others.into_iter().map(new).find(Self::has_error);
         let pull = FailedPull {
             image: image.to_owned(),
             nodes: same
@@ -150,14 +159,12 @@ impl FailingPod {
         };
         Some(Self {
             failed_pull: Some(pull),
-            ..Self::new(same.first()?)
+            ..new(same.first()?)
         })
     }
 
-    /// Returns true if the pod names a reason why it cannot start. Neither an update nor a reboot
-    /// excuses such a pod.
     pub(super) fn has_error(&self) -> bool {
-        self.reason.as_deref().is_some_and(|it| !is_creating(it))
+        self.verdict.has_error()
     }
 }
 
@@ -198,7 +205,7 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
     let replicas = live.spec.as_ref().and_then(|spec| spec.replicas);
     let status = live.status.clone().unwrap_or_default();
     let updated = status.updated_replicas.unwrap_or_default();
-    let failing_pod = FailingPod::find(pods, live.spec.as_ref().map(|spec| &spec.selector));
+    let failing_pod = FailingPod::find(gathered, live.spec.as_ref().map(|spec| &spec.selector));
     // A Deployment repeats the refusal of an old ReplicaSet until the new pods are ready.
     let is_starting = updated > 0 && failing_pod.is_some();
     let mut conditions = status.conditions.iter().flatten();
@@ -228,7 +235,7 @@ fn deployment(live: &Deployment, gathered: &StatusObjects) -> WorkloadStatus {
 fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
     let status = live.status.clone().unwrap_or_default();
     let selector = live.spec.as_ref().map(|spec| &spec.selector);
-    let failing_pod = FailingPod::find(&gathered.pods, selector);
+    let failing_pod = FailingPod::find(gathered, selector);
     let is_updating = has_recent_step(live, gathered.now)
         && !failing_pod.as_ref().is_some_and(FailingPod::has_error);
     let labels: Vec<String> = node_selector(live)
@@ -246,6 +253,6 @@ fn daemon_set(live: &DaemonSet, gathered: &StatusObjects) -> WorkloadStatus {
         failing_pod,
         refusal: None,
         misplaced_pod: None,
-        pods: PodsByNode::find(&gathered.pods, selector).unwrap_or_default(),
+        pods: PodsByNode::find(gathered, selector).unwrap_or_default(),
     }
 }

@@ -37,7 +37,9 @@ mod wide;
 
 use self::gather::{StatusObjects, gather};
 pub(crate) use self::report::{StatusReport, StatusVerdict};
-use crate::{cli::input::cluster::ConnectedCluster, settings::SecretNames};
+use crate::{
+    api::causes::IGNORED_ANNOTATION, cli::input::cluster::ConnectedCluster, settings::SecretNames,
+};
 
 impl StatusReport {
     pub(crate) async fn read(cluster: &ConnectedCluster, secrets: &SecretNames) -> Self {
@@ -46,8 +48,8 @@ impl StatusReport {
 
     fn new(gathered: &StatusObjects) -> Self {
         let mut report = Self::without_problems(gathered);
-        report.problems = problems::find(&report);
-        let ignored = annotations::warnings(gathered, &report.problems);
+        report.problems = problems::find(&report, gathered.nodes.read());
+        let ignored = annotations::warnings(gathered, report.has_cause(IGNORED_ANNOTATION));
         report.warnings.extend(ignored);
         (report.verdict, report.summary) = verdict::find(&report, gathered);
         report

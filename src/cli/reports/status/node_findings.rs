@@ -3,10 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::{
-        annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
-        condition_message::has_entry,
-    },
+    api::annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
     base::text::{ShortList, node_count, one_line},
     cli::input::cluster::{Readable, daemon_log::DaemonLog, judged_node::NodeWithVerdict},
     rules::{
@@ -28,6 +25,10 @@ pub(crate) struct NodeFindings {
     pub(super) changing: BTreeSet<String>,
     /// The failures that the operator has noticed, by node.
     failures: BTreeMap<String, String>,
+    /// The nodes that the condition `NodesStalled` is about.
+    pub(super) stalled: BTreeSet<String>,
+    /// The nodes whose drain is blocked.
+    pub(super) blocked: BTreeSet<String>,
     /// The nodes with a failure that a missing image cannot cause.
     pub(super) with_other_cause: BTreeSet<String>,
     /// The nodes with each of the other problems, and the details.
@@ -69,6 +70,10 @@ impl NodeFindings {
             self.changing.insert(name.to_owned());
         }
         let verdict = &node.verdict;
+        self.stalled
+            .extend(verdict.phase.is_stall().then(|| name.to_owned()));
+        self.blocked
+            .extend(node.blocked_drain().map(|_| name.to_owned()));
         if verdict.phase.is_failure() {
             self.failures
                 .insert(name.to_owned(), verdict.text.to_string());
@@ -133,20 +138,24 @@ impl NodeFindings {
                 .any(|(name, _)| name == node)
     }
 
-    /// Returns true for several nodes that have the same failure.
-    pub(super) fn share_failure(&self, nodes: &[&str]) -> bool {
-        let failures: BTreeSet<_> = nodes.iter().map(|it| self.failures.get(*it)).collect();
-        nodes.len() > 1 && failures.len() == 1 && !failures.contains(&None)
+    /// Returns true if several nodes are stalled, all with the same failure.
+    pub(super) fn share_stall(&self) -> bool {
+        let failures: BTreeSet<_> = self
+            .stalled
+            .iter()
+            .map(|it| self.failures.get(it))
+            .collect();
+        self.stalled.len() > 1 && failures.len() == 1
     }
 
     /// Returns each problem with its remedy. `errors` has the errors that the config daemons
-    /// report. A node that the message `quoted` describes is left out, unless its errors are known.
+    /// report. With `has_quoted_stalls`, a stalled node is left out, unless its errors are known.
     /// So are the failures and the missing VFs of the nodes `without_image`.
     pub(super) fn problems(
         &self,
         errors: &BTreeMap<String, String>,
         logs: &BTreeMap<String, DaemonLog>,
-        quoted: &str,
+        has_quoted_stalls: bool,
         without_image: &BTreeSet<String>,
     ) -> Vec<(String, String)> {
         let failed: BTreeSet<&String> = errors
@@ -167,7 +176,7 @@ impl NodeFindings {
                     logs.get(node),
                 ));
             } else if let Some(failure) = failure
-                && !has_entry(quoted, node)
+                && !(has_quoted_stalls && self.stalled.contains(node))
             {
                 by_failure.entry(failure).or_default().push(node);
             }
@@ -225,6 +234,10 @@ pub(super) fn has_daemon_errors(
 
 pub(super) fn explain_command(node: &str) -> String {
     format!("kubectl sriov explain node/{node}")
+}
+
+pub(super) fn explain_first(node: Option<&String>) -> String {
+    explain_command(node.map_or("NAME", String::as_str))
 }
 
 /// Quotes the error that the config daemon reports, and the errors in its log.

@@ -2,10 +2,12 @@
 
 use std::collections::{HashMap, HashSet};
 
+use jiff::Timestamp;
+
 use super::{gather::StatusObjects, node_findings::explain_command};
 use crate::{
     api::node_state::Interface,
-    base::text::ShortList,
+    base::{text::ShortList, time::deadline_text},
     cli::input::cluster::{
         listed_state::ListedNodeState,
         unused_nics::{UsedModels, advice},
@@ -36,7 +38,7 @@ pub(super) fn timed_waits(gathered: &StatusObjects) -> Vec<(String, String)> {
         let of_name = || TimedWait::of_lost_name(node?, state).filter(|_| nameless.contains(name));
         Some((name, TimedWait::find(node?, state).or_else(of_name)?))
     });
-    let described = TimedWait::describe_all(waits);
+    let described = TimedWait::describe_all(waits, gathered.now);
     described
         .map(|(node, text)| (text, explain_command(node)))
         .collect()
@@ -70,14 +72,16 @@ fn find_lost_names(gathered: &StatusObjects) -> HashSet<&str> {
 
 /// Returns the warning about the node states that have outlasted their Nodes.
 pub(super) fn deleted_nodes(gathered: &StatusObjects) -> Option<(String, String)> {
-    let deleted: Vec<(&str, &str)> = states(gathered)
+    let deleted: Vec<(&str, Timestamp)> = states(gathered)
         .filter(|(_, node, _)| node.is_none())
-        .filter_map(|(name, _, state)| Some((name, state.written.keep_until.as_deref()?)))
+        .filter_map(|(name, _, state)| {
+            Some((name, state.written.keep_until.as_ref()?.parse().ok()?))
+        })
         .collect();
     let (first, _) = deleted.first()?;
     let described = deleted
         .iter()
-        .map(|(name, until)| format!("{name} at {until}"));
+        .map(|(name, until)| format!("{name} {}", deadline_text(*until, gathered.now)));
     let what = format!(
         "Nodes are deleted, and their node states expire: {}",
         described.collect::<ShortList>().join(", ")
@@ -105,8 +109,7 @@ pub(super) fn unused_nics(gathered: &StatusObjects) -> Vec<(String, String)> {
     let describe = |policy: ParsedPolicy| {
         let mut unused = ShortList::default();
         for (name, node, state) in &candidates {
-            let mut labels = policy.node_selector().iter();
-            if node.is_some_and(|it| labels.all(|(key, value)| it.labels.get(key) == Some(value))) {
+            if node.is_some_and(|it| it.labels.has_all(policy.node_selector())) {
                 for nic in models.find_unused(&policy, state) {
                     unused.add(|| format!("{} of {name}", nic.label()));
                 }

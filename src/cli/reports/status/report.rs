@@ -23,7 +23,9 @@ use super::{
 };
 use crate::{
     api::{
-        SriovNetworkNodePolicy, SriovOperatorConfig, condition_reason::NOT_PROGRESSING,
+        SriovNetworkNodePolicy, SriovOperatorConfig,
+        causes::{CAUSES, Cause},
+        condition_reason::NOT_PROGRESSING,
         features::Feature,
     },
     base::object::MIRROR_ANNOTATION,
@@ -183,6 +185,18 @@ impl StatusReport {
         }
     }
 
+    /// Returns the causes behind the conditions of the config.
+    pub(super) fn causes(&self) -> &[Cause] {
+        self.config
+            .read()
+            .and_then(Option::as_ref)
+            .map_or(&[], |config| &config.causes)
+    }
+
+    pub(super) fn has_cause(&self, reason: &str) -> bool {
+        self.causes().iter().any(|it| *it.reason == *reason)
+    }
+
     /// Returns the label and the text of each row about a pool.
     pub(super) fn pool_rows(&self) -> Vec<(&'static str, String)> {
         PoolStatus::rows(self.pools.read().map_or(&[], Vec::as_slice))
@@ -249,6 +263,8 @@ pub(crate) struct ConfigStatus {
     /// True if an annotation of the config pauses the rollout.
     pub(super) is_paused: bool,
     pub(crate) conditions: Vec<ConditionStatus>,
+    #[serde(skip)]
+    pub(super) causes: Vec<Cause>,
     /// The known feature gates, each with its state.
     pub(super) gates: BTreeMap<&'static str, bool>,
 }
@@ -270,7 +286,8 @@ impl ConfigStatus {
         let features = config.spec.features();
         let gates = Feature::KNOWN.iter();
         let generation = config.metadata.generation;
-        let conditions = config.conditions().iter().map(|condition| ConditionStatus {
+        let shown = config.conditions().iter().filter(|it| it.type_ != CAUSES);
+        let conditions = shown.map(|condition| ConditionStatus {
             type_: condition.type_.clone(),
             status: condition.status.clone(),
             reason: condition.reason.clone(),
@@ -285,6 +302,7 @@ impl ConfigStatus {
             log_level: config.spec.log_level.unwrap_or_default(),
             is_paused: rollout_settings(Some(config)).is_paused,
             conditions: conditions.collect(),
+            causes: Cause::read_all(config.conditions()),
             gates: gates
                 .map(|gate| (gate.name(), features.is_enabled(*gate)))
                 .collect(),
@@ -342,6 +360,8 @@ pub(crate) struct PolicyStatus {
     /// The reason of the condition `Ready`.
     #[serde(skip)]
     pub(crate) reason: String,
+    #[serde(skip)]
+    pub(super) selector: BTreeMap<String, String>,
 }
 
 impl PolicyStatus {
@@ -401,6 +421,7 @@ impl PolicyStatus {
             priority: spec.priority.unwrap_or_default(),
             resource_name: spec.resource_name.clone(),
             num_vfs: spec.num_vfs,
+            selector: spec.node_selector.clone(),
             nics: nics.join(" "),
             nodes: nodes.collect::<Vec<_>>().join(","),
             error: ParsedPolicy::new(policy)

@@ -11,7 +11,6 @@ use super::{
     report::{StatusProblem, StatusReport, StatusVerdict},
 };
 use crate::{
-    api::condition_message::Pause,
     base::text::ShortList,
     certs::dry_run::TestResult,
     cli::{
@@ -101,10 +100,7 @@ fn advice_rows(report: &StatusReport) -> Vec<(&'static str, String)> {
         rows.push(("Rollout", PAUSED.to_owned()));
     }
     let mut held = report.held_nodes.read().into_iter().flatten();
-    let paused_pool = held.find_map(|group| match Pause::find(&group.text)? {
-        Pause::Pool(pool) => Some(pool),
-        Pause::Config => None,
-    });
+    let paused_pool = held.find_map(|it| it.object_of(WaitReason::Paused));
     rows.extend(paused_pool.map(|pool| ("Rollout", format!("{PAUSED} --pool {pool}"))));
     if report.replicas_on_every_node == Some(true) {
         rows.push((

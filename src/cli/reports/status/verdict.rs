@@ -10,7 +10,7 @@ use crate::{
     cli::{
         input::cluster::Readable,
         reports::rollout::{
-            RolloutPhase, RolloutReport, by_name,
+            RolloutPhase, RolloutReport,
             updates::{WorkloadPod, Workloads},
         },
     },
@@ -76,25 +76,18 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
 }
 
 fn find_rollout(gathered: &StatusObjects) -> RolloutReport {
-    let mut rollout = RolloutReport::default();
-    if let Some(Some(config)) = gathered.config.read() {
-        rollout.add_config(config);
-    }
-    let policies = gathered.policies.read().map_or(&[][..], Vec::as_slice);
-    for policy in policies {
-        rollout.add_policy(policy);
-    }
-    for pool in gathered.pools.read().into_iter().flatten() {
-        rollout.add_pool(pool);
-    }
-    let policies = by_name(policies);
+    let mut rollout = RolloutReport::new(
+        gathered.config.read().and_then(Option::as_ref),
+        gathered.policies.read().into_iter().flatten(),
+        gathered.pools.read().map_or(&[], Vec::as_slice),
+    );
     let nodes = gathered.nodes.read();
     for state in gathered.node_states.read().into_iter().flatten() {
         if let Some(node) = nodes.and_then(|nodes| nodes.get(state.name())) {
-            rollout.add_node(node, state, &policies, gathered.now);
+            rollout.add_node(node, state, gathered.now);
         }
     }
-    if rollout.state == RolloutPhase::Complete {
+    if rollout.prepare_for_updates() {
         add_updates(&mut rollout, gathered);
     }
     rollout

@@ -154,7 +154,11 @@ mod tests {
             let length = |has_begun| {
                 let now = Instant::now().into_std();
                 let wait = find_wait(&uses, has_begun, Duration::from_secs(120));
-                let (_, end) = AbsenceTimers::default().record(Vec::from_iter(wait), now)?;
+                let (_, end) = AbsenceTimers::default().record(
+                    Vec::from_iter(wait),
+                    now,
+                    jiff::Timestamp::UNIX_EPOCH,
+                )?;
                 Some(end.map(|end| end - now))
             };
             assert_eq!([false, true].map(length), [at_first, later], "{uses:?}");

@@ -92,10 +92,7 @@ impl ComparedNode<'_> {
             return NextChange::Wait(wait.clone());
         }
         if let Some(cause) = self.refusal() {
-            return NextChange::Wait(NodeWait {
-                reason: WaitReason::PluginConfigFull,
-                text: cause.into(),
-            });
+            return NextChange::Wait(NodeWait::new(WaitReason::PluginConfigFull, cause));
         }
         let change = if self.is_drifted {
             NextChange::Nothing

@@ -1,15 +1,14 @@
 //! Finds the waits whose end can drain a node or remove its VFs, so that the commands can announce
-//! them. Only the leader has their timers, so the deadline comes from the times of the last writes.
+//! them. Only the leader has their timers, so a deadline is the earliest possible end.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 
-use super::waits::REPLACED_WITHIN;
 use crate::{
     base::{
         text::ShortList,
-        time::{after, annotation_text},
+        time::{after, deadline_text},
     },
     rules::{
         model::NodeSummary,
@@ -36,23 +35,18 @@ enum WaitEnd {
     Later,
 }
 
-impl WaitEnd {
-    fn new(since: Option<Timestamp>, limit: Duration) -> Self {
-        since.map_or(Self::Later, |since| Self::At(after(since, limit)))
-    }
-}
-
 impl TimedWait {
     pub(crate) fn find(node: &NodeSummary, state: &NodeStateSummary) -> Option<Self> {
-        let stored = &state.conditions.verdict;
-        if let Some(limit) = stored.wait_limit.filter(|it| *it > REPLACED_WITHIN) {
-            let cause = match stored.wait {
-                Some(WaitReason::LabelMissing) => "a label is missing. Unless you restore it",
+        if let Some(wait) = state.conditions.verdict.change_wait()
+            && let Some(end) = wait.end
+        {
+            let cause = match wait.reason {
+                WaitReason::LabelMissing => "a label is missing. Unless you restore it",
                 _ => "a policy or a pool is missing. Unless you restore it",
             };
             return Some(Self {
                 cause: cause.to_owned(),
-                end: WaitEnd::new(state.times.conditions, limit),
+                end: WaitEnd::At(end),
             });
         }
         if !state.will_lose_nic() {
@@ -87,7 +81,9 @@ impl TimedWait {
             WaitEnd::AnyMoment
         } else {
             let since = state.times.report.filter(|_| is_counting);
-            WaitEnd::new(since, settle_time(Duration::MAX))
+            since.map_or(WaitEnd::Later, |it| {
+                WaitEnd::At(after(it, settle_time(Duration::MAX)))
+            })
         };
         (!state.conditions.verdict.is_held()).then_some(Self { cause, end })
     }
@@ -95,16 +91,17 @@ impl TimedWait {
     /// Returns the first node and a text for each cause, with the earliest deadline of its nodes.
     pub(crate) fn describe_all<'a>(
         waits: impl Iterator<Item = (&'a str, Self)>,
+        now: Timestamp,
     ) -> impl Iterator<Item = (&'a str, String)> {
         let mut groups: BTreeMap<String, Vec<(&str, WaitEnd)>> = BTreeMap::new();
         for (node, wait) in waits {
             groups.entry(wait.cause).or_default().push((node, wait.end));
         }
-        groups.into_iter().map(|(cause, nodes)| {
+        groups.into_iter().map(move |(cause, nodes)| {
             let names: ShortList = nodes.iter().map(|(name, _)| name).collect();
             let when = match nodes.iter().map(|(_, end)| *end).min() {
                 Some(WaitEnd::AnyMoment) => "at any moment".to_owned(),
-                Some(WaitEnd::At(at)) => format!("at about {}", annotation_text(at)),
+                Some(WaitEnd::At(at)) => deadline_text(at, now),
                 _ => "some minutes after the config daemon has finished".to_owned(),
             };
             let names = names.join(", ");

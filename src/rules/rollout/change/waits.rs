@@ -16,13 +16,15 @@
 //!
 //! The times are only in memory, so a new leader begins each wait again.
 
+use jiff::Timestamp;
+
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
 };
 
 use crate::{
-    api::condition_message::missing_until,
+    base::time::{after, whole_second},
     rules::{
         model::{Cluster, LabelList, pool::Pool},
         rollout::terms::{NodeWait, WaitReason, origin::SelectedBy},
@@ -55,13 +57,12 @@ pub(crate) struct Absence {
 impl Absence {
     pub(super) fn new(reason: WaitReason, text: String, limit: Option<Duration>) -> Self {
         let text = match limit.map(format_duration) {
-            Some(limit) => missing_until(&text, &limit),
+            Some(limit) => format!(
+                "{text}, and the node changes unless it returns within {limit}, which can evict its pods"
+            ),
             None => text,
         };
-        let wait = NodeWait {
-            reason,
-            text: text.into(),
-        };
+        let wait = NodeWait::new(reason, text);
         Self { wait, limit }
     }
 
@@ -183,7 +184,7 @@ impl CurrentObjects<'_> {
 
 /// The absences of one node, each with the time when this leader first saw it.
 #[derive(Debug, Default)]
-pub(crate) struct AbsenceTimers(Vec<(Absence, Instant)>);
+pub(crate) struct AbsenceTimers(Vec<(Absence, Instant, Timestamp)>);
 
 impl AbsenceTimers {
     /// Records the current absences. Returns the wait that ends last, with the time of its end if
@@ -192,18 +193,23 @@ impl AbsenceTimers {
         &mut self,
         absences: Vec<Absence>,
         now: Instant,
+        time: Timestamp,
     ) -> Option<(NodeWait, Option<Instant>)> {
-        self.0.retain(|(known, _)| absences.contains(known));
+        self.0.retain(|(known, ..)| absences.contains(known));
         for absence in absences {
-            if self.0.iter().all(|(known, _)| *known != absence) {
-                self.0.push((absence, now));
+            if self.0.iter().all(|(known, ..)| *known != absence) {
+                self.0.push((absence, now, time));
             }
         }
         self.0
             .iter()
-            .map(|(absence, since)| {
+            .map(|(absence, since, time)| {
                 let end = absence.limit.and_then(|limit| since.checked_add(limit));
-                (absence.wait.clone(), end)
+                let mut wait = absence.wait.clone();
+                // A short wait has ended before anybody can act on its deadline.
+                let limit = absence.limit.filter(|it| *it > REPLACED_WITHIN);
+                wait.end = limit.map(|limit| whole_second(after(*time, limit)));
+                (wait, end)
             })
             // The text decides a tie, so that each leader shows the same wait.
             .max_by_key(|(wait, end)| (end.is_none(), *end, wait.text.clone()))

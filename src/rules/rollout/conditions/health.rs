@@ -91,7 +91,7 @@ mod tests {
     use crate::rules::rollout::{
         conditions::{SelectedNodes, WantedCondition},
         progress::awaited_nodes::AwaitedNodes,
-        terms::{NodeHold, NodeMotion, NodeReadiness},
+        terms::{NodeMotion, NodeReadiness, NodeWait, WaitReason},
     };
 
     fn written(wanted: &[WantedCondition]) -> Vec<Condition> {
@@ -105,10 +105,8 @@ mod tests {
 
     #[test]
     fn a_rollout_and_a_hold_are_no_problems() {
-        let paused = Some(NodeHold {
-            reason: "Paused",
-            text: "",
-        });
+        let pause = NodeWait::new(WaitReason::Paused, "");
+        let paused = Some(&pause);
         let down = NodeReadiness {
             motion: NodeMotion::Stopped,
             ..NodeReadiness::READY

@@ -25,8 +25,6 @@ mod condition;
 mod health;
 mod selected_nodes;
 mod stored;
-#[cfg(test)]
-mod tests;
 
 pub(crate) use changed_at::{changed_at, last_change};
 pub(crate) use condition::{ConditionKind, WantedCondition};

@@ -7,9 +7,9 @@ use super::{
     WantedCondition,
 };
 use crate::{
-    api::{condition_message::entry, condition_reason as reason},
+    api::condition_reason as reason,
     base::text::{ShortList, node_count},
-    rules::rollout::terms::{NodeHold, NodeReadiness},
+    rules::rollout::terms::{NodeReadiness, NodeWait},
 };
 
 /// The progress of the selected nodes.
@@ -41,7 +41,7 @@ struct HeldCount {
 impl SelectedNodes {
     /// Adds a node. Add the nodes in the order of their names, so that the messages do not change
     /// without a reason.
-    pub(crate) fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
+    pub(crate) fn add(&mut self, name: &str, readiness: NodeReadiness, hold: Option<&NodeWait>) {
         let hold = readiness.shown_hold(hold);
         self.matched += 1;
         self.ready += usize::from(readiness.is_ready() && hold.is_none());
@@ -51,10 +51,13 @@ impl SelectedNodes {
             self.listed.add(|| name.to_owned());
         }
         if let Some(hold) = hold {
-            let held = self.held.entry(hold.reason).or_insert_with(|| HeldCount {
-                nodes: 0,
-                text: hold.text.to_owned(),
-            });
+            let held = self
+                .held
+                .entry(hold.reason.as_str())
+                .or_insert_with(|| HeldCount {
+                    nodes: 0,
+                    text: hold.text.to_string(),
+                });
             held.nodes += 1;
         }
     }
@@ -65,19 +68,20 @@ impl SelectedNodes {
         &mut self,
         name: &str,
         readiness: NodeReadiness,
-        hold: Option<NodeHold<'_>>,
+        hold: Option<&NodeWait>,
         text: &str,
     ) {
         self.add(name, readiness, hold);
         if readiness.is_degraded {
-            self.first_failure.get_or_insert_with(|| entry(name, text));
+            self.first_failure
+                .get_or_insert_with(|| format!("{name}: {text}"));
         } else if !readiness.is_ready() && readiness.shown_hold(hold).is_none() {
-            self.lacking.add(|| entry(name, text));
+            self.lacking.add(|| format!("{name}: {text}"));
         }
     }
 
     /// Records that a node that was added with these arguments waits for its drain.
-    pub(crate) fn mark_queued(&mut self, readiness: NodeReadiness, hold: Option<NodeHold<'_>>) {
+    pub(crate) fn mark_queued(&mut self, readiness: NodeReadiness, hold: Option<&NodeWait>) {
         if readiness.is_progressing() && readiness.shown_hold(hold).is_none() {
             self.queued += 1;
         }
@@ -188,14 +192,12 @@ impl SelectedNodes {
 mod tests {
     use super::*;
     use crate::{
-        rules::rollout::terms::{DaemonReport, DrainPhase},
+        rules::rollout::terms::{DaemonReport, DrainPhase, WaitReason},
         testing::recordings::verdict,
     };
 
-    const PAUSED: NodeHold<'_> = NodeHold {
-        reason: "Paused",
-        text: "pool a is paused",
-    };
+    static PAUSED: std::sync::LazyLock<NodeWait> =
+        std::sync::LazyLock::new(|| NodeWait::new(WaitReason::Paused, "pool a is paused"));
 
     /// Returns the nodes of a rollout, with one letter for each: ready, progressing, failed or
     /// held.
@@ -208,7 +210,7 @@ mod tests {
                 _ => DaemonReport::Applied,
             };
             let verdict = verdict(&report, DrainPhase::Idle);
-            let hold = (letter == 'h').then_some(PAUSED);
+            let hold = (letter == 'h').then_some(&*PAUSED);
             nodes.add(&format!("n{number}"), verdict.readiness(), hold);
         }
         nodes
@@ -286,7 +288,7 @@ mod tests {
     #[test]
     fn a_node_that_waits_for_its_drain_is_not_being_configured() {
         let mut nodes = nodes("p");
-        for hold in [None, None, Some(PAUSED)] {
+        for hold in [None, None, Some(&*PAUSED)] {
             nodes.add("queued", NodeReadiness::UNCHECKED, hold);
             nodes.mark_queued(NodeReadiness::UNCHECKED, hold);
         }
@@ -301,7 +303,7 @@ mod tests {
         assert_eq!(nodes("r").text(), "1 of 1 node is ready");
         let mut held = SelectedNodes::default();
         for name in ["a", "b"] {
-            held.add_with_text(name, NodeReadiness::UNCHECKED, Some(PAUSED), "no spec");
+            held.add_with_text(name, NodeReadiness::UNCHECKED, Some(&*PAUSED), "no spec");
         }
         assert_eq!(
             held.text(),

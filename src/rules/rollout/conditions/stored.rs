@@ -1,6 +1,6 @@
 //! The conditions that an object has in the cluster, small enough to keep for thousands of nodes.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc};
 
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
@@ -9,15 +9,14 @@ use super::{ConditionKind, STATUS_MANAGER, WantedCondition};
 use crate::{
     api::{
         Condition, UPSTREAM_FIELD_MANAGER,
-        condition_message::find_wait_limit,
+        causes::{CAUSES, Cause},
         condition_reason::{
             CONFIGURATION_FAILED, DRAIN_PENDING, NODE_READY, NOT_PROGRESSING, PARTIALLY_APPLIED,
             REBOOT_LOOP, SPEC_NOT_READ,
         },
     },
     base::fingerprint::fingerprint,
-    rules::rollout::terms::{NodePhase, OFFERED, OfferRecord, PHASE, WaitReason},
-    settings::duration,
+    rules::rollout::terms::{NodePhase, NodeWait, OFFERED, OfferRecord, PHASE, WaitReason},
 };
 
 /// The conditions of an object in the cluster.
@@ -50,14 +49,29 @@ pub(crate) struct StoredVerdict {
     pub(crate) has_pending_drain: bool,
     /// The reason why the node keeps its settings.
     pub(crate) wait: Option<WaitReason>,
-    /// The length of that wait, if a time ends it.
-    pub(crate) wait_limit: Option<Duration>,
+    /// The waits in the condition `Causes`, without their texts.
+    waits: Box<[NodeWait]>,
     pub(crate) offers: Option<Arc<OfferRecord>>,
 }
 
 impl StoredVerdict {
     pub(crate) fn is_held(&self) -> bool {
         self.wait.is_some_and(WaitReason::is_hold)
+    }
+
+    /// Returns the wait of the change, without its text.
+    pub(crate) fn change_wait(&self) -> Option<NodeWait> {
+        let reason = self.wait?;
+        let finer = self
+            .waits
+            .iter()
+            .find(|it| it.reason.as_str() == reason.as_str());
+        Some(finer.map_or_else(|| NodeWait::new(reason, ""), Clone::clone))
+    }
+
+    /// Returns the wait of the drain, without its text.
+    pub(crate) fn drain_wait(&self) -> Option<&NodeWait> {
+        self.waits.iter().find(|it| it.reason.is_of_drain())
     }
 
     fn add(&mut self, condition: &Condition) {
@@ -76,8 +90,6 @@ impl StoredVerdict {
             REBOOT_LOOP => self.phase = Some(NodePhase::RebootLoop),
             reason if condition.type_ == ConditionKind::Progressing.name() => {
                 self.wait = WaitReason::parse(reason);
-                let limit = self.wait.and_then(|_| find_wait_limit(&condition.message));
-                self.wait_limit = limit.and_then(|it| duration(it).ok());
             }
             _ => {}
         }
@@ -173,8 +185,15 @@ impl StoredConditions {
         let offers = conditions.iter().find(|it| it.type_ == OFFERED);
         let offers = offers.map(|it| &it.message);
         verdict.offers = offers.and_then(|it| OfferRecord::parse(it)).map(Arc::new);
+        let causes = conditions.iter().find(|it| it.type_ == CAUSES);
+        let stored = Cause::read_all(conditions);
+        verdict.waits = stored
+            .iter()
+            .filter_map(NodeWait::of_cause)
+            .take(2)
+            .collect();
         Self {
-            content: fingerprint((content, phase, offers)),
+            content: fingerprint((content, phase, offers, causes.map(|it| &it.message))),
             transitions: transitions.into(),
             others,
             is_resting: conditions.iter().any(|it| {

@@ -106,10 +106,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
     }
 
     fn hold_while_down(&self) -> HoldDecision {
-        let hold = NodeWait {
-            reason: WaitReason::WaitingForCanary,
-            text: DOWN.into(),
-        };
+        let hold = NodeWait::new(WaitReason::WaitingForCanary, DOWN);
         HoldDecision::Hold {
             hold,
             pool: self.name.map(Into::into),
@@ -183,10 +180,7 @@ impl<'m, 'a> TrialPool<'m, 'a> {
             );
             (WaitReason::WaitingForCanary, text)
         };
-        NodeWait {
-            reason,
-            text: text.into(),
-        }
+        NodeWait::new(reason, text)
     }
 
     /// Decides how the marks change, and when the next canary passes.

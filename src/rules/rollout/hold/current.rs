@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use crate::{
-    api::condition_message::Pause,
+    api::annotations::PAUSED,
     rules::{
         model::{
             maintenance_window::WindowState,
@@ -83,7 +83,7 @@ impl<'a> CurrentHolds<'a> {
             Some((hold, current.pool.as_ref()))
         });
         // A window must not hide a pause, which holds more and does not end by itself.
-        holds.min_by_key(|(hold, _)| hold.reason != WaitReason::Paused)
+        holds.min_by_key(|(hold, _)| !hold.reason.is_pause())
     }
 
     /// Returns when the next window opens or closes.
@@ -104,7 +104,7 @@ impl CurrentHold {
         let owner = settings.owner();
         let text = format!("the rollout waits until you correct the selector of {owner}: {error}");
         Self {
-            hold: Some(NodeWait::paused(text)),
+            hold: Some(NodeWait::new(WaitReason::InvalidHold, text)),
             pool: settings.pool.clone(),
             ..Self::default()
         }
@@ -120,18 +120,15 @@ impl CurrentHold {
             let text =
                 format!("the rollout waits until you correct an annotation of {owner}: {error}");
             return Self {
-                hold: Some(NodeWait::paused(text)),
+                hold: Some(NodeWait::new(WaitReason::InvalidHold, text)),
                 ..current
             };
         }
         if settings.is_paused {
-            let text = settings
-                .pool
-                .as_deref()
-                .map_or(Pause::Config, Pause::Pool)
-                .message();
+            let text = format!("the annotation {PAUSED} of {owner} pauses the rollout");
+            let pause = NodeWait::new(WaitReason::Paused, text).about(settings.pool.as_deref());
             return Self {
-                hold: Some(NodeWait::paused(text)),
+                hold: Some(pause),
                 ..current
             };
         }
@@ -147,10 +144,7 @@ impl CurrentHold {
                 let at = opens.strftime("%a %Y-%m-%d %H:%M %Q");
                 let text = format!("the maintenance window of {owner} opens on {at}");
                 Self {
-                    hold: Some(NodeWait {
-                        reason: WaitReason::OutsideMaintenanceWindow,
-                        text: text.into(),
-                    }),
+                    hold: Some(NodeWait::new(WaitReason::OutsideMaintenanceWindow, text)),
                     is_for_drains: !window.holds_all,
                     changes_at: Some(opens.timestamp()),
                     ..current

@@ -90,7 +90,10 @@ pub(crate) fn hold_new_canaries(
         if let Some(decision @ HoldDecision::Release { is_canary: true }) =
             decisions.nodes.get_mut(member.name)
         {
-            let hold = NodeWait::paused(format!("the trial cannot begin: {error}"));
+            let hold = NodeWait::new(
+                WaitReason::TrialNotStored,
+                format!("the trial cannot begin: {error}"),
+            );
             *decision = HoldDecision::Hold { hold, pool: None };
         }
     }
@@ -115,7 +118,7 @@ fn decide_node(
     let hold = if member.is_draining_or_drained && !evicts_more {
         current
             .hold(&member.pools, needs_drain)
-            .filter(|(hold, _)| hold.reason == WaitReason::Paused)
+            .filter(|(hold, _)| hold.reason.is_pause())
     } else {
         current.hold(&member.pools, needs_drain)
     };

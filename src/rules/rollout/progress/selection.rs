@@ -14,7 +14,7 @@ use crate::{
         rollout::{
             conditions::SelectedNodes,
             stored::NodeStateSummary,
-            terms::{DaemonReport, DrainPhase, NodeHold, NodePhase, NodeReadiness},
+            terms::{DaemonReport, DrainPhase, NodePhase, NodeReadiness, NodeWait},
         },
     },
 };
@@ -25,7 +25,7 @@ pub(crate) struct LabeledNode<'a> {
     pub(crate) name: &'a str,
     /// `None` for a held node whose node state is deleted.
     pub(crate) judged: Option<(&'a NodeStateSummary, &'a NodeVerdict)>,
-    pub(crate) hold: Option<NodeHold<'a>>,
+    pub(crate) hold: Option<&'a NodeWait>,
     /// True if the operator may still change the node state.
     pub(crate) is_pending: bool,
 }

@@ -1,5 +1,6 @@
 //! The small values that describe the progress of one node.
 
+use super::NodeWait;
 use jiff::Timestamp;
 
 use crate::rules::drain::{DRAIN_COMPLETE, protocol};
@@ -77,15 +78,6 @@ impl DrainPhase {
     }
 }
 
-/// The reason why the change of a node waits for an administrator.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct NodeHold<'a> {
-    /// The reason of the conditions, such as `Paused`.
-    pub reason: &'static str,
-    /// The reason for users.
-    pub text: &'a str,
-}
-
 /// The part of the progress that policies and pools need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NodeReadiness {
@@ -124,12 +116,8 @@ impl NodeReadiness {
 
     /// Returns the hold that the conditions name. A node that is changing does not wait for its
     /// next change yet, but a failed node can need that change.
-    pub(crate) fn shown_hold(self, hold: Option<NodeHold<'_>>) -> Option<NodeHold<'_>> {
-        if self.is_begun && !self.is_degraded {
-            None
-        } else {
-            hold
-        }
+    pub(crate) fn shown_hold(self, hold: Option<&NodeWait>) -> Option<&NodeWait> {
+        hold.filter(|_| !self.is_begun || self.is_degraded)
     }
 
     pub(crate) fn is_progressing(self) -> bool {

@@ -228,6 +228,16 @@ impl NodePhase {
         self.failure_reason().is_some()
     }
 
+    /// Returns true for a failure of the config daemon. In the other failures, it has finished, or
+    /// waits for the operator.
+    pub(crate) fn is_stall(self) -> bool {
+        self.is_failure()
+            && !matches!(
+                self,
+                Self::NotOffered | Self::VfsLost | Self::OfferLost | Self::NoRoom
+            )
+    }
+
     /// Returns true if the node has neither finished nor failed.
     pub(crate) fn is_changing(self) -> bool {
         !matches!(self, Self::Ready | Self::Unselected) && !self.is_failure()

@@ -23,13 +23,13 @@ use crate::{
     },
 };
 
-/// The causes for which "maybe" counts: a part of the text in the plan, and one in the manual.
-const POSSIBLE_CAUSES: [(&str, &str); 5] = [
-    ("old config daemon", "The old config daemon"),
-    ("first vfio-pci", "the first VF with `vfio-pci`"),
-    ("unfinished attempt", "The unfinished attempt"),
-    ("if the config daemon created", "The config daemon created"),
-    ("has requested a", "repeats the request"),
+/// The causes for which "maybe" counts, each as a part of the text in the plan.
+const POSSIBLE_CAUSES: [&str; 5] = [
+    "old config daemon",
+    "first vfio-pci",
+    "unfinished attempt",
+    "if the config daemon created",
+    "has requested a",
 ];
 
 /// The harm that has followed a change.
@@ -175,7 +175,7 @@ fn check_effects(world: &World, plan: &Value, server: &Server, harm: &Harm) {
 
 fn has_listed_cause(change: &Value) -> bool {
     let text = change["text"].text();
-    POSSIBLE_CAUSES.iter().any(|(it, _)| text.contains(it))
+    POSSIBLE_CAUSES.iter().any(|it| text.contains(it))
 }
 
 fn check_offers(world: &World, plan: &Value, server: &Server, offered: &BTreeMap<String, u64>) {

@@ -18,3 +18,4 @@ mod slips;
 mod stored_hashes;
 mod systemd_mode;
 mod timers;
+mod verdicts;

@@ -5,8 +5,8 @@ use kube::ResourceExt;
 use serde_json::Value;
 
 use super::{
+    crashes::explain_plugin,
     facts::{NodeFacts, name_of},
-    plugin,
 };
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, PLUGIN_ENABLED, WAIT_FOR_CONFIG, annotations::DRA_DEVICES},
@@ -40,7 +40,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let Some(judged) = facts.judged() else {
         return Vec::new();
     };
-    if !plugin::explain(facts).is_empty() {
+    if !explain_plugin(facts).is_empty() {
         return Vec::new();
     }
     let is_new = facts

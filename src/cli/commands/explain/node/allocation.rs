@@ -68,7 +68,7 @@ fn explain_move(facts: &NodeFacts, judged: &NodeWithVerdict, step: MoveStep) -> 
             .extend(reason.map(|reason| Evidence::new(&format!("Pod {name}"), "status", reason)));
     }
     let text = format!("The node moves to {}", judged.node.allocation().target());
-    match &judged.blocked_drain {
+    match judged.blocked_drain() {
         Some(message) => Explanation::problem(
             &format!("{text}, but is blocked: {message}"),
             evidence,

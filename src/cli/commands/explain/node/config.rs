@@ -4,8 +4,8 @@ use super::facts::NodeFacts;
 use crate::{
     api::{
         Condition,
+        causes::{Cause, DUTY_BLOCKED},
         condition::{DRA_DUTY, DRAIN_DUTY, POLICY_DUTY, READY},
-        condition_message::LastingError,
         condition_reason::{PLANNED_WAITS, UNSUPPORTED_CONFIGURATION},
     },
     cli::commands::explain::explanation::{Evidence, Explanation},
@@ -26,11 +26,12 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     if config.metadata.deletion_timestamp.is_some() {
         return vec![explain_absence("being deleted")];
     }
+    let causes = Cause::read_all(config.conditions());
     config
         .conditions()
         .iter()
         .filter(|it| it.observed_generation == config.metadata.generation && is_problem(it))
-        .map(|condition| explain_condition(facts, condition))
+        .map(|condition| explain_condition(facts, condition, &causes))
         .collect()
 }
 
@@ -50,9 +51,13 @@ fn is_problem(condition: &Condition) -> bool {
     }
 }
 
-fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
-    let stops_node = condition.reason == UNSUPPORTED_CONFIGURATION
-        || LastingError::all(&condition.message).any(|error| affects_node(facts, &error));
+fn explain_condition(facts: &NodeFacts, condition: &Condition, causes: &[Cause]) -> Explanation {
+    let stops_node = if condition.type_ == READY {
+        condition.reason == UNSUPPORTED_CONFIGURATION
+    } else {
+        // Without its causes, a warning can be about any node.
+        causes.is_empty() || causes.iter().any(|cause| affects_node(facts, cause))
+    };
     let text = if stops_node {
         "A problem of the operator can keep changes from the node."
     } else {
@@ -68,14 +73,12 @@ fn explain_condition(facts: &NodeFacts, condition: &Condition) -> Explanation {
 }
 
 /// Returns true if a lasting error is about the node, or about a controller that the node needs.
-fn affects_node(facts: &NodeFacts, error: &LastingError<'_>) -> bool {
-    match error.node {
-        Some(node) if node == facts.name => true,
-        Some(_) if !error.has_more => false,
-        _ => needed_duties(facts)
-            .iter()
-            .any(|duty| error.duties.contains(duty)),
-    }
+fn affects_node(facts: &NodeFacts, cause: &Cause) -> bool {
+    *cause.reason == *DUTY_BLOCKED
+        && match &cause.node {
+            Some(node) => **node == facts.name,
+            None => needed_duties(facts).contains(&cause.object.as_deref().unwrap_or_default()),
+        }
 }
 
 /// Returns the duties of the controllers on which the node depends now.
@@ -94,11 +97,11 @@ fn needed_duties(facts: &NodeFacts) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::{
-        api::{annotations::DESIRED_STATE, condition_message::blocked_duties},
+        api::annotations::DESIRED_STATE,
         cli::{
             commands::explain::node::tests::{change_state, condition, facts, problem},
             input::cluster::Readable,
@@ -106,8 +109,11 @@ mod tests {
         testing::object,
     };
 
-    fn degraded(message: &str, generation: i64) -> NodeFacts {
-        let conditions = [condition("Degraded", "True", "Warnings", message)];
+    fn degraded(causes: &Value, generation: i64) -> NodeFacts {
+        let conditions = [
+            condition("Degraded", "True", "Warnings", "failed to list pods"),
+            condition("Causes", "True", "Recorded", &causes.to_string()),
+        ];
         let mut facts = facts();
         facts.config = Readable::Read(object(json!({
             "metadata": {"generation": generation}, "spec": {}, "status": {"conditions": conditions},
@@ -117,32 +123,29 @@ mod tests {
 
     #[test]
     fn a_lasting_error_is_a_problem_of_the_nodes_that_it_can_stop() {
-        for (error, is_problem) in [
-            ("write SriovNetworkNodeState worker-1: denied", true),
-            ("write SriovNetworkNodeState worker-10: denied", false),
-            ("write Node worker-0: denied, and 2 more failures", true),
-            ("write ConfigMap device-plugin-config: denied", true),
+        let other = json!({"reason": "OtherWarning"});
+        for (node, is_problem) in [
+            (Some("worker-1"), true),
+            (Some("worker-10"), false),
+            (None, true),
         ] {
-            let lasting = blocked_duties(POLICY_DUTY, &format!("failed to {error}"));
-            let message = format!("unknown gate; {lasting}");
-            let answers = explain(&degraded(&message, 1));
-            assert_eq!(answers[0].is_problem, is_problem, "{error}");
-            assert!(json!(answers).to_string().contains(error));
-            assert_eq!(
-                explain(&degraded(&message, 2)),
-                [],
-                "the config has changed"
-            );
+            let causes =
+                json!([other, {"reason": DUTY_BLOCKED, "object": POLICY_DUTY, "node": node}]);
+            let answers = explain(&degraded(&causes, 1));
+            assert_eq!(answers[0].is_problem, is_problem, "{node:?}");
+            assert!(json!(answers).to_string().contains("failed to list pods"));
+            assert_eq!(explain(&degraded(&causes, 2)), [], "the config has changed");
         }
-        assert!(!explain(&degraded("unknown gate", 1))[0].is_problem);
+        assert!(!explain(&degraded(&json!([other]), 1))[0].is_problem);
+        assert!(
+            explain(&degraded(&Value::Null, 1))[0].is_problem,
+            "nothing excuses the warning"
+        );
     }
 
     #[test]
     fn an_error_of_drains_stops_only_a_node_that_needs_a_drain() {
-        let mut facts = degraded(
-            "the operator cannot drain nodes: failed to list pods: denied",
-            1,
-        );
+        let mut facts = degraded(&json!([{"reason": DUTY_BLOCKED, "object": DRAIN_DUTY}]), 1);
         assert!(!explain(&facts)[0].is_problem);
         change_state(&mut facts, |state| {
             state["metadata"]["annotations"][DESIRED_STATE] = json!("Drain_Required");

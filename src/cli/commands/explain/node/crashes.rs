@@ -1,29 +1,58 @@
-//! Explains a pod of the operator that keeps crashing. Such a pod also runs between its crashes.
+//! Explains why the pod of the config daemon, the device plugin or the DRA driver fails.
 
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::Pod;
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
-    base::{names::check_dns_label, time::span},
+    base::names::check_dns_label,
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{
-        node::config_daemon::failures::SETTLING,
-        workload::{container::containers, pod::why_not_running},
+        model::allocation::AllocationMode,
+        render::DEVICE_PLUGIN,
+        workload::{
+            container::containers,
+            pod_state::{PodState, PodVerdict},
+        },
     },
 };
 
-/// `program` names the pod for users, such as `device plugin`.
-pub(super) fn explain_crashes(facts: &NodeFacts, pod: &Pod, program: &str) -> Option<Explanation> {
-    let container = containers(pod)
-        .find(|it| it.is_crashing() && !has_recovered(facts, it.status))?
-        .status;
-    // The node writes this name, and the user gives it to a shell.
-    check_dns_label(&container.name).ok()?;
+pub(super) fn explain_plugin(facts: &NodeFacts) -> Vec<Explanation> {
+    let answer = facts.pod(DEVICE_PLUGIN).and_then(|pod| {
+        let program = match facts.judged()?.node.allocation().mode {
+            AllocationMode::DevicePlugin => "device plugin",
+            AllocationMode::Dra => "DRA driver",
+        };
+        let may_start = facts.is_new(pod) && !PodState::new(pod).judge(facts.now).is_broken();
+        explain_failure(facts, pod, program, ", so new pods get no VFs").filter(|_| !may_start)
+    });
+    answer.into_iter().collect()
+}
+
+/// `program` names the pod for users, and `effect` ends the sentence that it does not run.
+pub(super) fn explain_failure(
+    facts: &NodeFacts,
+    pod: &Pod,
+    program: &str,
+    effect: &str,
+) -> Option<Explanation> {
+    let state = PodState::new(pod);
+    let verdict = Some(state.judge(facts.now)).filter(|it| it.has_error())?;
     let name = name_of(pod);
     let object = format!("Pod {name}");
+    let mut evidence = Vec::from_iter(state.error.map(|it| Evidence::new(&object, "status", it)));
+    // The node writes the name of the container, and the user gives it to a shell.
+    let crashed = containers(pod).map(|it| it.status).find(|it| {
+        verdict == PodVerdict::Crashing
+            && Some(&it.name) == state.crashed.as_ref()
+            && check_dns_label(&it.name).is_ok()
+    });
+    let Some(container) = crashed else {
+        let text = format!("The pod of the {program} does not run{effect}.");
+        let next = facts.kubectl(&format!("describe pod {name}"));
+        return Some(Explanation::problem(&text, evidence, next));
+    };
     let field = format!("status.containerStatuses[{}].restartCount", container.name);
-    let mut evidence = vec![Evidence::new(&object, &field, container.restart_count)];
-    evidence.extend(why_not_running(pod).map(|reason| Evidence::new(&object, "status", reason)));
+    evidence.insert(0, Evidence::new(&object, &field, container.restart_count));
     Some(Explanation::problem(
         &format!(
             "The {program} keeps crashing on the node. The log of its last run has the cause."
@@ -31,14 +60,6 @@ pub(super) fn explain_crashes(facts: &NodeFacts, pod: &Pod, program: &str) -> Op
         evidence,
         facts.kubectl(&format!("logs {name} -c {} --previous", container.name)),
     ))
-}
-
-/// Returns true if a container has run for a while.
-fn has_recovered(facts: &NodeFacts, container: &ContainerStatus) -> bool {
-    container.state.as_ref().is_some_and(|state| {
-        let started = state.running.as_ref().and_then(|it| it.started_at.as_ref());
-        started.is_some_and(|started| span(started.0, facts.now) >= SETTLING)
-    })
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 
 use super::{
-    crashes::explain_crashes,
+    crashes::explain_failure,
     facts::{NodeFacts, name_of},
     labels::explain_unselected,
 };
@@ -16,10 +16,8 @@ use crate::{
         input::cluster::{judged_node::NodeWithVerdict, node::is_pod_new},
     },
     rules::{
-        model::Nodes,
-        render::CONFIG_DAEMON,
-        rollout::terms::NodePhase,
-        workload::pod::{is_creating, why_not_running},
+        model::Nodes, render::CONFIG_DAEMON, rollout::terms::NodePhase,
+        workload::pod::why_not_running,
     },
 };
 
@@ -73,14 +71,14 @@ fn answer(facts: &NodeFacts) -> Option<Explanation> {
             facts.kubectl(&format!("describe daemonset {CONFIG_DAEMON}")),
         ));
     };
-    if let Some(crashes) = explain_crashes(facts, pod, "config daemon") {
-        return Some(crashes);
+    if let Some(failure) = explain_failure(facts, pod, "config daemon", "") {
+        return Some(failure);
     }
     let name = name_of(pod);
     let reason = why_not_running(pod)?;
     let is_new = is_pod_new(pod, facts.now);
-    let is_young = is_new || facts.judged().is_some_and(NodeWithVerdict::is_starting);
-    let is_starting = is_young && is_creating(&reason);
+    let is_starting = is_new || facts.judged().is_some_and(NodeWithVerdict::is_starting);
+
     let evidence = vec![Evidence::new(&format!("Pod {name}"), "status", reason)];
     let next = facts.kubectl(&format!("describe pod {name}"));
     Some(if is_starting {

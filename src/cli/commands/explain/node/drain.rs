@@ -47,21 +47,25 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         "The node waits until it may drain"
     }
     .to_owned();
-    // Events expire, so use them only to explain a wait that ends without the user's help.
+    // Events expire, so they only add details, such as the nodes that drain now.
     let event = last_event(&facts.events, |event| {
         event
             .reason
             .as_deref()
             .is_some_and(|reason| reason.starts_with("Drain"))
     });
-    let waiting = event.filter(|event| event.reason.as_deref() == Some("DrainWaiting"));
-    let cause = match &judged.blocked_drain {
-        Some(cause) => Some(("status.conditions[DrainDegraded]", cause)),
-        // The drain has begun, so an Event about a wait is outdated.
-        None if judged.state.drain_started().is_some() => None,
-        None => {
-            Some("the Event DrainWaiting").zip(waiting.and_then(|event| event.message.as_ref()))
-        }
+    // After the beginning of the drain, an Event about a wait is outdated.
+    let waiting = event.filter(|it| {
+        it.reason.as_deref() == Some("DrainWaiting") && judged.state.drain_started().is_none()
+    });
+    let stored = judged.drain_wait.as_ref();
+    let cause = match (
+        judged.blocked_drain(),
+        waiting.and_then(|it| it.message.as_deref()),
+    ) {
+        (Some(cause), _) => Some(("status.conditions[DrainDegraded]", cause)),
+        (None, Some(note)) => Some(("the Event DrainWaiting", note)),
+        (None, None) => stored.map(|it| ("status.conditions[DrainProgressing]", &*it.text)),
     };
     if judged.awaits_return() {
         text = format!("{text}: {UNREACHABLE}");
@@ -76,9 +80,12 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         let name = &facts.name;
         format!("kubectl get pods --all-namespaces --field-selector spec.nodeName={name}")
     } else {
-        "kubectl sriov status".to_owned()
+        stored.map_or_else(
+            || "kubectl sriov status".to_owned(),
+            |it| facts.next_for(it),
+        )
     };
-    let is_problem = judged.blocked_drain.is_some();
+    let is_problem = judged.blocked_drain().is_some();
     Some(Explanation::new(is_problem, &text, evidence, next))
 }
 

@@ -151,6 +151,11 @@ impl NodeFacts {
         format!("SriovNetworkNodeState {}", self.name)
     }
 
+    /// Returns the command that the table of waits suggests.
+    pub(super) fn next_for(&self, wait: &NodeWait) -> String {
+        wait.next_command(self.kubectl("").trim_end(), &self.name)
+    }
+
     /// Returns a command of kubectl in the namespace of the operator.
     pub(super) fn kubectl(&self, arguments: &str) -> String {
         format!("kubectl -n {} {arguments}", self.namespace)

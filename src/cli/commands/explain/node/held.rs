@@ -3,9 +3,8 @@
 
 use super::facts::NodeFacts;
 use crate::{
-    api::condition_message::holding_policy,
+    base::time::deadline_text,
     cli::commands::explain::explanation::{Evidence, Explanation},
-    rules::rollout::terms::WaitReason,
 };
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
@@ -20,35 +19,18 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     } else {
         "The node keeps its settings"
     };
-    let (advice, next) = match held.reason {
-        WaitReason::Paused
-        | WaitReason::WaitingForCanary
-        | WaitReason::CanaryFailed
-        | WaitReason::OutsideMaintenanceWindow
-        | WaitReason::PluginConfigFull => match holding_policy(&held.text) {
-            Some(name) => (
-                "",
-                facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
-            ),
-            None => ("", "kubectl sriov plan".to_owned()),
-        },
-        WaitReason::LabelMissing => (
-            ". If this is an accident, label the node again before the wait ends.",
-            format!("kubectl get node {} --show-labels", facts.name),
-        ),
-        WaitReason::ObjectMissing => (
-            ". If this is an accident, apply the object again before the wait ends.",
-            facts.kubectl("get sriovnetworknodepolicies,sriovnetworkpoolconfigs"),
-        ),
-        WaitReason::NoPolicy | WaitReason::ResourceInUse => {
-            ("", facts.kubectl("get sriovnetworknodepolicies"))
-        }
-    };
+    let mut sentences = vec![format!("{effect}: {}", held.text)];
+    sentences.extend(
+        held.end
+            .map(|end| format!("The wait can end {}", deadline_text(end, facts.now))),
+    );
+    sentences.push(held.reason.row().advice.to_owned());
+    sentences.retain(|it| !it.is_empty());
     let reason = held.reason.as_str();
     let answer = Explanation::information(
-        &format!("{effect}: {}{advice}", held.text),
+        &sentences.join(". "),
         vec![Evidence::new(&facts.state_name(), "spec", reason)],
-        next,
+        facts.next_for(held),
     );
     vec![answer.with_wait(&format!("{} ({reason})", held.text))]
 }
@@ -65,10 +47,10 @@ mod tests {
     fn a_held_node_has_the_reason() {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
-        facts.held = Some(NodeWait {
-            reason: WaitReason::Paused,
-            text: "an annotation pauses the rollout".into(),
-        });
+        facts.held = Some(NodeWait::new(
+            WaitReason::Paused,
+            "an annotation pauses the rollout",
+        ));
         let answers = explain(&facts);
         assert!(
             answers[0]

@@ -15,7 +15,7 @@ mod held;
 mod labels;
 mod link;
 mod operator;
-mod plugin;
+
 mod policies;
 mod progress;
 mod read;
@@ -36,7 +36,7 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     held::explain,
     daemon::explain,
     hardware::explain,
-    plugin::explain,
+    crashes::explain_plugin,
     progress::explain,
     allocation::explain,
     drain::explain,

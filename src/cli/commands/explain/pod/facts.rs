@@ -191,7 +191,7 @@ impl OfferingNode {
     pub(super) fn obstacle(&self, pod: &Pod) -> Option<String> {
         let (spec, node) = (pod.spec.as_ref()?, &self.summary);
         let tolerations = spec.tolerations.as_deref().unwrap_or_default();
-        let mut selector = spec.node_selector.iter().flatten();
+        let selector = spec.node_selector.as_ref();
         // The status of a node that is down still has the devices that the kubelet reported last.
         Some(if node.is_down {
             "the node is NotReady".to_owned()
@@ -199,7 +199,7 @@ impl OfferingNode {
             "the node is cordoned".to_owned()
         } else if let Some(taint) = node.taints.iter().find(|it| !it.allows(tolerations)) {
             format!("the pod does not tolerate the taint {}", taint.key())
-        } else if !selector.all(|(key, value)| node.labels.get(key) == Some(value.as_str())) {
+        } else if selector.is_some_and(|it| !node.labels.has_all(it)) {
             "spec.nodeSelector of the pod excludes the node".to_owned()
         } else if !has_node_affinity(spec, &self.name, node) {
             "the node affinity of the pod excludes the node".to_owned()

@@ -7,6 +7,7 @@ use super::{
 
 #[test]
 fn the_drain_after_the_rename_of_a_nic_is_announced_until_the_policy_has_the_name() {
+    crate::base::time::set_now("2027-01-01T00:02:00Z".parse().unwrap());
     let rename = |items: &mut Vec<Value>| {
         let is_state = |it: &&mut Value| {
             it["kind"] == "SriovNetworkNodeState" && it["metadata"]["name"] == "worker-1"

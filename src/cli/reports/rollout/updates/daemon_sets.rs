@@ -68,7 +68,7 @@ pub(super) fn find_row(workloads: &Workloads<'_>, name: &str, is_final: bool) ->
             message: with_error(message, &update.pods),
             // The config daemon of a failed node keeps its device plugin blocked.
             can_repair: has_recent_step(live, workloads.now)
-                && !update.pods.iter().any(|pod| pod.waits_for_daemon),
+                && !update.pods.iter().any(|pod| pod.state.waits_for_daemon),
         });
     }
     let (reason, end) = match (down, is_daemon) {
@@ -91,7 +91,7 @@ pub(super) fn find_row(workloads: &Workloads<'_>, name: &str, is_final: bool) ->
 impl DaemonSetUpdate<'_> {
     /// Returns true if Kubernetes will replace or create a further pod.
     fn will_continue(&self) -> bool {
-        let is_blocked = |pod: &&WorkloadPod| pod.waits_for_daemon && !self.has_vfs(pod);
+        let is_blocked = |pod: &&WorkloadPod| pod.state.waits_for_daemon && !self.has_vfs(pod);
         let stuck = self.down + self.pods.iter().copied().filter(is_blocked).count();
         // Kubernetes continues beside fewer stuck pods than `maxUnavailable`.
         let has_room = stuck == 0
@@ -99,7 +99,8 @@ impl DaemonSetUpdate<'_> {
                 && max_unavailable(self.live).is_some_and(|limit| stuck < limit);
         // While such an update continues, another pod stops or starts.
         let is_step = |pod: &&WorkloadPod| {
-            pod.is_deleted || !is_blocked(pod) && self.is_new(pod, self.min_ready() + NEXT_POD)
+            pod.state.is_deleted
+                || !is_blocked(pod) && self.is_new(pod, self.min_ready() + NEXT_POD)
         };
         let status = self.live.status.as_ref();
         let lacks_pods =
@@ -115,9 +116,9 @@ impl DaemonSetUpdate<'_> {
         self.pods.iter().any(|pod| {
             if self.is_daemon {
                 let result_at = self.state_of(pod).and_then(ListedNodeState::result_at);
-                pod.is_deleted || self.is_new(pod, FIRST_RESULT) && result_at <= pod.created
+                pod.state.is_deleted || self.is_new(pod, FIRST_RESULT) && result_at <= pod.created
             } else {
-                !pod.is_deleted && self.is_new(pod, Duration::ZERO) && self.has_vfs(pod)
+                !pod.state.is_deleted && self.is_new(pod, Duration::ZERO) && self.has_vfs(pod)
             }
         })
     }
@@ -146,7 +147,7 @@ impl DaemonSetUpdate<'_> {
                 .is_some_and(|at| span(at, self.workloads.now) >= self.min_ready())
         };
         let is_on_trial =
-            |pod: &&WorkloadPod| !pod.waits_for_daemon && self.is_new(pod, self.min_ready());
+            |pod: &&WorkloadPod| !pod.state.waits_for_daemon && self.is_new(pod, self.min_ready());
         self.is_recent()
             && !self.min_ready().is_zero()
             && !self.pods.iter().any(has_passed)

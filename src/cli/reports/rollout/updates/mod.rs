@@ -48,6 +48,9 @@ impl RolloutReport {
         let reasons: Vec<&str> = self.objects.iter().map(|it| &*it.reason).collect();
         let rows = workloads.rows(&reasons);
         let has_failed = rows.iter().any(|row| row.state == RolloutPhase::Failed);
+        let mut pods = workloads.pods.iter();
+        self.may_recover =
+            has_failed && pods.any(|pod| pod.state.recovers_at > Some(workloads.now));
         for row in rows {
             self.add(row.object, row.state, row.reason, &row.message);
             if row.can_repair && !has_failed {
@@ -56,9 +59,9 @@ impl RolloutReport {
         }
     }
 
-    /// Lets a failed rollout wait while a node program waits for its update, which can be the
-    /// repair.
-    pub(crate) fn wait_for_held_daemons(&mut self) {
+    /// Returns true if [`Self::add_updates`] can change the result. A failed rollout waits while a
+    /// node program waits for its update, which can be the repair.
+    pub(crate) fn prepare_for_updates(&mut self) -> bool {
         if self
             .objects
             .iter()
@@ -66,6 +69,9 @@ impl RolloutReport {
         {
             self.state = RolloutPhase::Waiting;
         }
+        // A pod that cannot start can be the reason why the config is not ready.
+        self.state != RolloutPhase::Waiting
+            || self.deciding().any(|it| it.object.starts_with("config/"))
     }
 
     /// Says that the result does not cover the config daemons.

@@ -92,7 +92,9 @@ pub(super) fn find_row(workloads: &Workloads<'_>) -> Option<UpdateRow> {
     // An old replica can lead until it has ended.
     let (reason, message) = if !is_read
         || count_outdated(live) > 0
-        || pods.iter().any(|pod| pod.is_deleted || is_unready(pod))
+        || pods
+            .iter()
+            .any(|pod| pod.state.is_deleted || is_unready(pod))
     {
         (
             REPLACING_PODS,

@@ -1,14 +1,20 @@
 //! Tests for which updates a rollout waits.
 
 use jiff::Timestamp;
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use super::{RolloutPhase::*, *};
 use crate::{
-    api::{OPERATOR_LABEL, OPERATOR_NAME},
+    api::{
+        OPERATOR_LABEL, OPERATOR_NAME,
+        causes::{Cause, PODS_NOT_CREATED},
+    },
+    base::time::after,
     cli::input::cluster::node::NodesByName,
     k8s::lease::ObservedLease,
-    rules::{model::NodeSummary, render::DEVICE_PLUGIN},
+    rules::{model::NodeSummary, render::DEVICE_PLUGIN, workload::pod_state::PodState},
     testing::{merged, object},
 };
 
@@ -166,7 +172,7 @@ fn a_failure_is_not_final_while_a_node_program_waits_for_its_new_template() {
         let mut report = RolloutReport::default();
         report.add("config/default".to_owned(), Waiting, reason, "");
         report.add("policy/fast".to_owned(), Failed, "SomeNodesFailed", "");
-        report.wait_for_held_daemons();
+        report.prepare_for_updates();
         assert_eq!(report.state, expected);
     }
 }
@@ -182,7 +188,7 @@ fn an_update_that_is_stuck_hides_no_failure() {
 fn a_node_that_is_down_delays_nothing_and_a_row_names_the_pods_that_it_holds() {
     for (updated, rows) in [(2, 0), (0, 1)] {
         let mut cluster = Cluster::with_updated(updated);
-        (cluster.is_down, cluster.pod.is_deleted) = (true, true);
+        (cluster.is_down, cluster.pod.state.is_deleted) = (true, true);
         let report = cluster.report(Complete);
         assert_eq!((report.state, report.objects.len()), (Complete, rows));
     }
@@ -197,7 +203,7 @@ fn a_rollout_waits_until_the_last_device_plugin_is_ready() {
     cluster.daemon_set["status"]["desiredNumberScheduled"] = 4.into();
     assert!(cluster.awaited().contains(DEVICE_PLUGIN));
     cluster.daemon_set["status"]["desiredNumberScheduled"] = 3.into();
-    (cluster.pod.ready_since, cluster.pod.error) = (None, Some("ErrImagePull".to_owned()));
+    (cluster.pod.ready_since, cluster.pod.state.error) = (None, Some("ErrImagePull".to_owned()));
     assert!(cluster.awaited().ends_with("A pod reports ErrImagePull"));
     cluster.is_down = true;
     assert_eq!(cluster.awaited(), "");
@@ -208,7 +214,7 @@ fn a_device_plugin_that_a_failed_node_blocks_delays_no_result() {
     for updated in [1, 3] {
         let mut cluster = Cluster::with_plugins(updated);
         (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(5)), None);
-        (cluster.pod.waits_for_daemon, cluster.report.0) = (true, "Failed");
+        (cluster.pod.state.waits_for_daemon, cluster.report.0) = (true, "Failed");
         assert_eq!(cluster.report(Complete).state, Complete);
         assert_eq!(cluster.report(Failed).state, Failed);
     }
@@ -344,7 +350,7 @@ fn a_rollout_waits_for_the_replicas_unless_the_operator_can_run_elsewhere() {
     }
     let mut cluster = Cluster::with_operator(&json!({}));
     assert_eq!(cluster.awaited(), "");
-    cluster.pod.is_deleted = true;
+    cluster.pod.state.is_deleted = true;
     assert!(cluster.awaited().contains("replaces the replicas"));
     cluster.is_down = true;
     assert_eq!(cluster.awaited(), "");
@@ -376,10 +382,11 @@ fn a_rollout_waits_until_the_new_leader_has_applied_its_daemon_sets() {
 #[test]
 fn a_wrong_image_fails_the_rollout_if_it_lasts() {
     for mut cluster in [Cluster::with_plugins(1), Cluster::with_operator(&json!({}))] {
-        cluster.pod.error = Some("ImagePullBackOff: not found".to_owned());
+        cluster.pod.state = waiting("ImagePullBackOff", "not found", 5);
         (cluster.pod.created, cluster.pod.ready_since) = (Some(ago(5)), None);
         assert_eq!(cluster.report(Complete).state, Waiting);
         cluster.pod.created = Some(ago(45));
+        cluster.pod.state = waiting("ImagePullBackOff", "not found", 45);
         let lasting = cluster.report(Complete).final_after();
         assert_eq!(lasting.unwrap().as_secs(), 45);
         assert!(
@@ -393,25 +400,36 @@ fn a_wrong_image_fails_the_rollout_if_it_lasts() {
 }
 
 #[test]
-fn only_a_new_pod_fails_the_rollout_with_its_crashes() {
+fn a_crash_loop_is_final_only_while_the_container_does_not_run() {
     let mut cluster = Cluster::with_updated(3);
-    (cluster.pod.error, cluster.pod.is_crashing) = (Some("CrashLoopBackOff".to_owned()), true);
+    cluster.pod.state.crashed = Some("main".to_owned());
+    assert!(cluster.failure().contains("a crash loop"));
+    assert!(cluster.report(Complete).final_after().is_some());
+    cluster.pod.state.recovers_at = Some(after(ago(0), Duration::from_secs(1)));
+    assert_eq!(cluster.report(Complete).final_after(), None);
+    cluster.pod.state.recovers_at = Some(ago(0));
     assert_eq!(cluster.failure(), "");
-    cluster.pod.created = Some(ago(60));
-    assert!(cluster.failure().contains("CrashLoopBackOff"));
+}
+
+/// Returns the state of a pod of this age whose container waits.
+fn waiting(reason: &str, message: &str, age: i64) -> PodState {
+    let container = json!({"state": {"waiting": {"reason": reason, "message": message}}});
+    PodState::new(&object(
+        json!({"metadata": {"creationTimestamp": ago(age)}, "status": {"containerStatuses": [container]}}),
+    ))
 }
 
 #[test]
 fn a_broken_pod_is_no_failure_while_its_repair_is_on_the_way() {
     let broken = |mut cluster: Cluster| {
-        cluster.pod.error = Some("ErrImagePull".to_owned());
+        cluster.pod.state = waiting("ErrImagePull", "", 900);
         assert_ne!(cluster.failure(), "");
         cluster
     };
     let mut replaced = broken(Cluster::with_operator(&json!({"status": {"replicas": 3}})));
     replaced.other_pods.push(WorkloadPod {
         created: Some(ago(5)),
-        error: None,
+        state: PodState::default(),
         ..replaced.pod.clone()
     });
     let mut unread = broken(Cluster::with_updated(3));
@@ -443,18 +461,23 @@ fn a_ready_replica_does_not_hide_a_broken_one() {
         created: Some(ago(899)),
         ..cluster.pod.clone()
     });
-    cluster.pod.error = Some("CreateContainerConfigError: no such Secret".to_owned());
+    cluster.pod.state = waiting("CreateContainerConfigError", "no such Secret", 900);
     assert!(cluster.failure().ends_with("no such Secret"));
 }
 
 #[test]
 fn a_daemon_set_whose_pods_are_denied_fails_the_rollout() {
-    let message = crate::api::condition_message::missing_pods("a", 3, 3, "violates PodSecurity");
+    let causes = Cause::condition(
+        &[Cause::new(PODS_NOT_CREATED, Some("config-daemon"))],
+        &[],
+        None,
+        ago(5),
+    );
     let ready = json!({
-        "type": "Ready", "status": "False", "reason": "OperatorConfigSyncFailed", "message": message,
+        "type": "Ready", "status": "False", "reason": "OperatorConfigSyncFailed", "message": "x",
         "lastTransitionTime": ago(5),
     });
     let mut report = RolloutReport::default();
-    report.add_config(&object(json!({"status": {"conditions": [ready]}})));
+    report.add_config(&object(json!({"status": {"conditions": [ready, causes]}})));
     assert_eq!(report.state, Failed);
 }

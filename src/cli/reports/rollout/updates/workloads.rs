@@ -1,7 +1,5 @@
 //! The facts about the workloads of an installation, and the row that describes an update.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment},
@@ -11,8 +9,7 @@ use kube::ResourceExt as _;
 use serde::Deserialize;
 
 use crate::{
-    api::{OPERATOR_LABEL, OPERATOR_NAME, WAIT_FOR_CONFIG, labels::DRA_DRIVER_LABEL},
-    base::time::span,
+    api::{OPERATOR_LABEL, OPERATOR_NAME, labels::DRA_DRIVER_LABEL},
     cli::{
         input::cluster::{listed_state::ListedNodeState, node::NodesByName},
         reports::rollout::{POD_CANNOT_START, RolloutPhase},
@@ -22,9 +19,8 @@ use crate::{
         node::dra::DRIVER_DAEMON_SET,
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         workload::{
-            container::{Container, containers},
-            daemon_set::UPDATE_STEP,
-            pod::{is_creating, is_failed_pull, node_of, ready_since, why_not_running},
+            pod::{node_of, ready_since},
+            pod_state::PodState,
         },
     },
 };
@@ -32,8 +28,6 @@ use crate::{
 /// The DaemonSets whose updates belong to a rollout.
 pub(crate) const DAEMON_SETS: [&str; 3] = [CONFIG_DAEMON, DEVICE_PLUGIN, DRIVER_DAEMON_SET];
 pub(super) const REPLACING_PODS: &str = "ReplacingPods";
-/// The kubelet repeats its first attempt after this time.
-const FIRST_RETRY: Duration = Duration::from_secs(10);
 
 /// A pod in the namespace of the operator.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -45,11 +39,8 @@ pub(crate) struct WorkloadPod {
     pub(super) node: Option<String>,
     pub(super) created: Option<Timestamp>,
     pub(super) ready_since: Option<Timestamp>,
-    pub(super) is_deleted: bool,
-    pub(super) waits_for_daemon: bool,
-    /// The reason why the pod cannot start, or has crashed.
-    pub(super) error: Option<String>,
-    pub(super) is_crashing: bool,
+    #[serde(skip)]
+    pub(super) state: PodState,
 }
 
 impl From<&Pod> for WorkloadPod {
@@ -66,10 +57,7 @@ impl From<&Pod> for WorkloadPod {
             node: node_of(pod).map(str::to_owned),
             created: pod.creation_timestamp().map(|time| time.0),
             ready_since: ready_since(pod),
-            is_deleted: pod.metadata.deletion_timestamp.is_some(),
-            waits_for_daemon: pod.annotations().contains_key(WAIT_FOR_CONFIG),
-            error: why_not_running(pod).filter(|reason| !is_creating(reason)),
-            is_crashing: containers(pod).any(Container::is_crashing),
+            state: PodState::new(pod),
         }
     }
 }
@@ -116,18 +104,16 @@ impl UpdateRow {
 }
 
 impl Workloads<'_> {
-    /// Returns the row of a pod that cannot get its image or create a container, or has crashed
-    /// since its creation. An old pod can crash for a while after a reboot.
+    /// Returns the row of a pod that cannot start or keeps crashing.
     pub(super) fn find_broken(&self, object: &str, pod: &WorkloadPod) -> Option<UpdateRow> {
-        let error = pod.error.as_deref().filter(|_| !pod.is_deleted)?;
-        let age = span(pod.created?, self.now);
-        let reason = error.split(':').next()?;
-        let is_broken = is_failed_pull(reason)
-            || reason.starts_with("CreateContainer")
-            || pod.is_crashing && age < UPDATE_STEP;
+        let state = Some(&pod.state).filter(|it| it.judge(self.now).is_broken())?;
+        let error = state.error.as_deref().unwrap_or("a crash loop");
         let message = format!("a pod on {} reports {error}", pod.node.as_ref()?);
-        (is_broken && age >= FIRST_RETRY)
-            .then(|| UpdateRow::failed(object.to_owned(), POD_CANNOT_START, message))
+        Some(UpdateRow::failed(
+            object.to_owned(),
+            POD_CANNOT_START,
+            message,
+        ))
     }
 
     pub(super) fn daemon_set(&self, name: &str) -> Option<&DaemonSet> {
@@ -154,8 +140,8 @@ impl Workloads<'_> {
 pub(super) fn with_error(message: &str, pods: &[&WorkloadPod]) -> String {
     match pods
         .iter()
-        .filter(|pod| !pod.is_deleted)
-        .find_map(|pod| pod.error.as_ref())
+        .filter(|pod| !pod.state.is_deleted)
+        .find_map(|pod| pod.state.error.as_ref())
     {
         Some(error) => format!("{message}. A pod reports {error}"),
         None => message.to_owned(),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Problems;
 use crate::{
-    api::condition_message::split_unready_pods,
+    api::causes::PODS_NOT_READY,
     cli::reports::status::{
         components::FailingPod, report::StatusProblem, webhooks::WebhookStatus,
     },
@@ -28,8 +28,8 @@ impl Problems<'_> {
                 continue;
             };
             self.causes.components.push(component.name);
-            if let Some(cause) = pod.and_then(|pod| self.stored_cause(component.name, pod)) {
-                problem.what = format!("{}: {cause}", problem.what);
+            if let Some(cause) = pod.and_then(|pod| self.stored_cause(pod)) {
+                problem.what = format!("{}. The operator has seen: {cause}", problem.what);
             }
             if is_stopped && (is_refused || pod.is_some_and(FailingPod::has_error)) {
                 self.causes.stop_operator = true;
@@ -65,18 +65,14 @@ impl Problems<'_> {
         }
     }
 
-    /// Returns the cause of a failed pull from the condition `Ready`, if the pod only names the
+    /// Returns the message of the condition `Ready`, if the pod of a failed pull only names the
     /// image. Older kubelets do so between two attempts.
-    fn stored_cause(&self, component: &str, pod: &FailingPod) -> Option<String> {
+    fn stored_cause(&self, pod: &FailingPod) -> Option<&str> {
         let image = format!("{}\"", pod.failed_pull.as_ref()?.image);
         let config = self.report.config.read()?.as_ref()?;
         let ready = config.conditions.iter().find(|it| it.type_ == "Ready")?;
-        let (entry, _) = split_unready_pods(&ready.message, &[component]);
-        let (_, cause) = entry.rsplit_once(&format!("{image}: "))?;
-        pod.reason
-            .as_ref()?
-            .ends_with(&image)
-            .then(|| cause.to_owned())
+        let lacks_cause = pod.reason.as_ref()?.ends_with(&image);
+        (lacks_cause && self.report.has_cause(PODS_NOT_READY)).then_some(&*ready.message)
     }
 
     /// Adds to the problem of a stopped operator what its webhooks do meanwhile.

@@ -1,13 +1,13 @@
 //! Finds the problems that the SriovOperatorConfig, its conditions and the Lease show.
 
-use super::{GENERAL_REMEDY, Problems};
+use super::Problems;
 use crate::{
     api::{
-        condition::{DRAINING, NODES_STALLED},
-        condition_message::split_unready_pods,
+        causes::{Cause, OF_READY, PODS_NOT_READY},
+        condition::{DRAINING, NODES_STALLED, READY},
         condition_reason::{DRAIN_BLOCKED, PLANNED_WAITS},
     },
-    cli::input::cluster::Readable,
+    cli::{input::cluster::Readable, reports::status::node_findings::explain_first},
 };
 
 impl Problems<'_> {
@@ -66,43 +66,48 @@ impl Problems<'_> {
                 ),
             );
         }
-        let (_, message) = split_unready_pods(&ready.message, &self.causes.components);
-        let is_explained = message.is_empty() && !ready.message.is_empty();
+        let is_of_known_pods = |cause: &Cause| {
+            *cause.reason == *PODS_NOT_READY
+                && self
+                    .causes
+                    .components
+                    .contains(&cause.object.as_deref().unwrap_or_default())
+        };
+        let mut causes = config
+            .causes
+            .iter()
+            .filter(|it| OF_READY.contains(&&*it.reason))
+            .peekable();
+        let is_explained = causes.peek().is_some() && causes.all(is_of_known_pods);
         if ready.status != "True" && !PLANNED_WAITS.contains(&&*ready.reason) && !is_explained {
-            self.add(
-                format!("the condition Ready is {}: {message}", ready.status),
-                format!("{GENERAL_REMEDY}: {kubectl} events --for sriovoperatorconfig/default"),
+            self.quote(
+                READY,
+                &ready.status,
+                &ready.message,
+                "events --for sriovoperatorconfig/default",
             );
         }
+        let findings = self.report.nodes.read().map(|it| &it.findings);
         if let Some(draining) = condition(DRAINING).filter(|it| it.reason == DRAIN_BLOCKED) {
+            let next = explain_first(findings.and_then(|it| it.blocked.first()));
             self.add(
                 format!("the operator cannot drain nodes: {}", draining.message),
-                format!(
-                    "the operator tries again. For the obstacle on one node: {}",
-                    self.explain_command(&draining.message)
-                ),
+                format!("the operator tries again. For the obstacle on one node: {next}"),
             );
         }
         if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True")
-            && !self.knows_errors_of_nodes(&stalled.message)
+            && !self.knows_errors_of_stalls()
         {
-            self.quoted_stalls.clone_from(&stalled.message);
+            self.has_quoted_stalls = true;
+            let next = explain_first(findings.and_then(|it| it.stalled.first()));
             self.add(
                 format!("nodes are not configured: {}", stalled.message),
-                format!(
-                    "for the errors of a config daemon: {}",
-                    self.explain_command(&stalled.message)
-                ),
+                format!("for the errors of a config daemon: {next}"),
             );
         }
         if let Some(degraded) = condition("Degraded").filter(|it| it.status == "True") {
-            self.add(
-                format!("the condition Degraded is True: {}", degraded.message),
-                format!(
-                    "{GENERAL_REMEDY}: {kubectl} logs -l app.kubernetes.io/name=sriov-operator \
-                     --prefix --tail=100"
-                ),
-            );
+            let logs = "logs -l app.kubernetes.io/name=sriov-operator --prefix --tail=100";
+            self.quote("Degraded", "True", &degraded.message, logs);
         }
     }
 

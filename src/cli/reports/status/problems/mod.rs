@@ -12,19 +12,21 @@ mod workloads;
 use std::collections::BTreeSet;
 
 use super::report::{StatusProblem, StatusReport};
-use crate::cli::input::cluster::Readable;
-
-/// The beginning of the remedy for a problem that only quotes a condition.
-const GENERAL_REMEDY: &str = "for more details";
+use crate::{
+    api::{causes::OF_READY, condition::READY},
+    cli::input::cluster::{Readable, node::NodesByName},
+};
 
 /// Returns the problems that a report shows.
-pub(crate) fn find(report: &StatusReport) -> Vec<StatusProblem> {
+pub(crate) fn find(report: &StatusReport, nodes: Option<&NodesByName>) -> Vec<StatusProblem> {
     let mut problems = Problems {
         report,
         kubectl: format!("kubectl -n {}", report.namespace),
         found: Vec::new(),
         causes: Causes::default(),
-        quoted_stalls: String::new(),
+        nodes,
+        quotes: Vec::new(),
+        has_quoted_stalls: false,
         lacks_daemon_nodes: false,
     };
     if !is_installed(report) {
@@ -84,8 +86,10 @@ struct Problems<'a> {
     kubectl: String,
     found: Vec<StatusProblem>,
     causes: Causes,
-    /// The message of the condition `NodesStalled`, if a problem quotes it.
-    quoted_stalls: String,
+    nodes: Option<&'a NodesByName>,
+    /// The type of each quoted condition, with the index of its problem and its better remedies.
+    quotes: Vec<(&'static str, usize, Vec<String>)>,
+    has_quoted_stalls: bool,
     /// True if a problem says that the DaemonSet of the config daemon selects no node.
     lacks_daemon_nodes: bool,
 }
@@ -107,26 +111,37 @@ impl Problems<'_> {
         }
     }
 
-    /// Adds a problem that the operator reports too. If `is_in` finds it in a quoted condition,
-    /// that problem gets the remedy instead, so that the fault is shown once.
+    /// Adds a problem that quotes a condition of the config.
+    fn quote(&mut self, type_: &'static str, status: &str, message: &str, details: &str) {
+        self.quotes.push((type_, self.found.len(), Vec::new()));
+        self.add(
+            format!("the condition {type_} is {status}: {message}"),
+            format!("for more details: {} {details}", self.kubectl),
+        );
+    }
+
+    /// Adds a problem that the operator reports too. If a quoted condition has this cause, that
+    /// problem gets the remedy instead, so that the fault is shown once.
     fn add_unless_quoted(
         &mut self,
-        is_in: impl Fn(&str) -> bool,
+        reasons: &[&str],
+        object: Option<&str>,
         what: impl Into<String>,
         remedy: impl Into<String>,
     ) {
-        let quoted = self
-            .found
-            .iter_mut()
-            .find(|problem| problem.what.starts_with("the condition ") && is_in(&problem.what));
-        let Some(quoted) = quoted else {
+        let mut causes = self.report.causes().iter();
+        let cause =
+            causes.find(|it| reasons.contains(&&*it.reason) && it.object.as_deref() == object);
+        let quote = self.quotes.iter_mut().find(|(type_, ..)| {
+            cause.is_some_and(|it| OF_READY.contains(&&*it.reason) == (*type_ == READY))
+        });
+        let Some((_, index, remedies)) = quote else {
             return self.add(what, remedy);
         };
         let remedy = remedy.into();
-        if quoted.remedy.starts_with(GENERAL_REMEDY) {
-            quoted.remedy = remedy;
-        } else if !quoted.remedy.contains(&remedy) {
-            quoted.remedy = format!("{}; {remedy}", quoted.remedy);
+        if !remedies.contains(&remedy) {
+            remedies.push(remedy);
         }
+        self.found[*index].remedy = remedies.join("; ");
     }
 }

@@ -3,11 +3,14 @@
 use super::Problems;
 use crate::{
     api::{
-        condition_message::{has_entry, has_no_daemon_nodes, holding_policy},
+        causes::NO_DAEMON_NODES,
         condition_reason::{NO_MATCHING_NODES, PARTIALLY_APPLIED, POLICY_NOT_READY},
     },
-    cli::reports::status::report::PolicyStatus,
-    rules::model::node_policy::EFFECT_OF_INVALID,
+    cli::reports::status::{node_findings::explain_first, nodes::NodeStatus, report::PolicyStatus},
+    rules::{
+        model::node_policy::EFFECT_OF_INVALID,
+        rollout::terms::{NodePhase, WaitReason},
+    },
 };
 
 impl Problems<'_> {
@@ -25,13 +28,19 @@ impl Problems<'_> {
             } else if policy.needs_help && !self.repeats_node(policy) {
                 let message = &policy.message;
                 let mut holds = self.report.held_nodes.read().into_iter().flatten();
-                let next = if holds.any(|it| holding_policy(&it.text) == Some(name)) {
+                let next = if holds.any(|it| it.object_of(WaitReason::InvalidPolicy) == Some(name))
+                {
                     edit
                 } else {
-                    format!(
-                        "for the cause on one node: {}",
-                        self.explain_command(message)
-                    )
+                    let phase = |node: &NodeStatus| NodePhase::parse(node.phase.as_ref()?.name);
+                    let worst = self.selected_nodes(policy).min_by_key(|it| {
+                        (
+                            !phase(it).is_some_and(NodePhase::is_failure),
+                            phase(it) == Some(NodePhase::Ready),
+                        )
+                    });
+                    let next = explain_first(worst.map(|it| &it.name));
+                    format!("for the cause on one node: {next}")
                 };
                 self.add(
                     format!("SriovNetworkNodePolicy {name} is not ready: {message}"),
@@ -44,17 +53,28 @@ impl Problems<'_> {
     /// Returns true if a policy is not ready because of nodes that have their own problem.
     fn repeats_node(&self, policy: &PolicyStatus) -> bool {
         if policy.reason == NO_MATCHING_NODES {
-            let mut found = self.found.iter();
-            return self.lacks_daemon_nodes || found.any(|it| has_no_daemon_nodes(&it.what));
+            return self.lacks_daemon_nodes || self.report.has_cause(NO_DAEMON_NODES);
         }
         let Some(nodes) = self.report.nodes.read() else {
             return false;
         };
         matches!(&*policy.reason, PARTIALLY_APPLIED | POLICY_NOT_READY)
-            && nodes.states.iter().any(|node| {
-                (nodes.findings.is_unusable(&node.name) || self.causes.nodes.contains(&node.name))
-                    && has_entry(&policy.message, &node.name)
+            && self.selected_nodes(policy).any(|node| {
+                nodes.findings.is_unusable(&node.name) || self.causes.nodes.contains(&node.name)
             })
+    }
+
+    fn selected_nodes(&self, policy: &PolicyStatus) -> impl Iterator<Item = &NodeStatus> {
+        let states = self
+            .report
+            .nodes
+            .read()
+            .into_iter()
+            .flat_map(|it| &it.states);
+        states.filter(|state| {
+            let node = self.nodes.and_then(|nodes| nodes.get(&state.name));
+            node.is_some_and(|node| node.labels.has_all(&policy.selector))
+        })
     }
 
     pub(super) fn check_networks(&mut self) {

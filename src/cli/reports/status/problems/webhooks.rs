@@ -2,7 +2,7 @@
 
 use super::Problems;
 use crate::{
-    api::condition_message::{has_invalid_secret, has_unreachable_webhook, invalid_secret},
+    api::{causes::INVALID_SECRET, condition::WEBHOOK_UNREACHABLE},
     base::text::quote,
     certs::dry_run::TestResult,
     cli::{
@@ -62,7 +62,8 @@ impl Problems<'_> {
             && status.test.result == TestResult::Failed
         {
             self.add_unless_quoted(
-                has_unreachable_webhook,
+                &[WEBHOOK_UNREACHABLE],
+                None,
                 &status.test.message,
                 "check the path from the API server to the webhook: firewalls, \
                  networkPolicy.webhookClients, and .svc in NO_PROXY of the API server. A hosted \
@@ -114,8 +115,8 @@ impl Problems<'_> {
                 ),
                 _ => "check the issuer of the certificate".to_owned(),
             };
-            let is_in = |message: &str| has_invalid_secret(message, secret);
-            return self.add_unless_quoted(is_in, invalid_secret(secret, error), remedy);
+            let what = format!("Secret {secret}: {error}");
+            return self.add_unless_quoted(&[INVALID_SECRET], Some(secret), what, remedy);
         }
         let (Some(renewal), Some(expires)) = (details.renewal, details.expires) else {
             return;

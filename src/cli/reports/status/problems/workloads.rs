@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Problems;
 use crate::{
     api::{
-        condition_message::{has_missing_pods, has_no_daemon_nodes, has_unready_pods},
+        causes::{NO_DAEMON_NODES, PODS_NOT_CREATED, PODS_NOT_READY},
         condition_reason::WAITING_FOR_NODES,
         node_policy::DEFAULT_POLICY_NAME,
     },
@@ -17,7 +17,7 @@ use crate::{
             report::StatusProblem,
         },
     },
-    rules::render::Component,
+    rules::{render::Component, workload::pod_state::PodVerdict},
 };
 
 impl Problems<'_> {
@@ -38,7 +38,8 @@ impl Problems<'_> {
         {
             self.lacks_daemon_nodes = true;
             self.add_unless_quoted(
-                has_no_daemon_nodes,
+                &[NO_DAEMON_NODES],
+                None,
                 format!("{name} runs on no node, because no node has the labels {labels}"),
                 "label the nodes, or set spec.configDaemonNodeSelector of the SriovOperatorConfig",
             );
@@ -56,11 +57,12 @@ impl Problems<'_> {
         if !self.causes.components.contains(&component.name)
             && let Some(StatusProblem { what, remedy }) = self.pod_problem(component)
         {
-            let is_in = |message: &str| {
-                has_unready_pods(message, component.name, workload.desired - workload.ready)
-                    || has_missing_pods(message, name)
-            };
-            self.add_unless_quoted(is_in, what, remedy);
+            self.add_unless_quoted(
+                &[PODS_NOT_READY, PODS_NOT_CREATED],
+                Some(component.name),
+                what,
+                remedy,
+            );
         }
     }
 
@@ -83,9 +85,11 @@ impl Problems<'_> {
         // A node that restarts can also have no pod at all.
         let missing = usize::try_from(desired - ready).unwrap_or_default();
         let lacks_pods = missing > excused.len() || (missing > 0 && unexcused.is_some());
+        let failing = workload.failing_pod.as_ref();
+        let is_crashing = failing.is_some_and(|pod| pod.verdict == PodVerdict::Crashing);
         if component.enabled == Some(false)
             || workload.is_updating
-            || !(lacks_pods || is_update_waiting)
+            || !(lacks_pods || is_update_waiting || is_crashing)
         {
             return None;
         }
@@ -101,11 +105,12 @@ impl Problems<'_> {
         }
         let mut what = if ready < desired {
             format!("{name}: {ready} of {desired} pods are ready")
+        } else if is_crashing {
+            format!("{name}: a pod keeps crashing")
         } else {
             format!("{name}: the update waits for pods that are not ready")
         };
         let mut remedy = format!("{kubectl} describe {}", name.to_lowercase());
-        let failing = workload.failing_pod.as_ref();
         if let Some(pod) = failing
             .filter(|pod| pod.has_error())
             .or(unexcused)

@@ -93,19 +93,18 @@ fn a_time_limit_is_named_if_the_operator_does_not_drain() {
 #[test]
 fn a_mistake_that_the_condition_quotes_is_not_repeated() {
     let key = "sriovnetwork.openshift.io/rollout-pause";
-    let message =
-        format!("SriovNetworkPoolConfig a: metadata.annotations[{key}]: has no effect; and 1 more");
     let conditions = [
         condition("Ready", "True", ""),
-        condition("Degraded", "True", &message),
+        condition("Degraded", "True", "x"),
+        causes(&json!([{"reason": "IgnoredAnnotation"}])),
     ];
-    let pools = ["a", "b"].map(|name| pool(name, &annotations(key, "true")));
-    let found = warnings(&with_pools(
-        &json!({"status": {"conditions": conditions}}),
-        &pools,
-    ));
-    assert!(
-        matches!(&found[..], [only] if only.starts_with("SriovNetworkPoolConfig b: ")),
-        "{found:#?}"
-    );
+    let pools = ["a", "b", "c", "d"].map(|name| pool(name, &annotations(key, "true")));
+    let config = json!({"status": {"conditions": conditions}});
+    let found = |pools| {
+        let mut found = warnings(&with_pools(&config, pools));
+        found.retain(|it| it.contains(key));
+        found
+    };
+    assert_eq!(found(&pools[..3]), [""; 0]);
+    assert_eq!(found(&pools).len(), 1, "the condition omits the last pool");
 }

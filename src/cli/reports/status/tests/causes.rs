@@ -92,8 +92,16 @@ fn fail_pulls(world: &mut StatusObjects, images: [&str; 2], more: &str) {
     let unready =
         r#"1 of 3 pods are not ready: failed to pull "daemon": denied; artifact err: 401"#;
     let message = format!("config-daemon: {unready}; device-plugin: {unready}{more}");
+    let mut stored = vec![
+        json!({"reason": "PodsNotReady", "object": "config-daemon"}),
+        json!({"reason": "PodsNotReady", "object": "device-plugin"}),
+    ];
+    if !more.is_empty() {
+        stored.push(json!({"reason": "NotDeployed", "object": "injector"}));
+    }
     let conditions = [
         condition("Ready", "False", &message),
+        causes(&json!(stored)),
         condition("NodesStalled", "True", "bm-0: no progress"),
     ];
     world.config = Readable::Read(Some(object(config(&conditions))));
@@ -149,7 +157,7 @@ fn a_failed_pull_hides_no_other_fault() {
         "cni: not found",
         "plugin: not found",
         "another pod reports CrashLoopBackOff",
-        "Ready is False: injector: failed to apply ->",
+        "injector: failed to apply ->",
         "not configured: bm-0",
     ];
     assert_problems(&found, &expected);
@@ -157,12 +165,15 @@ fn a_failed_pull_hides_no_other_fault() {
 
 #[test]
 fn the_condition_gives_the_cause_between_two_pulls() {
-    one_problem(&[r#"Back-off pulling image "daemon": denied"#], |world| {
-        fail_pulls(world, ["daemon", "daemon"], "");
-        change_pods(world, |pods| {
-            waiting(&mut pods[1])["message"] = r#"Back-off pulling image "daemon""#.into();
-        });
-    });
+    one_problem(
+        &[r#"Back-off pulling image "daemon""#, r#""daemon": denied"#],
+        |world| {
+            fail_pulls(world, ["daemon", "daemon"], "");
+            change_pods(world, |pods| {
+                waiting(&mut pods[1])["message"] = r#"Back-off pulling image "daemon""#.into();
+            });
+        },
+    );
 }
 
 #[test]

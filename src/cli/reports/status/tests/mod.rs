@@ -61,6 +61,10 @@ fn condition(type_: &str, status: &str, message: &str) -> Value {
     })
 }
 
+fn causes(causes: &Value) -> Value {
+    condition("Causes", "True", &causes.to_string())
+}
+
 fn config(conditions: &[Value]) -> Value {
     json!({
         "metadata": {"name": "default", "namespace": "sriov", "generation": 3, "finalizers": ["f"]},

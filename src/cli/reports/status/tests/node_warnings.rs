@@ -92,20 +92,23 @@ fn each_timed_wait_has_its_deadline() {
             .iter()
             .all(|it| !it.what.contains("can drain"))
     );
-    let message =
-        crate::api::condition_message::missing_until("the label zone is missing", "2m 30s");
     let wait = merged(
-        condition("Progressing", "False", &message),
+        condition("Progressing", "False", "x"),
         &json!({"reason": "LabelMissing"}),
     );
-    let unlabeled = report(true, |it| {
-        it["metadata"]["generation"] = 3.into();
-        it["status"]["conditions"] = json!([wait]);
-    });
-    warns(
-        &unlabeled,
-        &["bm-1: a label is missing", "2027-01-15T08:01:30Z"],
-    );
+    for (end, shown) in [
+        ("2027-01-15T08:01:30Z", "at about 2027-01-15T08:01:30Z"),
+        ("2027-01-15T07:59:00Z", "at any moment"),
+    ] {
+        let unlabeled = report(true, |it| {
+            it["metadata"]["generation"] = 3.into();
+            it["status"]["conditions"] = json!([
+                wait,
+                causes(&json!([{"reason": "LabelMissing", "end": end}]))
+            ]);
+        });
+        warns(&unlabeled, &["bm-1: a label is missing", shown]);
+    }
 }
 
 #[test]

@@ -367,22 +367,20 @@ fn mirror_pods() {
 
 #[test]
 fn pods_that_the_condition_reports_are_one_problem() {
-    let with_message = |world: &mut StatusObjects, message: &str| {
-        let ready = condition("Ready", "False", message);
-        world.config = Readable::Read(Some(object(config(&[ready]))));
+    let with_message = |world: &mut StatusObjects, reason: &str| {
+        let ready = condition("Ready", "False", "the message");
+        let causes = causes(&json!([{"reason": reason, "object": "device-plugin"}]));
+        world.config = Readable::Read(Some(object(config(&[ready, causes]))));
         let mut plugin: Value = daemon_set("sriov-device-plugin");
         plugin["status"]["numberReady"] = 1.into();
         world.daemon_sets = Readable::Read(vec![object(plugin)]);
     };
-    for message in [
-        "device-plugin: 2 of 3 pods are not ready: CrashLoopBackOff",
-        "device-plugin: DaemonSet sriov-device-plugin has no pods on 2 of 3 nodes: denied",
-    ] {
-        one_problem(&[message, "describe daemonset"], |world| {
-            with_message(world, message);
+    for reason in ["PodsNotReady", "PodsNotCreated"] {
+        one_problem(&["the message", "describe daemonset"], |world| {
+            with_message(world, reason);
         });
     }
-    let two_faults = problems(|world| with_message(world, "device-plugin: failed to apply"));
+    let two_faults = problems(|world| with_message(world, "NotDeployed"));
     assert_eq!(two_faults.len(), 2, "{two_faults:?}");
 }
 
@@ -406,6 +404,7 @@ fn a_failed_dry_run_is_one_problem_although_all_pods_are_ready() {
             let conditions = [
                 condition("Ready", "True", ""),
                 condition("Degraded", degraded, &test.message),
+                causes(&json!([{"reason": "WebhookUnreachable"}])),
             ];
             world.config = Readable::Read(Some(object(config(&conditions))));
             world.webhook_test = Some(WebhookTestStatus {

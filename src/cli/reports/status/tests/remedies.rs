@@ -3,23 +3,48 @@
 use super::*;
 
 #[test]
-fn a_remedy_names_the_first_node_of_its_message() {
-    let message = "bm-1: it waits";
+fn a_remedy_names_the_node_that_has_the_problem() {
+    let message = "it waits";
     let with_reason = |type_: &str, status: &str, reason: &str| {
         let mut condition = condition(type_, status, message);
         condition["reason"] = reason.into();
         condition
     };
-    for quoted in [
-        with_reason("Draining", "True", "DrainBlocked"),
-        with_reason("NodesStalled", "True", "R"),
+    let set_state = |world: &mut StatusObjects, conditions: Value| {
+        let state = json!({"metadata": {"name": "bm-1", "generation": 3}, "status": {"syncStatus": "InProgress", "conditions": conditions}});
+        world.node_states = Readable::Read(vec![
+            object(json!({"metadata": {"name": "bm-0"}})),
+            object(state),
+        ]);
+    };
+    for (quoted, of_node) in [
+        (
+            with_reason("Draining", "True", "DrainBlocked"),
+            with_reason("DrainDegraded", "True", "DrainFailed"),
+        ),
+        (
+            with_reason("NodesStalled", "True", "R"),
+            with_reason("Phase", "True", "Stalled"),
+        ),
     ] {
         one_problem(&[message, "explain node/bm-1"], |world| {
+            set_state(
+                world,
+                json!([with_reason("Ready", "False", "NotReady"), of_node]),
+            );
             let conditions = [condition("Ready", "True", ""), quoted];
             world.config = Readable::Read(Some(object(config(&conditions))));
         });
     }
     one_problem(&["a is not ready", "explain node/bm-1"], |world| {
+        let labels = json!({"node-role.kubernetes.io/worker": "", "zone": "a"});
+        world.nodes = Readable::Read(
+            [(
+                "bm-1".to_owned(),
+                object(json!({"metadata": {"labels": labels}})),
+            )]
+            .into(),
+        );
         let mut policy = policy::<Value>("a", &json!(1));
         policy["metadata"]["generation"] = 3.into();
         policy["status"] = json!({"conditions": [

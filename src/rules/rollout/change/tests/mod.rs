@@ -142,7 +142,7 @@ impl TestNode {
     /// Returns the reason and the length of the wait that a new leader begins.
     fn wait(&self) -> String {
         let now = now();
-        match AbsenceTimers::default().record(self.absences(), now) {
+        match AbsenceTimers::default().record(self.absences(), now, jiff::Timestamp::UNIX_EPOCH) {
             None => "none".to_owned(),
             Some((wait, None)) => wait.reason.as_str().to_owned(),
             Some((wait, Some(end))) => format!("{} {:?}", wait.reason.as_str(), end - now),
@@ -273,7 +273,9 @@ fn each_absence_has_its_own_time() {
     ] {
         test.label(&patch);
         let now = start + Duration::from_secs(second);
-        let (_, end) = timers.record(test.absences(), now).unwrap();
+        let (_, end) = timers
+            .record(test.absences(), now, jiff::Timestamp::UNIX_EPOCH)
+            .unwrap();
         assert_eq!(end, Some(start + Duration::from_secs(expected_end)));
     }
 }

@@ -15,7 +15,10 @@ use crate::{
         },
         model::{NodeSummary, daemon_settings::DaemonSettings},
         node::config_daemon::{ReportedNode, is_reboot_certain},
-        rollout::{stored::NodeStateSummary, terms::NodeWait},
+        rollout::{
+            stored::NodeStateSummary,
+            terms::{NodeWait, WaitReason},
+        },
     },
 };
 
@@ -31,8 +34,6 @@ pub(crate) enum RequestDecision {
 /// The reason why a request waits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RequestWait {
-    /// The config is deleted.
-    Uninstalled,
     /// A cancellation waits for the end of the old config daemon.
     Canceling,
     /// The report confirms a request for a reboot that may be outdated, and the operator has yet to
@@ -42,19 +43,16 @@ pub(crate) enum RequestWait {
     Incomplete,
     /// The operator has given up the last drain, and tries again after this limit.
     GivenUp(TimeLimit),
+    /// A wait of the table, which can last.
     Held(NodeWait),
     /// The operator compares the node with the policies.
     Comparison,
     /// The config daemon may not know the newest spec.
     NewSpec,
-    /// This other node reboots in a loop with the same settings.
-    RebootLoop(Box<str>),
-    /// No kubelet would stop the evicted pods, so the drain would block its pool.
-    Unreachable,
     Pool(DrainDenial),
 }
 
-/// The text for [`RequestWait::Unreachable`].
+/// The text for [`WaitReason::NodeUnreachable`].
 pub(crate) const UNREACHABLE: &str =
     "the drain begins when the node is back, and other nodes drain meanwhile";
 /// The way out for a node that waits for its drain without VFs.
@@ -100,7 +98,8 @@ pub(crate) fn decide_request(
     find_place: impl FnOnce() -> Result<(), DrainDenial>,
 ) -> RequestDecision {
     let wait = if request.is_uninstalled {
-        RequestWait::Uninstalled
+        let text = "the drain waits, because the SriovOperatorConfig is deleted";
+        RequestWait::Held(NodeWait::new(WaitReason::Uninstalled, text))
     } else if request.state.canceled_daemon().is_some() {
         RequestWait::Canceling
     } else if request.is_doubtful() {
@@ -113,7 +112,7 @@ pub(crate) fn decide_request(
     } else if let Some(wait) = obstacles.first(request.kind()) {
         wait
     } else if request.node.is_unreachable {
-        RequestWait::Unreachable
+        RequestWait::Held(NodeWait::new(WaitReason::NodeUnreachable, UNREACHABLE))
     } else if let Err(denial) = find_place() {
         // The other drains can wait for pods that need the VFs of this node.
         if matches!(denial, DrainDenial::Full { .. }) && request.is_for_lost_vfs() {
@@ -132,12 +131,19 @@ pub(crate) fn decide_request(
 impl RequestObstacles {
     fn first(self, kind: DrainRequest) -> Option<RequestWait> {
         let looping_node = self.looping_node.filter(|_| kind == DrainRequest::Reboot);
+        let reboot_loop = looping_node.map(|other| {
+            let text = format!(
+                "node {other} reboots in a loop with the same settings, so this node does not \
+                 begin its reboot; see: kubectl sriov explain node/{other}"
+            );
+            NodeWait::new(WaitReason::OtherNodeReboots, text).about(Some(&other))
+        });
         self.given_up
             .map(RequestWait::GivenUp)
             .or(self.hold.map(RequestWait::Held))
             .or(self.is_comparing.then_some(RequestWait::Comparison))
             .or(self.has_unread_spec.then_some(RequestWait::NewSpec))
-            .or(looping_node.map(RequestWait::RebootLoop))
+            .or(reboot_loop.map(RequestWait::Held))
     }
 }
 

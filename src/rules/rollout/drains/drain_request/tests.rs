@@ -87,7 +87,7 @@ fn full() -> DrainDenial {
 }
 
 fn pause() -> NodeWait {
-    NodeWait::paused("paused".to_owned())
+    NodeWait::new(WaitReason::Paused, "paused".to_owned())
 }
 
 fn paused(case: Case) -> Case {
@@ -131,13 +131,16 @@ fn a_request_waits_for_its_first_obstacle() {
             Wait(RequestWait::Canceling),
         ),
         (beside_loop(DRAIN_REQUIRED), Begin),
-        (
-            beside_loop(REBOOT_REQUIRED),
-            Wait(RequestWait::RebootLoop("other".into())),
-        ),
     ] {
         assert_eq!(case.decide(), expected);
     }
+    let Wait(RequestWait::Held(wait)) = beside_loop(REBOOT_REQUIRED).decide() else {
+        panic!("the reboot must wait");
+    };
+    assert_eq!(
+        wait.next_command("", ""),
+        "kubectl sriov explain node/other"
+    );
 }
 
 #[test]
@@ -241,7 +244,13 @@ fn a_request_for_lost_vfs_is_canceled_once_for_each_boot_if_the_pool_is_full() {
 #[test]
 fn a_node_that_is_not_ready_drains_only_if_its_kubelet_reports() {
     for (ready, expected) in [
-        ("Unknown", Wait(RequestWait::Unreachable)),
+        (
+            "Unknown",
+            Wait(RequestWait::Held(NodeWait::new(
+                WaitReason::NodeUnreachable,
+                UNREACHABLE,
+            ))),
+        ),
         ("False", Begin),
     ] {
         let case = Case {

@@ -14,7 +14,7 @@ use crate::{
     rules::{
         model::{daemon_settings::DaemonSettings, pool::Pool},
         node::config_daemon::{ReportedNode, ReportedPf},
-        rollout::terms::{CanaryMark, NodeWait, origin::SpecOrigin, versions::Change},
+        rollout::terms::{CanaryMark, NodeWait, WaitReason, origin::SpecOrigin, versions::Change},
     },
 };
 
@@ -447,7 +447,7 @@ fn a_node_with_an_invalid_policy_takes_no_part_in_other_rollouts() {
     let pool = pool(&[(CANARY_NODES, "1")]);
     let held = |node| RolloutMember {
         change: changed("").change,
-        policy_hold: Some(NodeWait::paused("invalid".to_owned())),
+        policy_hold: Some(NodeWait::new(WaitReason::Paused, "invalid".to_owned())),
         ..node
     };
     let ready = |name| canary(name, "2026-12-19T11:00:00Z", CanaryProgress::Ready);

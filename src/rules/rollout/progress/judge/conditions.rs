@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::verdict::NodeVerdict;
 use crate::{
-    api::{Condition, condition_reason as reason},
+    api::{Condition, causes::Cause, condition_reason as reason},
     rules::rollout::{
         conditions::{
             ConditionKind::{
@@ -13,21 +13,29 @@ use crate::{
             WantedCondition,
         },
         stored::NodeStateSummary,
-        terms::{DrainPhase, NodeHold, OFFERED, PHASE},
+        terms::{DrainPhase, NodeWait, OFFERED, PHASE, WaitReason},
     },
 };
 
 impl NodeVerdict {
-    /// Returns all conditions to apply to the node state. `blocked` says why the node cannot drain.
+    /// Returns all conditions to apply to the node state. `drain_wait` delays its drain.
     pub(crate) fn conditions_of(
         &self,
         name: &str,
         state: &NodeStateSummary,
-        hold: Option<NodeHold<'_>>,
-        blocked: Option<&str>,
+        hold: Option<&NodeWait>,
+        drain_wait: Option<&NodeWait>,
         now: Timestamp,
     ) -> Vec<Condition> {
-        let wanted = self.wanted_conditions(name, hold, blocked);
+        // A new leader or a short other wait must not cause two writes for each node of a queue.
+        let queued = state
+            .conditions
+            .verdict
+            .drain_wait()
+            .filter(|it| it.reason == WaitReason::PoolFull && self.drain == DrainPhase::Requested)
+            .map(|it| NodeWait::of_full_pool(it.object.as_deref()));
+        let drain_wait = drain_wait.or(queued.as_ref());
+        let wanted = self.wanted_conditions(name, hold, drain_wait);
         let mut conditions = state.conditions.next(&wanted, state.generation, now);
         // The text of a failure can have facts that only the leader has seen, so the commands take
         // it from here.
@@ -53,6 +61,13 @@ impl NodeVerdict {
             let reason = reason::OFFERS_RECORDED;
             Condition::new(&[], OFFERED, "True", reason, &message, generation, since)
         }));
+        let waits = self
+            .readiness()
+            .shown_hold(hold)
+            .into_iter()
+            .chain(drain_wait);
+        let causes: Vec<Cause> = waits.map(NodeWait::cause).collect();
+        conditions.extend(Cause::condition(&causes, &[], generation, since));
         conditions
     }
 
@@ -60,14 +75,14 @@ impl NodeVerdict {
     pub(crate) fn wanted_conditions(
         &self,
         name: &str,
-        hold: Option<NodeHold<'_>>,
-        blocked: Option<&str>,
+        hold: Option<&NodeWait>,
+        drain_wait: Option<&NodeWait>,
     ) -> Vec<WantedCondition> {
         let readiness = self.readiness();
         let hold = readiness.shown_hold(hold);
-        let own_text = self.text_with_hold(name, hold.map(|hold| hold.text));
+        let own_text = self.text_with_hold(name, hold.map(|hold| &*hold.text));
         let text = match hold {
-            Some(hold) if !readiness.is_degraded => hold.text,
+            Some(hold) if !readiness.is_degraded => &*hold.text,
             _ => &*own_text,
         };
         let ready = if readiness.is_ready() && hold.is_none() {
@@ -79,7 +94,9 @@ impl NodeVerdict {
         };
         let is_progressing = |reason| WantedCondition::new(Progressing, true, reason, text);
         let progressing = match hold {
-            Some(hold) => WantedCondition::new(Progressing, false, hold.reason, hold.text),
+            Some(hold) => {
+                WantedCondition::new(Progressing, false, hold.reason.as_str(), &*hold.text)
+            }
             None if !readiness.is_progressing() => {
                 WantedCondition::new(Progressing, false, reason::NOT_PROGRESSING, "")
             }
@@ -92,12 +109,14 @@ impl NodeVerdict {
             None => WantedCondition::new(Degraded, false, reason::NOT_DEGRADED, ""),
         };
         let mut conditions = vec![ready, progressing, degraded];
-        conditions.extend(drain_conditions(self.drain, blocked));
+        conditions.extend(drain_conditions(self.drain, drain_wait));
         conditions
     }
 }
 
-fn drain_conditions(drain: DrainPhase, blocked: Option<&str>) -> [WantedCondition; 3] {
+fn drain_conditions(drain: DrainPhase, drain_wait: Option<&NodeWait>) -> [WantedCondition; 3] {
+    let blocked = drain_wait.filter(|it| it.reason.needs_repair());
+    let text = drain_wait.filter(|_| blocked.is_none()).map(|it| &*it.text);
     let (progressing, complete) = match drain {
         DrainPhase::Idle => (reason::NOT_PROGRESSING, reason::DRAIN_NOT_NEEDED),
         DrainPhase::Requested => (reason::DRAIN_PENDING, reason::DRAIN_PENDING),
@@ -109,10 +128,10 @@ fn drain_conditions(drain: DrainPhase, blocked: Option<&str>) -> [WantedConditio
             DrainProgressing,
             drain == DrainPhase::Draining,
             progressing,
-            "",
+            text.unwrap_or_default(),
         ),
         match blocked {
-            Some(cause) => WantedCondition::new(DrainDegraded, true, reason::DRAIN_FAILED, cause),
+            Some(it) => WantedCondition::new(DrainDegraded, true, reason::DRAIN_FAILED, &*it.text),
             None => WantedCondition::new(DrainDegraded, false, reason::NOT_DEGRADED, ""),
         },
         WantedCondition::new(DrainComplete, drain == DrainPhase::Drained, complete, ""),

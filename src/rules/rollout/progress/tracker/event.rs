@@ -53,10 +53,10 @@ pub(crate) enum RolloutEvent<'a> {
     SpecWritten(&'a str),
     /// Another field manager keeps changing the node state, or has stopped.
     Conflict { node: &'a str, has_conflict: bool },
-    /// A node cannot drain until a user does something. `None` ends this.
-    DrainBlocked {
+    /// The drain of a node waits. `None` ends this.
+    DrainWaits {
         node: &'a str,
-        reason: Option<&'a str>,
+        wait: Option<&'a NodeWait>,
     },
 }
 

@@ -17,7 +17,7 @@
 //! | a node waits for something that is missing | `policies` | `policies`, `rollout_status` |
 //! | another field manager keeps changing the node state | `policies` | `rollout_status` |
 //! | the drain request can be for an earlier spec | `policies` | `drain` |
-//! | the drain is blocked | `drain` | `drain`, `rollout_status` |
+//! | the drain waits or is blocked | `drain` | `drain`, `rollout_status` |
 //!
 //! A new leader finds the facts again when it reconciles the nodes, except for the time of the last
 //! spec.
@@ -69,7 +69,7 @@ impl RolloutTracker {
                 self.update_all(&mut next, NodeRolloutFacts::forget_decisions);
             }
             RolloutEvent::DrainsRestarted => {
-                self.update_all(&mut next, |node| node.blocked_drain = None);
+                self.update_all(&mut next, |node| node.drain_wait = None);
             }
             RolloutEvent::NodesListed(nodes) => {
                 self.unchecked
@@ -131,9 +131,9 @@ impl RolloutTracker {
             RolloutEvent::Conflict { node, has_conflict } => {
                 self.update(node, &mut next, |node| node.has_conflict = has_conflict);
             }
-            RolloutEvent::DrainBlocked { node, reason } => {
+            RolloutEvent::DrainWaits { node, wait } => {
                 self.update(node, &mut next, |node| {
-                    node.blocked_drain = reason.map(str::to_owned);
+                    node.drain_wait = wait.cloned();
                 });
             }
         }
@@ -172,7 +172,7 @@ impl RolloutTracker {
     pub(crate) fn held(&self) -> impl Iterator<Item = (&str, &str)> {
         self.nodes
             .iter()
-            .filter_map(|(name, node)| Some((&**name, node.shown_hold()?.text)))
+            .filter_map(|(name, node)| Some((&**name, &*node.shown_hold()?.text)))
     }
 
     /// Returns the nodes that wait for something that is missing.
@@ -228,7 +228,7 @@ impl RolloutTracker {
         self.nodes
             .values()
             .filter_map(NodeRolloutFacts::shown_hold)
-            .filter(|hold| hold.reason == reason.as_str())
+            .filter(|hold| hold.reason.as_str() == reason.as_str())
             .count()
     }
 
@@ -236,7 +236,7 @@ impl RolloutTracker {
     pub(crate) fn blocked_drains(&self) -> BTreeMap<Box<str>, String> {
         self.nodes
             .iter()
-            .filter_map(|(name, node)| Some((name.clone(), node.blocked_drain.clone()?)))
+            .filter_map(|(name, node)| Some((name.clone(), node.blocked_drain()?.to_owned())))
             .collect()
     }
 
@@ -275,9 +275,9 @@ impl RolloutTracker {
         let mut node = self.nodes.remove(name).unwrap_or_default();
         let hold = node.hold.clone();
         let absence = node.absence.clone();
-        let blocked_drain = node.blocked_drain.clone();
+        let drain_wait = node.drain_wait.clone();
         let result = change(&mut node);
-        if node.hold != hold || node.absence != absence || node.blocked_drain != blocked_drain {
+        if node.hold != hold || node.absence != absence || node.drain_wait != drain_wait {
             next.outdated_status.push(name.into());
         }
         if node != NodeRolloutFacts::default() {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::rules::rollout::{
     hold::{HoldDecision, PendingChange},
-    terms::{NodeHold, NodeWait, WaitReason, versions::ChangeContent},
+    terms::{NodeWait, WaitReason, versions::ChangeContent},
 };
 
 /// The time in which a config daemon usually corrects its request after a new spec, and in which
@@ -21,8 +21,8 @@ pub(crate) struct NodeRolloutFacts {
     pub(crate) absence: Option<NodeWait>,
     /// The node has a change, and nobody knows yet if it is held.
     pub(crate) is_undecided: bool,
-    /// The reason why the node cannot drain until a user does something.
-    pub(crate) blocked_drain: Option<String>,
+    /// The reason why the node does not drain, unless a hold is that reason.
+    pub(crate) drain_wait: Option<NodeWait>,
     /// Another field manager keeps changing the node state, and the next repair has to wait.
     pub(super) has_conflict: bool,
     new_spec: Option<NewSpec>,
@@ -72,13 +72,17 @@ impl NodeRolloutFacts {
     }
 
     /// Returns the reason that the conditions show. A hold comes first, because it lasts longer.
-    pub(crate) fn shown_hold(&self) -> Option<NodeHold<'_>> {
-        let (reason, text) = match (&self.hold, &self.absence) {
-            (Some(hold), _) => (hold.reason.as_str(), &hold.text),
-            (None, Some(wait)) => (wait.reason.as_str(), &wait.text),
-            (None, None) => return None,
-        };
-        Some(NodeHold { reason, text })
+    pub(crate) fn shown_hold(&self) -> Option<&NodeWait> {
+        self.hold.as_ref().or(self.absence.as_ref())
+    }
+
+    /// Returns why the node cannot drain until a user does something.
+    pub(crate) fn blocked_drain(&self) -> Option<&str> {
+        let blocked = self
+            .drain_wait
+            .as_ref()
+            .filter(|it| it.reason.needs_repair());
+        blocked.map(|it| &*it.text)
     }
 
     /// Records that no change waits for a decision. Returns true if the holds must decide again.
@@ -181,7 +185,7 @@ impl NodeRolloutFacts {
     /// Forgets the facts that the next controller of policies finds again.
     pub(super) fn forget_decisions(&mut self) {
         *self = Self {
-            blocked_drain: self.blocked_drain.take(),
+            drain_wait: self.drain_wait.take(),
             new_spec: self.new_spec,
             ..Self::default()
         };

@@ -41,10 +41,7 @@ fn request(tracker: &mut RolloutTracker, node: &str, spec_hash: u64) -> Option<C
 }
 
 fn paused() -> NodeWait {
-    NodeWait {
-        reason: WaitReason::Paused,
-        text: "x".into(),
-    }
+    NodeWait::new(WaitReason::Paused, "x")
 }
 
 fn hold(tracker: &mut RolloutTracker, nodes: &[&str]) -> Requeues {
@@ -141,9 +138,9 @@ fn holds_and_blocked_drains_are_reported_once() {
         );
         let blocked = send(
             &mut tracker,
-            DrainBlocked {
+            DrainWaits {
                 node: "blocked",
-                reason: Some("y"),
+                wait: Some(&NodeWait::new(WaitReason::DrainBlocked, "y")),
             },
         );
         assert_eq!(blocked.outdated_status.len(), expected);

@@ -6,7 +6,7 @@ use crate::{
     rules::rollout::{
         conditions::WantedCondition,
         progress::judge::NodeVerdict,
-        terms::{DaemonReport, DrainPhase, NodeHold, NodePhase},
+        terms::{DaemonReport, DrainPhase, NodePhase, NodeWait, WaitReason},
     },
     testing::recordings::verdict,
 };
@@ -156,12 +156,12 @@ fn a_stalled_node_is_degraded_with_its_time_and_its_difference() {
 
 #[test]
 fn a_held_node_waits_unless_its_change_has_begun() {
-    let hold = NodeHold {
-        reason: "Paused",
-        text: "the annotation x of pool a pauses the rollout",
-    };
+    let hold = NodeWait::new(
+        WaitReason::Paused,
+        "the annotation x of pool a pauses the rollout",
+    );
     let held = |report: &DaemonReport, drain| {
-        let conditions = verdict(report, drain).wanted_conditions(NAME, Some(hold), None);
+        let conditions = verdict(report, drain).wanted_conditions(NAME, Some(&hold), None);
         let progressing = conditions[1].clone();
         (
             summary(&conditions).0,
@@ -169,7 +169,7 @@ fn a_held_node_waits_unless_its_change_has_begun() {
             progressing.message,
         )
     };
-    let waiting = (String::new(), "Paused", hold.text.to_owned());
+    let waiting = (String::new(), "Paused", hold.text.to_string());
     assert_eq!(held(&DaemonReport::Applied, DrainPhase::Idle), waiting);
     let begun = DaemonReport::InProgress(None);
     assert_eq!(held(&begun, DrainPhase::Requested), waiting);
@@ -180,8 +180,9 @@ fn a_held_node_waits_unless_its_change_has_begun() {
 #[test]
 fn a_blocked_drain_is_reported_with_its_cause() {
     let report = DaemonReport::InProgress(None);
-    let blocked = Some("the budget web needs 3 pods");
-    let conditions = verdict(&report, DrainPhase::Draining).wanted_conditions(NAME, None, blocked);
+    let blocked = NodeWait::new(WaitReason::DrainBlocked, "the budget web needs 3 pods");
+    let conditions =
+        verdict(&report, DrainPhase::Draining).wanted_conditions(NAME, None, Some(&blocked));
     assert_eq!(
         summary(&conditions).0,
         "Progressing DrainProgressing DrainDegraded"

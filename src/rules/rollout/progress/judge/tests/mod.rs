@@ -19,7 +19,7 @@ use crate::{
         rollout::{
             hold::CanaryProgress,
             stored::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary},
-            terms::{DaemonReport, NodeHold, NodePhase},
+            terms::{DaemonReport, NodePhase, NodeWait, WaitReason},
         },
     },
 };
@@ -38,7 +38,7 @@ struct Followed {
     history: NodeHistory,
     settings: JudgeSettings<'static>,
     /// The hold that the next conditions name.
-    hold: Option<NodeHold<'static>>,
+    hold: Option<&'static NodeWait>,
 }
 
 fn at(seconds: i64) -> Timestamp {
@@ -630,10 +630,8 @@ fn a_vf_without_a_driver_in_a_success_is_no_difference() {
     assert_eq!(node.phase(2000), NodePhase::Ready);
 }
 
-const PAUSE: NodeHold<'_> = NodeHold {
-    reason: "Paused",
-    text: "a pool pauses the rollout",
-};
+static PAUSE: std::sync::LazyLock<NodeWait> =
+    std::sync::LazyLock::new(|| NodeWait::new(WaitReason::Paused, "a pool pauses the rollout"));
 
 #[test]
 fn a_node_that_has_lost_its_vfs_is_degraded_while_its_drain_is_held() {
@@ -644,7 +642,7 @@ fn a_node_that_has_lost_its_vfs_is_degraded_while_its_drain_is_held() {
         node.report_nic(110, "numVfs", 0.into());
         assert_eq!(node.degraded(5000), None);
         for seconds in [5000, 5100] {
-            node.hold = Some(PAUSE);
+            node.hold = Some(&PAUSE);
             node.change_leader(seconds, 110);
             assert!(node.degraded(seconds).unwrap().contains("lost its VFs"));
         }
@@ -657,13 +655,13 @@ fn a_node_that_has_lost_its_vfs_is_degraded_while_its_drain_is_held() {
 fn a_held_node_that_offers_nothing_is_degraded_after_the_timeout() {
     let mut node = Followed::working();
     node.drain(0, "Drain_Required", "Idle");
-    node.hold = Some(PAUSE);
+    node.hold = Some(&PAUSE);
     node.change_leader(10, 0);
     assert_eq!(node.degraded(5000), None);
     node.offer(5000, 0);
     assert_eq!(node.degraded(6799), None);
     assert!(node.degraded(6800).unwrap().contains("offers no VFs"));
-    node.hold = Some(PAUSE);
+    node.hold = Some(&PAUSE);
     node.change_leader(6900, 0);
     assert_eq!(node.phase(6900), NodePhase::OfferLost);
     node.offer(7000, 4);
@@ -676,7 +674,7 @@ fn a_held_node_that_waits_for_its_first_vfs_has_lost_nothing() {
     node.state["status"]["interfaces"][0]["numVfs"] = 0.into();
     let mut node = Followed::of(node.node, node.state, 0);
     node.drain(0, REBOOT_REQUIRED, "Idle");
-    node.hold = Some(PAUSE);
+    node.hold = Some(&PAUSE);
     node.change_leader(10, 0);
     node.boot(100);
     node.set_ready(100, "True");
@@ -687,12 +685,12 @@ fn a_held_node_that_waits_for_its_first_vfs_has_lost_nothing() {
 fn the_hold_of_a_drained_node_shows_when_the_node_fails() {
     let mut node = Followed::working();
     node.drain(0, "Drain_Required", "DrainComplete");
-    let conditions = node.verdict(1).wanted_conditions("a", Some(PAUSE), None);
+    let conditions = node.verdict(1).wanted_conditions("a", Some(&PAUSE), None);
     assert_eq!(conditions[1].reason, "DrainingNode");
     node.report(2, "Failed");
-    let conditions = node.verdict(2).wanted_conditions("a", Some(PAUSE), None);
+    let conditions = node.verdict(2).wanted_conditions("a", Some(&PAUSE), None);
     assert_eq!(conditions[1].reason, "Paused");
-    assert!(conditions[2].status && conditions[2].message.contains(PAUSE.text));
+    assert!(conditions[2].status && conditions[2].message.contains(&*PAUSE.text));
 }
 
 #[test]

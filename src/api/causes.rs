@@ -1,0 +1,66 @@
+//! The condition `Causes`, which has the facts behind the messages of the other conditions. The
+//! commands read it, and never a message.
+//!
+//! The plugin can have another version than the operator. So a reason keeps its name, and a reader
+//! accepts unknown reasons and fields. Without the condition, it quotes the messages.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::{Condition, condition::MAX_MESSAGE_BYTES};
+
+pub(crate) const CAUSES: &str = "Causes";
+
+// The causes of `Ready` of the config. The object is a component.
+pub(crate) const NOT_DEPLOYED: &str = "NotDeployed";
+pub(crate) const PODS_NOT_READY: &str = "PodsNotReady";
+pub(crate) const PODS_NOT_CREATED: &str = "PodsNotCreated";
+pub(crate) const OF_READY: [&str; 3] = [NOT_DEPLOYED, PODS_NOT_READY, PODS_NOT_CREATED];
+// The causes of `Degraded` of the config. Those of a node state are in the table of waits.
+pub(crate) const DUTY_BLOCKED: &str = "DutyBlocked";
+pub(crate) const IGNORED_ANNOTATION: &str = "IgnoredAnnotation";
+pub(crate) const INVALID_SECRET: &str = "InvalidSecret";
+pub(crate) const NO_DAEMON_NODES: &str = "NoDaemonNodes";
+pub(crate) const OTHER_WARNING: &str = "OtherWarning";
+
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Cause {
+    pub(crate) reason: Box<str>,
+    pub(crate) object: Option<Box<str>>,
+    /// The only node that the cause affects.
+    pub(crate) node: Option<Box<str>>,
+    /// The earliest end of a wait.
+    pub(crate) end: Option<Timestamp>,
+}
+
+impl Cause {
+    pub(crate) fn new(reason: &str, object: Option<&str>) -> Self {
+        Self {
+            reason: reason.into(),
+            object: object.map(Box::from),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the stored causes. A compromised node can write a longer message than the operator.
+    pub(crate) fn read_all(conditions: &[Condition]) -> Vec<Self> {
+        let mut own = conditions.iter().filter(|it| it.type_ == CAUSES);
+        let stored = own.find(|it| it.message.len() <= MAX_MESSAGE_BYTES);
+        stored
+            .and_then(|it| serde_json::from_str(&it.message).ok())
+            .unwrap_or_default()
+    }
+
+    /// Returns the condition, which exists only with a cause.
+    pub(crate) fn condition(
+        causes: &[Self],
+        before: &[Condition],
+        generation: Option<i64>,
+        now: Timestamp,
+    ) -> Option<Condition> {
+        let json = serde_json::to_string(causes).ok()?;
+        (!causes.is_empty())
+            .then(|| Condition::new(before, CAUSES, "True", "Recorded", &json, generation, now))
+    }
+}
