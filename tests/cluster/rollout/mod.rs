@@ -2,6 +2,7 @@
 
 mod accidents;
 mod conditions;
+mod exit_codes;
 mod harness;
 mod hold;
 mod late_watches;
