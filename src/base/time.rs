@@ -79,6 +79,15 @@ pub(crate) fn deadline_text(end: Timestamp, now: Timestamp) -> String {
     }
 }
 
+/// Like [`deadline_text`], for a time that is stored and does not move.
+pub(crate) fn expiry_text(end: Timestamp, now: Timestamp) -> String {
+    if end > now {
+        format!("at {}", annotation_text(end))
+    } else {
+        deadline_text(end, now)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::{gather::StatusObjects, node_findings::explain_command};
 use crate::{
     api::node_state::Interface,
-    base::{text::ShortList, time::deadline_text},
+    base::{text::ShortList, time::expiry_text},
     cli::input::cluster::{
         listed_state::ListedNodeState,
         unused_nics::{UsedModels, advice},
@@ -81,7 +81,7 @@ pub(super) fn deleted_nodes(gathered: &StatusObjects) -> Option<(String, String)
     let (first, _) = deleted.first()?;
     let described = deleted
         .iter()
-        .map(|(name, until)| format!("{name} {}", deadline_text(*until, gathered.now)));
+        .map(|(name, until)| format!("{name} {}", expiry_text(*until, gathered.now)));
     let what = format!(
         "Nodes are deleted, and their node states expire: {}",
         described.collect::<ShortList>().join(", ")

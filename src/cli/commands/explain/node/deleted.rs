@@ -3,7 +3,7 @@
 use super::facts::NodeFacts;
 use crate::{
     api::KEEP_STATE_UNTIL,
-    base::{field_error::annotation_path, time::deadline_text},
+    base::{field_error::annotation_path, time::expiry_text},
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
         input::cluster::Readable,
@@ -19,7 +19,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Option<Explanation> {
         .judged()
         .and_then(|it| it.state.written.keep_until.as_deref());
     let end = until.and_then(|it| it.parse().ok());
-    let when = end.map_or_else(|| "later".to_owned(), |it| deadline_text(it, facts.now));
+    let when = end.map_or_else(|| "later".to_owned(), |it| expiry_text(it, facts.now));
     let text = format!(
         "The Node is deleted, and its node state expires {when}. Until then, a server that joins \
          under this name gets the same settings. If the server does not return, you can delete \
