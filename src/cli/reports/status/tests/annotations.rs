@@ -107,4 +107,14 @@ fn a_mistake_that_the_condition_quotes_is_not_repeated() {
     };
     assert_eq!(found(&pools[..3]), [""; 0]);
     assert_eq!(found(&pools).len(), 1, "the condition omits the last pool");
+
+    let both = merged(
+        annotations(key, "true"),
+        &annotations(DRAIN_TIMEOUT, "30mn"),
+    );
+    let found = warnings(&with_pools(&config, &[pool("a", &both)]));
+    assert!(
+        matches!(&found[..], [only] if only.contains("30mn")),
+        "the condition has no invalid time limit: {found:#?}"
+    );
 }
