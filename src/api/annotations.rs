@@ -52,6 +52,9 @@ pub(crate) const DRAIN_CANCELED: &str = "sriovnetwork.openshift.io/drain-cancele
 /// Annotation of a node state: a drain request can be for an earlier spec. The value is `true`, and
 /// during the cancellation the uid of the pod of the old config daemon.
 pub(crate) const DRAIN_DOUBT: &str = "sriovnetwork.openshift.io/drain-doubt";
+/// Annotation of a node state: the operator has yet to restart the pods whose VFs a change has
+/// destroyed.
+pub(crate) const RESTART_DUE: &str = "sriovnetwork.openshift.io/restart-due";
 /// Annotation of a pool: the time limit for the drain of a node.
 pub const DRAIN_TIMEOUT: &str = "sriovnetwork.openshift.io/drain-timeout";
 /// Annotation of a pool: what happens after the time limit.

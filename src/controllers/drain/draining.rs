@@ -46,7 +46,7 @@ impl DrainController {
             let confirm = || self.caches.budget(|budget| budget.confirm(name));
             if decide_request(&pending, obstacles, confirm) != RequestDecision::Begin {
                 // The request waits again, and the next reconcile names the reason or cancels it.
-                self.writer.end_drain(name, node, state).await?;
+                self.writer.end_drain(name, node, state, None).await?;
                 return Ok(ReconcileOutcome::Done);
             }
             waits = outcome;

@@ -104,7 +104,8 @@ impl DrainController {
                 // This is the last write, so that another replica repeats the others if they are
                 // missing.
                 if report {
-                    self.writer.end_drain(name, &node, state).await?;
+                    let duty = self.open_duty(name, &node);
+                    self.writer.end_drain(name, &node, state, duty).await?;
                     let note = "the drain of the node has ended";
                     self.events
                         .record_step(name, state, Reason::DrainEnded, note);

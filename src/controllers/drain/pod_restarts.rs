@@ -9,11 +9,11 @@ use tokio::time::{Instant, timeout};
 use super::{DrainController, evictions::PARALLEL, record::Restarts};
 use crate::{
     api::event_reason::Reason,
-    base::{object::Cached, text::ShortList},
+    base::{object::Cached, text::ShortList, time},
     rules::{
         drain::{
             DRAIN_COMPLETE, IDLE, drained_pod::DrainedPod, node_vfs::NodeVfs,
-            vfio::can_restart_early,
+            restart_duty::RestartDuty, vfio::can_restart_early,
         },
         model::NodeSummary,
         rollout::{
@@ -89,10 +89,13 @@ impl DrainController {
         if seen.has_request() && restarts.as_ref().is_some_and(|it| it.ended.is_none()) {
             return None;
         }
-        let restarts = *restarts?;
-        let Some((ended, _)) = restarts
-            .ended
-            .filter(|(_, boot)| *boot == node.boot && !self.caches.is_uninstalled(node))
+        let restarts = restarts
+            .map(|it| *it)
+            .filter(|it| it.ended.is_some_and(|(_, boot)| boot == node.boot));
+        let restarts = restarts.or_else(|| inherit_restarts(node, state));
+        let Some((ended, restarts)) = restarts
+            .filter(|_| !self.caches.is_uninstalled(node))
+            .and_then(|it| Some((it.ended?.0, it)))
         else {
             self.store_restarts(name, None);
             return None;
@@ -116,6 +119,21 @@ impl DrainController {
         self.continue_after_change(drained, restarts, false)
             .await
             .then(|| left.min(CHECK_AGAIN))
+    }
+
+    /// Returns the restarts that the next leader would have to finish.
+    pub(super) fn open_duty(&self, name: &str, node: &NodeSummary) -> Option<RestartDuty> {
+        let restarts = *self
+            .records
+            .with(name, |it| it.restarts.clone())
+            .unwrap_or_default();
+        let age = match restarts.ended {
+            Some((ended, _)) => ended.elapsed(),
+            // The restarts wait for the next config.
+            None if self.caches.is_uninstalled(node) => Duration::ZERO,
+            None => return None,
+        };
+        restarts.pods.duty(time::before(time::now(), age))
     }
 
     /// Lists the pods once. After the reboot, a DaemonSet can be between two pods.
@@ -225,6 +243,10 @@ impl DrainController {
         annotated?;
         let chosen = restarts.choose_lost(&pods);
         self.delete_pods(drained, restarts, chosen).await?;
+        restarts.is_done = !restarts.needs_report(&pods);
+        if restarts.is_done && state.restart_duty().is_some() {
+            self.writer.end_restarts(name).await.map_err(text)?;
+        }
         let is_unavailable = restarts.keeps_node_unavailable(&pods, state, elapsed);
         if !is_unavailable {
             self.caches.set_awaits_pods(name, false);
@@ -342,6 +364,18 @@ impl DrainController {
             Err(errors.join("; "))
         }
     }
+}
+
+/// Returns the restarts that an earlier leader, config or boot has left open.
+fn inherit_restarts(node: &NodeSummary, state: &NodeStateSummary) -> Option<Restarts> {
+    let duty = state.restart_duty()?;
+    let age = time::span(duty.at, time::now()).min(SUCCESSOR_WAIT);
+    let now = Instant::now();
+    Some(Restarts {
+        pods: RestartedPods::resume(duty.clone()),
+        ended: Some((now.checked_sub(age).unwrap_or(now), node.boot)),
+        before_reboot: None,
+    })
 }
 
 fn key(pod: &DrainedPod) -> String {

@@ -14,7 +14,7 @@ use crate::{
         Condition, SriovNetworkNodeState, SriovOperatorConfig,
         annotations::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP,
-            DRAIN_LEFT_POOL, DRAIN_STARTED, STATE,
+            DRAIN_LEFT_POOL, DRAIN_STARTED, RESTART_DUE, STATE,
         },
     },
     base::{
@@ -36,7 +36,7 @@ use crate::{
     rules::{
         drain::{
             CordonAction, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, MachinePool, pause,
-            reboots::full_drain_annotations,
+            reboots::full_drain_annotations, restart_duty::RestartDuty,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -213,13 +213,17 @@ impl DrainWriter {
         Ok(())
     }
 
-    /// Tells the config daemon that the node is drained.
+    /// Tells the config daemon that the node is drained. From now on, pods can lose their VFs.
     pub(crate) async fn complete_drain(
         &self,
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
-        let annotations = json!({ CURRENT_STATE: DRAIN_COMPLETE, DRAIN_DOUBT: null });
+        let annotations = json!({
+            CURRENT_STATE: DRAIN_COMPLETE,
+            DRAIN_DOUBT: null,
+            RESTART_DUE: RestartDuty::new(time::now(), []).to_string(),
+        });
         self.patch_state(name, state, annotations).await
     }
 
@@ -257,14 +261,26 @@ impl DrainWriter {
             .await
     }
 
-    /// Tells the config daemon that the drain has ended.
+    /// Tells the config daemon that the drain has ended. `duty` has the restarts that are open.
     pub(crate) async fn end_drain(
         &self,
         name: &str,
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
+        duty: Option<RestartDuty>,
     ) -> Result<(), Error> {
-        self.patch_state(name, state, without_drain(node)).await
+        let mut annotations = without_drain(node);
+        // An incomplete drain has changed no VF, so it keeps the record of an earlier one.
+        if state.drain_progress() == Some(DRAIN_COMPLETE) {
+            annotations[RESTART_DUE] = duty.map(|it| it.to_string()).into();
+        }
+        self.patch_state(name, state, annotations).await
+    }
+
+    /// Records that no pod has to restart any more.
+    pub(crate) async fn end_restarts(&self, name: &str) -> Result<(), Error> {
+        let patch = annotate(json!({ RESTART_DUE: null }));
+        self.states.patch_any(name, patch).await
     }
 
     /// Records that the request has a cause, or that no request can be for an earlier spec.

@@ -1,6 +1,6 @@
 //! The pods of a draining node, cut down to the parts that decide about an eviction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -11,19 +11,19 @@ use crate::{
         annotations::{NETWORK_STATUS, RESTART_AFTER_DRAIN},
     },
     base::{fingerprint::fingerprint, names::check_dns_subdomain, object::MIRROR_ANNOTATION},
-    rules::model::{
-        pod_claims::{MAX_POD_CLAIMS, claim_names},
-        pod_fields::PodFields,
-        taint::NodeTaint,
-        vf_use::is_finished,
+    rules::{
+        model::{
+            pod_claims::{MAX_POD_CLAIMS, claim_names},
+            pod_fields::PodFields,
+            taint::NodeTaint,
+            vf_use::{DeviceCounts, is_finished},
+        },
+        node::multus::attached_addresses,
     },
-    rules::node::multus::Attachment,
 };
 
-/// The most PCI addresses and the most resources that the operator keeps of a pod.
-const MAX_DEVICES: usize = 32;
-/// The length of a PCI address with the longest domain.
-const MAX_ADDRESS_BYTES: usize = 16;
+/// The most resources that the operator keeps of a pod.
+const MAX_RESOURCES: usize = 32;
 
 /// A pod of a draining node. Its size has a limit, because a user can bind any number of large pods
 /// to a node.
@@ -59,10 +59,14 @@ pub(crate) struct DrainedPod {
     pub(crate) controller: Option<u64>,
     /// The requested resources with VFs, with their prefix.
     pub(crate) resources: Box<[Box<str>]>,
+    /// The number of VFs for each entry of `resources`.
+    counts: Box<[usize]>,
     /// The PCI addresses of the devices that Multus reports.
     pub(crate) addresses: Box<[Box<str>]>,
     /// The time when the pod got its networks.
     pub(crate) attached_at: Option<Timestamp>,
+    /// True if the pod waits for its networks, for example after a reboot.
+    pub(crate) lacks_sandbox: bool,
     pub(crate) is_ready: bool,
     /// True if the pod has got its devices. Its init containers can still be running.
     has_started: bool,
@@ -152,9 +156,10 @@ impl DrainedPod {
         if is_finished {
             claims.clear();
         }
+        let devices = spec.requested();
         let init_containers = spec.init_containers.into_iter().flatten();
         let containers = spec.containers.into_iter().chain(init_containers);
-        let requests: Vec<String> = containers
+        let requests: BTreeSet<String> = containers
             .filter_map(|container| container.resources?.requests)
             .flat_map(BTreeMap::into_keys)
             .collect();
@@ -172,7 +177,6 @@ impl DrainedPod {
         if has_virtual_functions {
             claims.clear();
         }
-        let sandbox = status.true_condition("PodReadyToStartContainers");
         Self {
             namespace: metadata.namespace.into(),
             name: metadata.name.into(),
@@ -196,9 +200,13 @@ impl DrainedPod {
             has_vfio_claim,
             restart: RestartRule::new(&annotations, controller.is_some()),
             controller,
+            counts: count_each(&requested, &devices),
             resources: requested,
-            addresses: networks.map(|it| find_addresses(it)).unwrap_or_default(),
-            attached_at: sandbox.and_then(|it| it.last_transition_time.as_ref()?.parse().ok()),
+            addresses: networks
+                .map(|it| attached_addresses(it))
+                .unwrap_or_default(),
+            attached_at: status.sandbox_ready_at(),
+            lacks_sandbox: status.lacks_sandbox(),
             is_ready: status.true_condition("Ready").is_some(),
             has_started: has_pci_nic || status.phase.as_deref() == Some("Running"),
             is_mirror: annotations.contains_key(MIRROR_ANNOTATION),
@@ -215,6 +223,26 @@ impl DrainedPod {
     /// Returns the requested resources with VFs, without their prefix.
     pub(crate) fn resource_names(&self) -> impl Iterator<Item = &str> {
         self.resources.iter().filter_map(|it| it.rsplit('/').next())
+    }
+
+    /// Returns the resources of which the pod has more VFs than Multus names, without their prefix.
+    /// Multus names only the VFs of networks. `resource_of` returns the resource of a PCI address.
+    pub(crate) fn unnamed_resources<'a>(
+        &self,
+        resource_of: impl Fn(&str) -> Option<&'a str>,
+    ) -> Vec<&str> {
+        // The spec can be newer than the pod, and give a named VF to another resource.
+        if self.addresses.len() >= self.counts.iter().sum() {
+            return Vec::new();
+        }
+        let count_named = |name: &str| {
+            let addresses = self.addresses.iter();
+            addresses.filter(|it| resource_of(it) == Some(name)).count()
+        };
+        let requests = self.resource_names().zip(&self.counts);
+        requests
+            .filter_map(|(name, count)| (count_named(name) < *count).then_some(name))
+            .collect()
     }
 
     /// Returns true if the pod can have a VF open, provided that it has a VF.
@@ -244,17 +272,23 @@ impl DrainedPod {
 }
 
 /// Returns the requests for VFs. A resource that only resembles ours counts if the pod has no other.
-fn find_vf_requests(all: &[String], resources: &VfResources, has_pci_nic: bool) -> Box<[Box<str>]> {
+fn find_vf_requests(
+    all: &BTreeSet<String>,
+    resources: &VfResources,
+    has_pci_nic: bool,
+) -> Box<[Box<str>]> {
     let is_loose = has_pci_nic && !all.iter().any(|it| resources.is_vf(it, false));
     let found = all.iter().filter(|it| resources.is_vf(it, is_loose));
-    found.take(MAX_DEVICES).map(|it| Box::from(&**it)).collect()
+    found
+        .take(MAX_RESOURCES)
+        .map(|it| Box::from(&**it))
+        .collect()
 }
 
-fn find_addresses(networks: &str) -> Box<[Box<str>]> {
-    let attached = Attachment::all(networks);
-    let addresses = attached.iter().filter_map(Attachment::pci_address);
-    let valid = addresses.filter(|it| it.len() <= MAX_ADDRESS_BYTES);
-    valid.take(MAX_DEVICES).map(Box::from).collect()
+fn count_each(resources: &[Box<str>], devices: &DeviceCounts) -> Box<[usize]> {
+    let count = |resource: &str| usize::try_from(*devices.get(resource)?).ok();
+    let counts = resources.iter().map(|it| count(it).unwrap_or_default());
+    counts.collect()
 }
 
 #[cfg(test)]

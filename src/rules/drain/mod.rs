@@ -36,6 +36,7 @@ pub(crate) mod protocol;
 pub(crate) mod queue;
 pub(crate) mod reboots;
 pub(crate) mod replicas;
+pub(crate) mod restart_duty;
 #[cfg(test)]
 mod tests;
 mod time_limit;

@@ -1,6 +1,6 @@
 //! The VFs of a drained node by their PCI addresses, to find the pods whose VFs a change destroys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::drained_pod::DrainedPod;
 use crate::{
@@ -27,8 +27,9 @@ struct NodeVf {
     resource: Option<String>,
     /// The fingerprint of the facts that no change can alter without destroying the VF.
     identity: u64,
-    /// True if a process can have the VF open, and the spec destroys the VF.
-    can_block: bool,
+    can_be_open: bool,
+    /// True if the spec destroys the VF.
+    is_destroyed: bool,
 }
 
 impl NodeVfs {
@@ -55,8 +56,8 @@ impl NodeVfs {
                         driver == VFIO,
                         vdpa_type,
                     )),
-                    can_block: can_be_open(driver, vdpa_type)
-                        && u32::try_from(vf.vf_id).is_ok_and(is_destroyed),
+                    can_be_open: can_be_open(driver, vdpa_type),
+                    is_destroyed: u32::try_from(vf.vf_id).is_ok_and(is_destroyed),
                 };
                 all.insert(vf.pci_address.clone(), known);
             }
@@ -66,7 +67,7 @@ impl NodeVfs {
 
     /// Returns true if the change destroys a VF that the pod can have open.
     pub(crate) fn is_blocked_by(&self, pod: &DrainedPod) -> bool {
-        self.has_vf_of(pod, |_, vf| vf.can_block)
+        self.has_vf_of(pod, |_, vf| vf.can_be_open && vf.is_destroyed)
     }
 
     /// Returns the test for a pod that has lost a VF between this report and a successful one. The
@@ -90,23 +91,36 @@ impl NodeVfs {
         }
     }
 
-    /// Returns true if `test` is true for a VF of the pod. A pod without a network names no VF.
-    /// Then `test` must be true for each VF of its resource. If that resource has left the spec,
-    /// one VF without a resource is enough.
+    /// Returns the resources of which the spec destroys a VF.
+    pub(crate) fn destroyed_resources(&self) -> BTreeSet<&str> {
+        let destroyed = self.0.values().filter(|vf| vf.is_destroyed);
+        destroyed.filter_map(|vf| vf.resource.as_deref()).collect()
+    }
+
+    /// Returns the resources of which a pod has VFs that Multus does not name.
+    pub(crate) fn unnamed_resources<'a>(&self, pod: &'a DrainedPod) -> Vec<&'a str> {
+        pod.unnamed_resources(|address| self.0.get(address)?.resource.as_deref())
+    }
+
+    /// Returns true if `test` is true for a VF that the pod can have. An unnamed VF can be each VF
+    /// of its resource. If that resource has left the spec, it can be each VF without a resource.
     fn has_vf_of(&self, pod: &DrainedPod, test: impl Fn(&str, &NodeVf) -> bool) -> bool {
         let known = |address: &str| self.0.get_key_value(address);
         let mut named = pod.addresses.iter().filter_map(|it| known(it));
-        if !pod.addresses.is_empty() {
-            return named.any(|(address, vf)| test(address, vf));
-        }
-        pod.resource_names().any(|name| {
-            let has_name = |vf: &NodeVf| vf.resource.as_deref() == Some(name);
-            if self.0.values().any(has_name) {
-                let mut own = self.0.iter().filter(|(_, vf)| has_name(vf));
-                return own.all(|(address, vf)| test(address, vf));
-            }
-            let mut unassigned = self.0.iter().filter(|(_, vf)| vf.resource.is_none());
-            unassigned.any(|(address, vf)| test(address, vf))
-        })
+        let has_unnamed = |name: &str| {
+            let is_in_spec = |name: &&str| {
+                self.0
+                    .values()
+                    .any(|vf| vf.resource.as_deref() == Some(name))
+            };
+            let resource = Some(name).filter(is_in_spec);
+            let mut own = self
+                .0
+                .iter()
+                .filter(|(_, vf)| vf.resource.as_deref() == resource);
+            own.any(|(address, vf)| test(address, vf))
+        };
+        named.any(|(address, vf)| test(address, vf))
+            || self.unnamed_resources(pod).into_iter().any(has_unnamed)
     }
 }

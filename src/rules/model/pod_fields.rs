@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use k8s_openapi::{
     api::core::v1::{ResourceRequirements, Toleration},
     apimachinery::pkg::{api::resource::Quantity, apis::meta::v1::OwnerReference},
@@ -64,8 +65,25 @@ pub(crate) struct ContainerFields {
 pub(crate) struct PodStatusFields {
     pub(crate) phase: Option<String>,
     pub(crate) conditions: Option<Vec<PodConditionFields>>,
+    container_statuses: Option<Vec<ContainerStatusFields>>,
     pub(crate) resource_claim_statuses: Option<Vec<PodClaim>>,
     pub(crate) extended_resource_claim_status: Option<PodClaim>,
+}
+
+#[derive(Debug, Deserialize)]
+struct ContainerStatusFields {
+    state: Option<ContainerStateFields>,
+}
+
+#[derive(Debug, Deserialize)]
+struct ContainerStateFields {
+    running: Option<RunningFields>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RunningFields {
+    started_at: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -82,6 +100,29 @@ impl PodStatusFields {
     pub(crate) fn true_condition(&self, type_: &str) -> Option<&PodConditionFields> {
         let mut all = self.conditions.iter().flatten();
         all.find(|it| it.type_ == type_ && it.status == "True")
+    }
+
+    /// Returns a time at which the pod had its present sandbox, and thus its interfaces.
+    pub(crate) fn sandbox_ready_at(&self) -> Option<Timestamp> {
+        if let Some(sandbox) = self.sandbox() {
+            let time = sandbox.last_transition_time.as_ref()?;
+            return time.parse().ok().filter(|_| sandbox.status == "True");
+        }
+        // Older kubelets do not write the condition.
+        let containers = self.container_statuses.iter().flatten();
+        let running = containers.filter_map(|it| it.state.as_ref()?.running.as_ref());
+        running
+            .filter_map(|it| it.started_at.as_ref()?.parse().ok())
+            .min()
+    }
+
+    pub(crate) fn lacks_sandbox(&self) -> bool {
+        self.sandbox().is_some_and(|it| it.status != "True")
+    }
+
+    fn sandbox(&self) -> Option<&PodConditionFields> {
+        let mut all = self.conditions.iter().flatten();
+        all.find(|it| it.type_ == "PodReadyToStartContainers")
     }
 }
 

@@ -56,7 +56,7 @@ impl PodFields {
 impl PodSpecFields {
     /// The sidecars run beside the containers. Each other init container runs alone, beside the
     /// sidecars that are listed before it.
-    fn requested(&self) -> DeviceCounts {
+    pub(crate) fn requested(&self) -> DeviceCounts {
         let mut running = DeviceCounts::new();
         let mut most = DeviceCounts::new();
         for container in self.init_containers.iter().flatten() {

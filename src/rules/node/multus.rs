@@ -3,7 +3,7 @@
 //! This file follows `pkg/multus/multus.go` of Multus, and `pkg/daemon/status.go` of
 //! sriov-network-operator.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -19,6 +19,10 @@ use crate::{
 /// The time that can pass between the config daemon's look at the VFs and its report. It also
 /// covers a small difference between the clocks of the node and the API server.
 const REPORT_DELAY: Duration = Duration::from_secs(15);
+/// The most PCI addresses that the operator keeps of a pod.
+const MAX_ADDRESSES: usize = 32;
+/// The length of a PCI address with the longest domain.
+const MAX_ADDRESS_BYTES: usize = 16;
 
 /// An entry of [`NETWORK_STATUS`].
 #[derive(Debug, Default, Deserialize)]
@@ -56,6 +60,20 @@ impl Attachment {
         let address = |kind: &str| self.device_info[kind]["pci-address"].as_str();
         address("pci").or_else(|| address("vdpa"))
     }
+}
+
+/// Returns the PCI addresses in the annotation of a pod, each of them once.
+pub(crate) fn attached_addresses(annotation: &str) -> Box<[Box<str>]> {
+    let attached = Attachment::all(annotation);
+    let addresses = attached.iter().filter_map(Attachment::pci_address);
+    let valid: BTreeSet<_> = addresses
+        .filter(|it| it.len() <= MAX_ADDRESS_BYTES)
+        .collect();
+    valid
+        .into_iter()
+        .take(MAX_ADDRESSES)
+        .map(Box::from)
+        .collect()
 }
 
 /// Returns true if a report shows the VFs as they were after a pod got its own. The config daemon

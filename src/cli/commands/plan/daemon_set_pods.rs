@@ -94,10 +94,12 @@ impl DaemonSetPod {
         };
         let outcome = PodOutcome::new(pod, rule, &node.fates);
         let restarts_after_drain = matches!(outcome, PodOutcome::Restarts | PodOutcome::MayRestart);
-        // Without a PCI address, the operator cannot tell if the change is for this pod.
+        // The operator finds a VF by its PCI address, or else by its resource.
+        let unnamed = pod.unnamed_resources(|_| None);
+        let knows_vfs = (!pod.addresses.is_empty() || !pod.resources.is_empty())
+            && unnamed.iter().all(|it| node.fates.contains_key(*it));
         let is_early = node.can_restart_early
-            && (outcome == PodOutcome::Restarts
-                || restarts_after_drain && !pod.addresses.is_empty());
+            && (outcome == PodOutcome::Restarts || restarts_after_drain && knows_vfs);
         let staying = Self {
             outcome,
             can_block_node: pod.can_block_change() && outcome != PodOutcome::KeepsVf && !is_early,

@@ -5,10 +5,10 @@ use jiff::Timestamp;
 use crate::{
     api::annotations::{
         CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP, DRAIN_LEFT_POOL,
-        DRAIN_STARTED, EXTERNAL_DRAINER,
+        DRAIN_STARTED, EXTERNAL_DRAINER, RESTART_DUE,
     },
     base::{names::MAX_SUBDOMAIN, text::shorten},
-    rules::drain::IDLE,
+    rules::drain::{IDLE, restart_duty::RestartDuty},
 };
 
 /// The longest request that is kept. A compromised node can write a megabyte.
@@ -28,6 +28,7 @@ pub(super) struct DrainAnnotations {
     pub(super) left_pool: Option<Box<str>>,
     pub(super) doubt: Option<Box<str>>,
     pub(super) canceled_generation: Option<i64>,
+    pub(super) restart_duty: Option<Box<RestartDuty>>,
 }
 
 impl DrainAnnotations {
@@ -45,6 +46,9 @@ impl DrainAnnotations {
             given_up_at: time(DRAIN_GIVEN_UP),
             left_pool: annotation(DRAIN_LEFT_POOL).map(|pool| shorten(pool, MAX_SUBDOMAIN).into()),
             canceled_generation: annotation(DRAIN_CANCELED).and_then(|it| it.parse().ok()),
+            restart_duty: annotation(RESTART_DUE)
+                .and_then(RestartDuty::parse)
+                .map(Box::new),
             doubt: annotation(DRAIN_DOUBT).map(|doubt| shorten(doubt, MAX_REQUEST_BYTES).into()),
         }
     }

@@ -16,6 +16,7 @@ use crate::{
             DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, IDLE, NodeResult, REBOOT_REQUIRED, StateView,
             protocol::{has_drain_request, is_draining_or_drained},
             reboots::is_partial_drain,
+            restart_duty::RestartDuty,
         },
         model::{KeptSpec, NodeSummary, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
@@ -272,6 +273,12 @@ impl NodeStateSummary {
     /// Returns the time when the operator gave up the last drain of the node.
     pub(crate) fn drain_given_up(&self) -> Option<Timestamp> {
         self.drain.given_up_at
+    }
+
+    /// Returns the restarts that a drain has left open. During a drain, that drain decides.
+    pub(crate) fn restart_duty(&self) -> Option<&RestartDuty> {
+        let duty = self.drain.restart_duty.as_deref();
+        duty.filter(|_| !is_draining_or_drained(self.drain_progress()))
     }
 
     /// Returns the pool that the node has left during its drain.

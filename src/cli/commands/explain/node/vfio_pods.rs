@@ -85,7 +85,8 @@ fn explain_pod(facts: &NodeFacts, pod: &DrainedPod, vfs: &NodeVfs) -> Option<Exp
     let judged = facts.judged()?;
     // After a revert, the config daemon can still wait because of the earlier spec.
     let is_failure = judged.verdict.phase.is_failure();
-    if !is_failure && !pod.addresses.is_empty() && !vfs.is_blocked_by(pod) {
+    let names_all = !pod.addresses.is_empty() && vfs.unnamed_resources(pod).is_empty();
+    if !is_failure && names_all && !vfs.is_blocked_by(pod) {
         return None;
     }
     let is_drained = judged.verdict.drain == DrainPhase::Drained;

@@ -6,6 +6,8 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use jiff::Timestamp;
+
 use super::pod_restart::is_resource_gone;
 use crate::{
     api::SriovNetworkNodeState,
@@ -13,6 +15,7 @@ use crate::{
         drain::{
             drained_pod::{DrainedPod, RestartRule},
             node_vfs::NodeVfs,
+            restart_duty::RestartDuty,
         },
         model::NodeSummary,
         node::multus::is_report_newer,
@@ -33,9 +36,27 @@ pub(crate) struct RestartedPods {
     /// The uids of the pods without their VFs. `None` until the report is judged.
     lost: Option<BTreeSet<Box<str>>>,
     deleted: Vec<DrainedPod>,
+    /// The record of a drain whose end this leader has not seen.
+    inherited: Option<RestartDuty>,
+    /// True if the operator has deleted each pod that must restart.
+    pub(crate) is_done: bool,
 }
 
 impl RestartedPods {
+    /// Continues the restarts that a node state records.
+    pub(crate) fn resume(duty: RestartDuty) -> Self {
+        Self {
+            inherited: Some(duty),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the record for the next leader, unless no pod has to restart any more.
+    pub(crate) fn duty(&self, ended_at: Timestamp) -> Option<RestartDuty> {
+        let resources = self.before.iter().flat_map(NodeVfs::destroyed_resources);
+        (!self.is_done).then(|| RestartDuty::new(ended_at, resources))
+    }
+
     /// Returns the start for the next drain of the node, which still awaits the same successors.
     pub(crate) fn for_next_drain(self) -> Self {
         Self {
@@ -121,9 +142,13 @@ impl RestartedPods {
                 times.is_none_or(|(reported, attached)| is_report_newer(reported, attached))
             });
         }
-        let before = self.before.take().unwrap_or_default();
+        let before = self.before.clone().unwrap_or_default();
         let has_lost_vf = before.find_losses(state);
-        older.retain(|pod| has_lost_vf(pod));
+        let after = NodeVfs::new(state);
+        let is_destroyed = |name| self.inherited.iter().any(|it| it.has_resource(name));
+        older.retain(|pod| {
+            has_lost_vf(pod) || after.unnamed_resources(pod).into_iter().any(is_destroyed)
+        });
         self.lost = Some(uids(older.iter().copied()));
         older.retain(|pod| pod.restart == RestartRule::Never);
         older
@@ -163,7 +188,9 @@ impl RestartedPods {
     }
 
     fn is_older(&self, pod: &DrainedPod) -> bool {
-        pod.is_running() && self.older.as_ref().is_none_or(|it| it.contains(&pod.uid))
+        pod.is_running()
+            && self.older.as_ref().is_none_or(|it| it.contains(&pod.uid))
+            && self.inherited.as_ref().is_none_or(|it| it.covers(pod))
     }
 }
 

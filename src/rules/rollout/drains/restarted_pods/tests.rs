@@ -195,3 +195,86 @@ fn vfs_without_a_group_on_another_nic_do_not_hide_a_blocking_pod() {
     let pod = pod("old", &annotated(NETWORK_STATUS, Value::Null));
     assert!(is_deleted_early(&pod, &NodeVfs::new(&object(state))));
 }
+
+/// Returns a node with the resources `fast` on one NIC and `dpdk` on two others. The spec gives the
+/// NIC with this index more VFs.
+fn three_nics(growing: usize) -> SriovNetworkNodeState {
+    let (mut wanted, mut reported) = (Vec::new(), Vec::new());
+    for (index, resource) in ["fast", "dpdk", "dpdk"].into_iter().enumerate() {
+        let (kind, driver) = match resource {
+            "fast" => ("netdevice", "iavf"),
+            _ => ("vfio-pci", "vfio-pci"),
+        };
+        let address = format!("0000:2{index}:00.0");
+        let group = json!({"resourceName": resource, "vfRange": "0-0", "deviceType": kind});
+        let count = if index == growing { 2 } else { 1 };
+        wanted.push(json!({"pciAddress": address, "numVfs": count, "vfGroups": [group]}));
+        let vf = json!({"vfID": 0, "pciAddress": format!("0000:2{index}:02.0"), "driver": driver});
+        reported.push(json!({"pciAddress": address, "numVfs": 1, "Vfs": [vf]}));
+    }
+    object(
+        json!({"metadata": {}, "spec": {"interfaces": wanted}, "status": {"interfaces": reported}}),
+    )
+}
+
+#[test]
+fn each_resource_of_a_pod_is_judged_on_its_own() {
+    // Each case has the NICs of the networks, the number of VFs of `dpdk`, and the NICs whose
+    // change the pod can block.
+    for (networks, dpdk, blocked) in [
+        (&[0][..], "1", &[1, 2][..]),
+        (&[], "1", &[1, 2]),
+        (&[0, 1], "1", &[1]),
+        (&[0, 1], "2", &[1, 2]),
+        (&[0, 1, 1], "2", &[1, 2]),
+        (&[0], "0", &[]),
+    ] {
+        let network =
+            |nic| json!({"device-info": {"pci": {"pci-address": format!("0000:2{nic}:02.0")}}});
+        let networks: Value = networks.iter().map(network).collect();
+        let requests = json!({"a.io/fast": "1", "a.io/dpdk": dpdk});
+        let pod = json!({
+            "metadata": {"annotations": {NETWORK_STATUS: networks.to_string()}},
+            "spec": {"containers": [{"resources": {"requests": requests}}]},
+        });
+        let pod = DrainedPod::new(object(pod), &VfResources::new("a.io", ["fast", "dpdk"]));
+        let found = (0..3).filter(|nic| NodeVfs::new(&three_nics(*nic)).is_blocked_by(&pod));
+        assert_eq!(found.collect::<Vec<_>>(), blocked, "{networks} {dpdk}");
+    }
+}
+
+#[test]
+fn the_next_leader_restarts_the_older_pods_of_a_destroyed_resource() {
+    let first = RestartedPods {
+        before: Some(NodeVfs::new(&state("InProgress", 4, 2, &json!({})))),
+        ..RestartedPods::default()
+    };
+    let stored = first.duty("2027-01-01T00:00:30Z".parse().unwrap());
+    let stored = stored.unwrap().to_string();
+    assert_eq!(stored, "2027-01-01T00:00:30Z fast");
+    for (case, has_network, vf, sandbox, second, restarts) in [
+        ("on the host", true, json!({"name": "eth0"}), "True", 10, 1),
+        ("named and intact", true, json!({}), "True", 10, 0),
+        ("unnamed", false, json!({}), "True", 10, 1),
+        ("a successor", false, json!({}), "True", 35, 0),
+        (
+            "after a reboot",
+            true,
+            json!({"name": "eth0"}),
+            "False",
+            10,
+            0,
+        ),
+    ] {
+        let time = format!("2027-01-01T00:00:{second}Z");
+        let condition = json!({"type": "PodReadyToStartContainers", "status": sandbox, "lastTransitionTime": time});
+        let mut patch = json!({"status": {"conditions": [condition]}});
+        if !has_network {
+            patch = merged(patch, &annotated(NETWORK_STATUS, Value::Null));
+        }
+        let pods = [pod("a", &patch)];
+        let mut next = RestartedPods::resume(RestartDuty::parse(&stored).unwrap());
+        next.judge(&pods, &state("Succeeded", 4, 4, &vf));
+        assert_eq!(next.choose_lost(&pods).len(), restarts, "{case}");
+    }
+}
