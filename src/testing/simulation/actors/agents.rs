@@ -39,7 +39,7 @@ pub(crate) fn install(world: &World) {
 }
 
 /// Returns a new pod of an agent, for a server that offers this resource.
-pub(super) fn pod(world: &World, server: &Server, app: &str, resource: &str) -> Value {
+pub(crate) fn pod(world: &World, server: &Server, app: &str, resource: &str) -> Value {
     let name = world.unique_name(&format!("{app}-{}", server.name));
     let owner = json!({ "apiVersion": "apps/v1", "kind": "DaemonSet", "name": app, "uid": app, "controller": true });
     let resources = json!({ "requests": { resource: "1" }, "limits": { resource: "1" } });

@@ -370,11 +370,13 @@ impl Kubelet {
     }
 
     fn set_pod_ready(&self, pod: &Value, status: &str) {
-        let ready = json!({ "type": "Ready", "status": status, "lastTransitionTime": now_text() });
+        let conditions = ["Ready", "PodReadyToStartContainers"].map(
+            |type_| json!({ "type": type_, "status": status, "lastTransitionTime": now_text() }),
+        );
         self.writer().merge_status(
             PODS,
             &key(pod),
-            json!({ "phase": "Running", "conditions": [ready] }),
+            json!({ "phase": "Running", "conditions": conditions }),
         );
     }
 

@@ -22,6 +22,7 @@ pub(crate) struct Nic {
     pub(crate) next_total_vfs: u64,
     pub(crate) mtu: u64,
     pub(crate) is_up: bool,
+    pub(crate) has_cable: bool,
     pub(crate) vfs: Vec<Vf>,
     /// The config daemon has created VFs, and no spec has removed them since.
     pub(crate) had_vfs: bool,
@@ -63,6 +64,7 @@ impl Nic {
             next_total_vfs: total_vfs,
             mtu: DEFAULT_MTU,
             is_up: false,
+            has_cable: true,
             vfs: Vec::new(),
             had_vfs: false,
             users: BTreeSet::new(),
@@ -125,7 +127,8 @@ impl Nic {
             "linkAdminState": if self.is_up { "up" } else { "down" },
         });
         if self.is_up {
-            report["linkSpeed"] = "25000 Mb/s".into();
+            let speed = if self.has_cable { 25000 } else { -1 };
+            report["linkSpeed"] = format!("{speed} Mb/s").into();
         }
         let vfs = self.vfs.iter().enumerate().map(|(id, vf)| {
             let mut report = json!({ "vfID": id, "pciAddress": self.vf_address(id), "vendor": self.vendor, "deviceID": vf_device });

@@ -7,7 +7,7 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
-    Check, HOLD_REASONS, activity::Activity, delays::GRACE, readiness::unmet_policies,
+    Check, HOLD_REASONS, activity::Activity, delays::GRACE, impairments, readiness::unmet_policies,
     settled::can_have_failed_canary, specs::reported_nics, writes::is_healthy,
 };
 use crate::testing::{
@@ -120,6 +120,7 @@ fn is_all_well(world: &World) -> bool {
         let waits_for_slow_pod =
             server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
         server.truth().is_undisturbed()
+            && impairments::lost_pods(world, server).is_empty()
             && !waits_for_slow_pod
             && !may_be_kept_from_move(world, server)
             && is_healthy(world, server)
@@ -334,7 +335,7 @@ fn hold_of(state: &Value) -> Option<&str> {
 }
 
 fn has_problem(state: &Value) -> bool {
-    state.is("Degraded") || state.is("DrainDegraded")
+    state.is("Degraded") || state.is("DrainDegraded") || state.is("Impaired")
 }
 
 fn reasons(state: &Value) -> [&str; 3] {

@@ -12,6 +12,7 @@ mod drains;
 pub(super) mod gaps;
 pub(super) mod harm;
 mod holds;
+pub(super) mod impairments;
 mod in_use;
 pub(super) mod kept_pause;
 pub(super) mod plans;
@@ -70,6 +71,9 @@ pub(crate) enum Check {
     /// Each leader does so at most once, between the end of a drain without a reboot and the
     /// uncordon. See `restarts`.
     Restarts,
+    /// A pod that has lost its VF is restarted or reported, and no pod with its VFs is. A lost link
+    /// is reported until it is back. See `impairments`.
+    Impairments,
     /// A seed runs to its end.
     NoPanic,
 }

@@ -48,6 +48,7 @@ impl WriteChecks {
             return;
         }
         let server = world.server(&change.path.name).unwrap();
+        super::impairments::check_write(world, server, change);
         if turns_true("Degraded") && is_healthy(world, server) {
             world.journal.fail(
                 Check::Health,

@@ -5,19 +5,23 @@ use std::{rc::Rc, time::Duration};
 use tokio::time::sleep;
 
 use super::script::{
-    add_pool, assert_no_harm, find_pod, finish_first_rollout, is_drained, is_idle, is_rolled_out,
-    minutes, new_cluster, wait_for,
+    ADMIN, add_pool, assert_no_harm, commands, find_pod, finish_first_rollout, is_drained, is_idle,
+    is_rolled_out, minutes, new_cluster, wait_for,
 };
 use crate::testing::simulation::{
     actors::{
+        accidents::replace_config,
         administrator::act,
         agents::{AGENTS, ASKING, SILENT, has_vf},
         operator::{Platform, WriteFault},
         server::{Server, ServerPace},
     },
-    checks::restarts::RestartChecks,
+    checks::{
+        impairments::{check_reports, lost_pods},
+        restarts::RestartChecks,
+    },
     intent::NicSettings,
-    objects::{DESIRED_STATE, IDLE, ObjectFields},
+    objects::{DESIRED_STATE, IDLE, ObjectFields, PODS},
     seeds::cluster::{self, in_virtual_time},
     world::World,
 };
@@ -106,6 +110,94 @@ fn failed_uncordons_do_not_restart_the_successor_of_a_pod() {
         world.operator.cancel_faults();
         assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
     });
+}
+
+/// Changes the number of VFs, and returns the first server when its drain has just ended.
+async fn end_first_drain(world: &World) -> &Rc<Server> {
+    edit_policy(world, |settings| settings.num_vfs = 8);
+    let drained = || world.servers.iter().find(|it| is_drained(world, it));
+    wait_for(world, "a drain", || drained().is_some()).await;
+    let server = drained().unwrap();
+    wait_for(world, "the uncordon", || is_idle(world, server)).await;
+    assert_eq!(world.state(server)["status"]["syncStatus"], "InProgress");
+    server
+}
+
+/// Asserts that each agent which allows it has a new VF, and that no duty is left.
+fn assert_restarted(world: &World) {
+    for server in &world.servers {
+        assert!(lost_pods(world, server).is_empty(), "{}", server.name);
+        let state = world.state(server);
+        assert!(!state.has_annotation("sriovnetwork.openshift.io/restart-due"));
+        assert!(!state.is("Impaired"));
+    }
+}
+
+#[test]
+fn a_new_leader_restarts_a_pod_after_the_uncordon() {
+    in_virtual_time(async {
+        let world = cluster_with_agents().await;
+        let before = agent_pods(&world);
+        end_first_drain(&world).await;
+        world.operator.stop();
+        assert_eq!(replaced_agents(&world, &before).await, AFTER_A_LOSS);
+        assert_restarted(&world);
+    });
+}
+
+#[test]
+fn a_new_config_restarts_a_pod_whose_vf_a_change_has_destroyed() {
+    for is_after_uncordon in [false, true] {
+        in_virtual_time(async {
+            let world = cluster_with_agents().await;
+            if is_after_uncordon {
+                end_first_drain(&world).await;
+            } else {
+                edit_policy(&world, |settings| settings.num_vfs = 8);
+                let has_loss = |it: &Rc<Server>| !lost_pods(&world, it).is_empty();
+                while !world.servers.iter().any(has_loss) {
+                    sleep(Duration::from_millis(100)).await;
+                }
+            }
+            assert!(replace_config(&world, false));
+            sleep(minutes(20)).await;
+            assert!(is_rolled_out(&world));
+            assert_restarted(&world);
+        });
+    }
+}
+
+#[test]
+fn after_a_reset_the_operator_reports_a_pod_and_deletes_none() {
+    for is_unwatched in [false, true] {
+        in_virtual_time(async {
+            let world = cluster_with_agents().await;
+            let (before, server) = (agent_pods(&world), &world.servers[0]);
+            // The conditions are then older than the report.
+            world
+                .operator
+                .fail_writes(if is_unwatched { u64::MAX } else { 0 });
+            server.change_host(|truth| truth.nics[0].reset());
+            sleep(minutes(3)).await;
+            world.operator.cancel_faults();
+            world.operator.stop();
+            sleep(minutes(2)).await;
+            let lost = lost_pods(&world, server);
+            assert_eq!(lost.len(), 1);
+            check_reports(&world, server);
+            assert_eq!(replaced_agents(&world, &before).await, [""; 0]);
+            let pod = lost.first().unwrap();
+            let command = format!("kubectl -n {}", pod.replace('/', " delete pod "));
+            let status = commands(&world).status().await;
+            assert_eq!(status["problems"][0]["remedy"], command, "{status}");
+            let explained = commands(&world).explain_node(&server.name).await;
+            assert_eq!(explained["explanations"][0]["next"], command, "{explained}");
+
+            world.api.writer(ADMIN).delete(PODS, pod, None);
+            sleep(Duration::from_secs(12)).await;
+            assert!(!world.state(server).is("Impaired"));
+        });
+    }
 }
 
 /// Returns a cluster in which one agent of each node has its VF open through `vfio-pci`.

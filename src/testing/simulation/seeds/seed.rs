@@ -1,6 +1,6 @@
 //! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
-//! reverts, a rollout beside another drainer, a hold with a late watch, planned changes, and a
-//! slip. The cluster settles after each part except the first.
+//! reverts, a rollout beside another drainer, a hold with a late watch, planned changes, a slip,
+//! and the reset of a NIC. The cluster settles after each part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -14,7 +14,7 @@ use tokio::{
 use super::{
     cluster, late_watches,
     mistakes::{self, MISTAKES},
-    planned_changes,
+    planned_changes, resets,
     situations::SituationSearch,
     slips,
 };
@@ -94,6 +94,7 @@ pub(crate) fn run(seed: u64, detail: Detail) -> SeedResult {
         }
         planned_changes::plan_and_perform(&world).await;
         slips::make_random(&world).await;
+        resets::disturb_nic(&world, &activity).await;
         world.journal.take()
     })
 }

@@ -1,5 +1,5 @@
-//! The last part of a seed: the administrator edits a working policy so that it cannot work, and
-//! takes the edit back. The simulated cluster has no webhook that would deny it.
+//! A part of a seed: the administrator edits a working policy so that it cannot work, and takes the
+//! edit back. The simulated cluster has no webhook that would deny it.
 
 use std::time::Duration;
 

@@ -27,7 +27,10 @@ const ENOUGH_SEEDS: u64 = 200;
 const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
-const PHASES: [&str; 26] = [
+const PHASES: [&str; 29] = [
+    "a link is lost",
+    "a NIC is reset",
+    "a pod without its VF is reported",
     "the watch of a new hold is late",
     "another drainer reboots a node",
     "an accident meets a server at rest",
