@@ -89,7 +89,7 @@ soak: tools ## test everything at the same time for ten minutes; SOAK_SECONDS=60
 	@$(call set_up,etcd kube-apiserver,build --bin sriov-operator --example soak); \
 	exec $(CARGO) run --quiet --example soak
 
-long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains with a real Prometheus, a real Argo CD
+long: tools ## run the tests that take minutes: certificate rotation under load, long outages of the API server, 30 drains and an alert with a real Prometheus, a real Argo CD
 	@$(call set_up,$(all_programs),test --test suite --no-run); \
 	LONG=1 exec $(CARGO) test --test suite -- --nocapture --include-ignored no_call_fails_during without_the_api_server_the_webhooks an_api_server_that_is_away rollout::monitoring procedures::gitops
 

@@ -251,7 +251,7 @@ dra:
 
 monitoring:
   serviceMonitor:
-    # -- Create a ServiceMonitor and a Service for the metrics of the operator.
+    # -- Create a ServiceMonitor, its token and a Service for the metrics of the operator.
     enabled: false
     # -- Labels by which your Prometheus selects the ServiceMonitors, also that of the exporter.
     labels: {}

@@ -7,9 +7,12 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Condition, condition::MAX_MESSAGE_BYTES};
+use super::Condition;
+use crate::base::text::escape_control;
 
 pub(crate) const CAUSES: &str = "Causes";
+/// The longest message. It has room for more than a hundred pods with ordinary names.
+const MAX_BYTES: usize = 16 << 10;
 
 // The causes of `Ready` of the config. The object is a component.
 pub(crate) const NOT_DEPLOYED: &str = "NotDeployed";
@@ -28,6 +31,8 @@ pub(crate) const OTHER_WARNING: &str = "OtherWarning";
 pub(crate) struct Cause {
     pub(crate) reason: Box<str>,
     pub(crate) object: Option<Box<str>>,
+    /// Tells the object from a later one with the same name.
+    pub(crate) id: Option<u32>,
     /// The only node that the cause affects.
     pub(crate) node: Option<Box<str>>,
     /// The earliest end of a wait.
@@ -46,21 +51,31 @@ impl Cause {
     /// Returns the stored causes. A compromised node can write a longer message than the operator.
     pub(crate) fn read_all(conditions: &[Condition]) -> Vec<Self> {
         let mut own = conditions.iter().filter(|it| it.type_ == CAUSES);
-        let stored = own.find(|it| it.message.len() <= MAX_MESSAGE_BYTES);
+        let stored = own.find(|it| it.message.len() <= MAX_BYTES);
         stored
             .and_then(|it| serde_json::from_str(&it.message).ok())
             .unwrap_or_default()
     }
 
-    /// Returns the condition, which exists only with a cause.
+    /// Returns the condition, which exists only with a cause. It has the first causes that fit.
     pub(crate) fn condition(
         causes: &[Self],
         before: &[Condition],
         generation: Option<i64>,
         now: Timestamp,
     ) -> Option<Condition> {
-        let json = serde_json::to_string(causes).ok()?;
-        (!causes.is_empty())
-            .then(|| Condition::new(before, CAUSES, "True", "Recorded", &json, generation, now))
+        let mut bytes = "[]".len();
+        let items = causes
+            .iter()
+            .filter_map(|it| serde_json::to_string(it).ok());
+        let fitting = items.take_while(|item| {
+            bytes += item.len() + 1;
+            bytes <= MAX_BYTES
+        });
+        let message = format!("[{}]", fitting.collect::<Vec<_>>().join(","));
+        (!causes.is_empty()).then(|| Condition {
+            message: escape_control(&message).into_owned(),
+            ..Condition::new(before, CAUSES, "True", "Recorded", "", generation, now)
+        })
     }
 }

@@ -24,7 +24,7 @@ pub(crate) const DRA_DUTY: &str = "configure the DRA driver";
 pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
 
 /// The longest message of a condition.
-pub(super) const MAX_MESSAGE_BYTES: usize = 2048;
+const MAX_MESSAGE_BYTES: usize = 2048;
 
 /// One aspect of the state of an object.
 #[skip_serializing_none]

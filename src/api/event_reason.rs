@@ -81,6 +81,8 @@ reasons! {
     PodsRestarted: Normal CompleteDrain,
     /// A pod stays without its VF, or the operator has failed to delete it. Delete it yourself.
     PodsNotRestarted: Warning CompleteDrain,
+    /// A running pod has lost its VF. The Event is about that pod. Delete the pod.
+    VfLost: Warning Validate,
     /// A node is in use again after its drain.
     DrainEnded: Normal CompleteDrain,
     /// The operator has canceled a requested drain, because the node may no longer need it.

@@ -78,7 +78,7 @@ pub(crate) fn tasks(
     };
     context
         .metrics
-        .before_scrape(move |metrics| conditions.export(metrics));
+        .before_scrape(move |metrics, scraper| conditions.export(metrics, scraper));
     let config = task(
         move |context, inputs| ConfigController::new(context, inputs).guarding(others.clone()),
         (context, leadership, shutdown, Some(PERIOD)),

@@ -2,12 +2,13 @@
 //!
 //! Label values come from closed sets in the code, so the number of time series is limited. The
 //! exceptions are the names of resources, which only an administrator can define, and the names of
-//! a limited number of objects with a problem.
+//! a limited number of objects with a problem, which only a scrape with the token gets.
 //! If controller-runtime has a metric for the same thing, the name is the same, so that existing
 //! dashboards work.
 
 use std::{
     borrow::Cow,
+    path::{Path, PathBuf},
     sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
@@ -18,13 +19,17 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
-use http::{StatusCode, header::CONTENT_TYPE};
+use http::{
+    HeaderMap, StatusCode,
+    header::{AUTHORIZATION, CONTENT_TYPE},
+};
 use parking_lot::Mutex;
 use prometheus_client::{
-    encoding::text::encode,
+    encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder, text::encode},
     metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
     registry::{Metric, Registry},
 };
+use subtle::ConstantTimeEq;
 
 /// A point in time, in seconds since 1970.
 type Timestamp = Gauge<f64, AtomicU64>;
@@ -123,7 +128,7 @@ metrics! {
         "Custom resources by the status of their condition `Ready`";
     pub(crate) problems: Gauge[kind, problem], "sriov_operator_problems",
         "Custom resources whose conditions show a problem";
-    pub(crate) object_problem: Gauge[kind, name, problem], "sriov_operator_object_problem",
+    pub(crate) object_problem: Gauge[kind, name, id, problem], "sriov_operator_object_problem",
         "1 while the conditions of this object show a problem. A healthy object has no series";
     pub(crate) nodes: Gauge[phase], "sriov_operator_nodes",
         "Node states by their condition `Phase`";
@@ -148,9 +153,27 @@ metrics! {
 }
 
 /// A function that updates metrics before a scrape, such as the size of a store.
-type ScrapeHook = Box<dyn Fn(&Metrics) + Send + Sync>;
+type ScrapeHook = Box<dyn Fn(&Metrics, Scraper) + Send + Sync>;
 
-type LabelSet<const N: usize> = [(&'static str, Cow<'static, str>); N];
+/// The client of a scrape.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scraper {
+    /// Can be a tenant, so it learns no names of objects.
+    Anonymous,
+    WithToken,
+}
+
+/// The labels of a time series.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct LabelSet<const N: usize>([(&'static str, Cow<'static, str>); N]);
+
+/// Omits the empty labels, which Prometheus treats as absent.
+impl<const N: usize> EncodeLabelSet for LabelSet<N> {
+    fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> std::fmt::Result {
+        let mut set = self.0.iter().filter(|(_, value)| !value.is_empty());
+        set.try_for_each(|label| EncodeLabel::encode(label, encoder.encode_label()))
+    }
+}
 
 /// A metric with one time series for each combination of label values.
 #[derive(Clone)]
@@ -231,7 +254,9 @@ impl<M: MetricKind, const N: usize> LabeledMetric<M, N> {
 
     fn label_set<V: Into<Cow<'static, str>>>(&self, values: [V; N]) -> LabelSet<N> {
         let values = values.map(Into::into);
-        std::array::from_fn(|index| (self.labels[index], values[index].clone()))
+        LabelSet(std::array::from_fn(|index| {
+            (self.labels[index], values[index].clone())
+        }))
     }
 }
 
@@ -300,16 +325,20 @@ impl Metrics {
     }
 
     /// Runs `refresh` before each scrape.
-    pub(crate) fn before_scrape(&self, refresh: impl Fn(&Self) + Send + Sync + 'static) {
+    pub(crate) fn before_scrape(&self, refresh: impl Fn(&Self, Scraper) + Send + Sync + 'static) {
         self.refresh.lock().push(Box::new(refresh));
     }
 
     /// Returns all metrics in the text format of `OpenMetrics`.
     pub fn encode(&self) -> Result<String, std::fmt::Error> {
+        self.encode_for(Scraper::Anonymous)
+    }
+
+    fn encode_for(&self, scraper: Scraper) -> Result<String, std::fmt::Error> {
         // The lock lasts until the end, because the hooks of another scrape remove time series.
         let hooks = self.refresh.lock();
         for refresh in hooks.iter() {
-            refresh(self);
+            refresh(self, scraper);
         }
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             let alive = runtime.metrics().num_alive_tasks();
@@ -322,18 +351,40 @@ impl Metrics {
     }
 }
 
-/// Serves `/metrics`.
-pub(crate) fn router(metrics: Arc<Metrics>) -> Router {
+/// Serves `/metrics`. `token_file` has the token with which a scrape gets the names of objects.
+pub(crate) fn router(metrics: Arc<Metrics>, token_file: PathBuf) -> Router {
     Router::new()
         .route("/metrics", get(scrape))
-        .with_state(metrics)
+        .with_state((metrics, Arc::from(token_file)))
 }
 
-async fn scrape(State(metrics): State<Arc<Metrics>>) -> Response {
+async fn scrape(
+    State((metrics, token_file)): State<(Arc<Metrics>, Arc<Path>)>,
+    headers: HeaderMap,
+) -> Response {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-    match metrics.encode() {
+    match metrics.encode_for(identify(&headers, &token_file)) {
         Ok(text) => ([(CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    }
+}
+
+/// A wrong token is no error, because the alerts must fire while the kubelet updates the file.
+fn identify(headers: &HeaderMap, token_file: &Path) -> Scraper {
+    let header = headers.get(AUTHORIZATION).and_then(|it| it.to_str().ok());
+    let sent = header.and_then(|it| it.split_once(' '));
+    let is_known = sent.is_some_and(|(scheme, sent)| {
+        // The volume of a Secret is in memory, so the read does not block.
+        let token = std::fs::read_to_string(token_file).unwrap_or_default();
+        let token = token.trim().as_bytes();
+        scheme.eq_ignore_ascii_case("Bearer")
+            && !token.is_empty()
+            && token.ct_eq(sent.as_bytes()).into()
+    });
+    if is_known {
+        Scraper::WithToken
+    } else {
+        Scraper::Anonymous
     }
 }
 
@@ -393,7 +444,7 @@ mod tests {
     #[test]
     fn states_are_read_at_each_scrape() {
         let metrics = Metrics::new();
-        metrics.before_scrape(|metrics| {
+        metrics.before_scrape(|metrics, _| {
             metrics.store_objects.with(["policies"]).set(3);
         });
         assert!(

@@ -233,8 +233,8 @@ fn serve_probes(
     }
     if let Some(address) = settings.metrics_bind_address {
         let readiness = readiness.clone();
-        metrics.before_scrape(move |metrics| replica_metrics::export(&readiness, metrics));
-        let router = metrics::router(Arc::clone(metrics));
+        metrics.before_scrape(move |metrics, _| replica_metrics::export(&readiness, metrics));
+        let router = metrics::router(Arc::clone(metrics), settings.metrics_token_file);
         serve("metrics", address, "--metrics-bind-address", router)?;
     }
     Ok(())

@@ -33,6 +33,11 @@ pub struct ProcessSettings {
     /// Address of the metrics endpoint /metrics, or 0 to turn it off.
     #[arg(long, env, value_name = "ADDRESS", default_value = ":8080", value_parser = optional_address)]
     pub(crate) metrics_bind_address: OptionalAddress,
+    /// File with the token for which /metrics names objects. Only the tests change it, because they
+    /// run in no pod.
+    #[arg(long, env, hide = true, value_name = "PATH")]
+    #[arg(default_value = "/var/run/secrets/sriov-operator/metrics/token")]
+    pub(crate) metrics_token_file: PathBuf,
     /// Time for which the webhook server still answers after SIGTERM, so that the endpoints of the
     /// Services can change first.
     #[arg(long, env, value_name = "DURATION", default_value = "5s", value_parser = duration)]

@@ -21,6 +21,8 @@ use super::user::User;
 use super::wait::{PATIENCE, eventually};
 use super::{NAMESPACE, SERVICE_ACCOUNT};
 
+/// The token with which a scrape gets the names of objects.
+pub(crate) const METRICS_TOKEN: &str = "token-of-the-tests";
 /// The webhook port of a replica with its own address.
 pub(crate) const WEBHOOK_PORT: u16 = 19_443;
 /// The variable with the port of the Services of the webhooks.
@@ -117,7 +119,10 @@ impl Operator {
                 .iter()
                 .map(|(name, image)| ((*name).to_owned(), (*image).to_owned())),
         );
+        let token_file = directory.join("metrics-token");
+        std::fs::write(&token_file, format!("{METRICS_TOKEN}\n"))?;
         for (name, value) in [
+            ("METRICS_TOKEN_FILE", &*token_file.to_string_lossy()),
             ("NAMESPACE", NAMESPACE),
             ("CLUSTER_TYPE", "kubernetes"),
             ("RESOURCE_PREFIX", "openshift.io"),
@@ -351,7 +356,7 @@ impl Operator {
     /// Returns the value of a metric by its name with labels.
     pub(crate) async fn metric(&self, name: &str) -> Result<Option<f64>> {
         let (code, text) = Probe::new(self.address, self.ports.metrics)
-            .get("/metrics")
+            .scrape(METRICS_TOKEN)
             .await?;
         ensure!(code == 200, "/metrics answered {code}");
         let value = text.lines().find_map(|line| line.strip_prefix(name));

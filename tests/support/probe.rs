@@ -50,11 +50,22 @@ impl Probe {
 
     /// Returns the status and the body of a path.
     pub(crate) async fn get(&self, path: &str) -> Result<(u16, String)> {
+        self.send(path, "").await
+    }
+
+    /// Returns the status and the body of a scrape with this token.
+    pub(crate) async fn scrape(&self, token: &str) -> Result<(u16, String)> {
+        let header = format!("Authorization: Bearer {token}\r\n");
+        self.send("/metrics", &header).await
+    }
+
+    async fn send(&self, path: &str, headers: &str) -> Result<(u16, String)> {
         let exchange = async {
             let mut stream = TcpStream::connect(self.address).await?;
             let host = self.address;
-            let request =
-                format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
+            let request = format!(
+                "GET {path} HTTP/1.1\r\nHost: {host}\r\n{headers}Connection: close\r\n\r\n"
+            );
             stream.write_all(request.as_bytes()).await?;
             let mut answer = String::new();
             stream.read_to_string(&mut answer).await?;

@@ -5,8 +5,9 @@ use std::{borrow::Cow, fmt::Display};
 use prometheus_client::metrics::gauge::Gauge;
 
 use crate::{
+    base::{fingerprint::stable_hash, object::Cached},
     k8s::{cache::Cache, object::ObjectKey},
-    observe::metrics::Metrics,
+    observe::metrics::{Metrics, Scraper},
     rules::rollout::conditions::{ObjectHealth, ObjectProblem},
 };
 
@@ -14,10 +15,17 @@ use crate::{
 /// thousands of nodes, and untrusted users create networks.
 pub(super) const MAX_NAMED_OBJECTS: i64 = 50;
 
+/// The metrics of one scrape, and its client.
+#[derive(Clone, Copy)]
+pub(super) struct Scrape<'a> {
+    pub(super) metrics: &'a Metrics,
+    pub(super) scraper: Scraper,
+}
+
 /// Counts the objects of one kind. The gauges are fields, because a search for them takes longer
 /// than the rest of the work for an object.
 pub(super) struct KindCounts<'a> {
-    metrics: &'a Metrics,
+    scrape: Scrape<'a>,
     kind: &'static str,
     ready: Gauge,
     not_ready: Gauge,
@@ -26,9 +34,10 @@ pub(super) struct KindCounts<'a> {
 }
 
 impl<'a> KindCounts<'a> {
-    pub(super) fn new(metrics: &'a Metrics, kind: &'static str) -> Self {
+    pub(super) fn new(scrape: Scrape<'a>, kind: &'static str) -> Self {
+        let metrics = scrape.metrics;
         Self {
-            metrics,
+            scrape,
             kind,
             ready: metrics.objects.with([kind, "True"]),
             not_ready: metrics.objects.with([kind, "False"]),
@@ -41,41 +50,54 @@ impl<'a> KindCounts<'a> {
     /// Calls `count` for each object. A cache that is not filled gets no series, because zero
     /// problems would look healthy.
     pub(super) fn of_cache<T: Send + Sync + 'static>(
-        metrics: &'a Metrics,
+        scrape: Scrape<'a>,
         kind: &'static str,
         cache: &Cache<T>,
-        count: impl Fn(&Self, &ObjectKey, &T),
+        count: impl Fn(&Self, &ObjectKey, &Cached<T>),
     ) {
         if !cache.health().is_filled() {
             return;
         }
-        let counts = Self::new(metrics, kind);
+        let counts = Self::new(scrape, kind);
         cache.read(|objects| {
             for (key, object) in objects {
-                count(&counts, key, &object.body);
+                count(&counts, key, object);
             }
         });
     }
 
-    pub(super) fn add(&self, name: impl Display, health: &ObjectHealth) {
+    pub(super) fn add(&self, name: impl Display, uid: &str, health: &ObjectHealth) {
         match health.is_ready {
             Some(true) => self.ready.inc(),
             Some(false) => self.not_ready.inc(),
             None => self.unknown.inc(),
         };
         for (problem, count) in &self.problems {
-            if !health.problems.contains(problem) {
-                continue;
-            }
-            count.inc();
-            if count.get() <= MAX_NAMED_OBJECTS {
-                let labels = [
-                    Cow::Borrowed(self.kind),
-                    Cow::Owned(name.to_string()),
-                    Cow::Borrowed(problem.as_str()),
-                ];
-                self.metrics.object_problem.with(labels).set(1);
+            if health.problems.contains(problem) {
+                self.add_problem(&name, uid, problem.as_str(), count);
             }
         }
+    }
+
+    /// Counts a problem in `count`. Each object has its own series also without its name, because
+    /// the time of an alert counts for each object.
+    pub(super) fn add_problem(
+        &self,
+        name: impl Display,
+        uid: &str,
+        problem: &'static str,
+        count: &Gauge,
+    ) {
+        count.inc();
+        if count.get() > MAX_NAMED_OBJECTS {
+            return;
+        }
+        let (name, id) = match self.scrape.scraper {
+            Scraper::WithToken => (name.to_string(), String::new()),
+            Scraper::Anonymous => (String::new(), format!("{:08x}", stable_hash(uid))),
+        };
+        let labels: [Cow<'static, str>; 4] =
+            [self.kind.into(), name.into(), id.into(), problem.into()];
+        self.scrape.metrics.object_problem.with(labels).set(1);
     }
 }

@@ -9,7 +9,7 @@ mod tests;
 
 use tokio::sync::watch;
 
-use self::kind_counts::KindCounts;
+use self::kind_counts::{KindCounts, Scrape};
 use super::{
     shared::NodeDelays,
     writes::calls::{CONFIG, NODE_STATE, POLICY, POOL},
@@ -18,10 +18,11 @@ use crate::{
     api::{DEFAULT_CONFIG_NAME, node_policy::DEFAULT_POLICY_NAME},
     caches::Caches,
     k8s::lease::Leadership,
-    observe::metrics::Metrics,
+    observe::metrics::{Metrics, Scraper},
     rules::{
         network::NetworkKind,
         rollout::{
+            checks::{RETIRED, find_retired, problem_names},
             conditions::{ObjectHealth, ObjectProblem},
             terms::{NodePhase, WaitReason},
         },
@@ -39,7 +40,8 @@ pub(super) struct ConditionMetrics {
 
 impl ConditionMetrics {
     /// Replaces the time series. A follower has none.
-    pub(super) fn export(&self, metrics: &Metrics) {
+    pub(super) fn export(&self, metrics: &Metrics, scraper: Scraper) {
+        let scrape = Scrape { metrics, scraper };
         metrics.objects.clear();
         metrics.problems.clear();
         metrics.object_problem.clear();
@@ -48,15 +50,15 @@ impl ConditionMetrics {
         if *self.leadership.borrow() != Leadership::Leading {
             return;
         }
-        self.export_config(metrics);
+        self.export_config(scrape);
         if *self.guarded.borrow() != Leadership::Leading {
             return;
         }
-        self.export_policies(metrics);
-        self.export_pools(metrics);
-        self.export_nodes(metrics);
+        self.export_policies(scrape);
+        self.export_pools(scrape);
+        self.export_nodes(scrape);
         for kind in NetworkKind::ALL {
-            self.export_networks(kind, metrics);
+            self.export_networks(kind, scrape);
         }
         for reason in WaitReason::documented() {
             let count = self.delays.read(|tracker| tracker.count_held(reason));
@@ -66,19 +68,24 @@ impl ConditionMetrics {
     }
 
     /// Counts the config. A config that is missing or unreadable is not ready.
-    fn export_config(&self, metrics: &Metrics) {
+    fn export_config(&self, scrape: Scrape<'_>) {
         let config = self.caches.config().installed();
         let generation = config.as_ref().and_then(|it| it.metadata.generation);
         let conditions = config
             .as_ref()
             .map_or(&[][..], |config| config.conditions());
         let health = ObjectHealth::without_rollout(conditions, generation);
-        KindCounts::new(metrics, CONFIG.kind).add(DEFAULT_CONFIG_NAME, &health);
+        // Each cluster has a config with this name, so the name reveals nothing.
+        let scrape = Scrape {
+            scraper: Scraper::WithToken,
+            ..scrape
+        };
+        KindCounts::new(scrape, CONFIG.kind).add(DEFAULT_CONFIG_NAME, "", &health);
     }
 
-    fn export_policies(&self, metrics: &Metrics) {
+    fn export_policies(&self, scrape: Scrape<'_>) {
         KindCounts::of_cache(
-            metrics,
+            scrape,
             POLICY.kind,
             &self.caches.policies(),
             |counts, key, policy| {
@@ -96,14 +103,14 @@ impl ConditionMetrics {
                         .problems
                         .retain(|problem| *problem != ObjectProblem::NotReady);
                 }
-                counts.add(&key.name, &health);
+                counts.add(&key.name, &policy.uid, &health);
             },
         );
     }
 
-    fn export_pools(&self, metrics: &Metrics) {
+    fn export_pools(&self, scrape: Scrape<'_>) {
         KindCounts::of_cache(
-            metrics,
+            scrape,
             POOL.kind,
             &self.caches.pools(),
             |counts, key, pool| {
@@ -116,34 +123,38 @@ impl ConditionMetrics {
                 if pool.status.matched_nodes == Some(0) && nodes.selector_problem().is_none() {
                     health.problems.clear();
                 }
-                counts.add(&key.name, &health);
+                counts.add(&key.name, &pool.uid, &health);
             },
         );
     }
 
-    fn export_networks(&self, kind: NetworkKind, metrics: &Metrics) {
+    fn export_networks(&self, kind: NetworkKind, scrape: Scrape<'_>) {
         KindCounts::of_cache(
-            metrics,
+            scrape,
             kind.as_str(),
             &self.caches.networks(kind),
             |counts, key, network| {
                 let health =
                     ObjectHealth::without_rollout(network.conditions(), network.generation);
-                counts.add(key, &health);
+                counts.add(key, &network.uid, &health);
             },
         );
     }
 
-    fn export_nodes(&self, metrics: &Metrics) {
+    fn export_nodes(&self, scrape: Scrape<'_>) {
         let states = self.caches.node_states();
         let nodes = self.caches.nodes();
         if !states.health().is_filled() {
             return;
         }
         let has_nodes = nodes.health().is_filled();
+        let metrics = scrape.metrics;
+        let checks: Vec<_> = problem_names()
+            .map(|check| (check, metrics.problems.with([NODE_STATE.kind, check])))
+            .collect();
         let without_phase = metrics.nodes.with(["Unknown"]);
         let phases = NodePhase::ALL.map(|phase| (phase, metrics.nodes.with([phase.name()])));
-        KindCounts::of_cache(metrics, NODE_STATE.kind, &states, |counts, key, state| {
+        KindCounts::of_cache(scrape, NODE_STATE.kind, &states, |counts, key, state| {
             // The node state outlasts its Node for some time, with the last conditions.
             if has_nodes && nodes.get("", &key.name).is_none() {
                 return;
@@ -156,14 +167,24 @@ impl ConditionMetrics {
                 .inc();
             // The state of a node without a config daemon only waits for its deletion.
             if phase != Some(NodePhase::Unselected) {
-                let mut health = ObjectHealth::with_rollout(&state.conditions, state.generation);
-                if state.written.configures
-                    && matches!(phase, Some(NodePhase::Down | NodePhase::Interrupted))
-                {
-                    health.problems.push(ObjectProblem::Down);
+                let health = ObjectHealth::with_rollout(&state.conditions, state.generation);
+                counts.add(&key.name, &state.uid, &health);
+            }
+            let stored = &state.conditions.verdict.problems;
+            for (check, count) in &checks {
+                if stored.iter().any(|it| *it.reason == **check) {
+                    counts.add_problem(&key.name, &state.uid, check, count);
                 }
-                counts.add(&key.name, &health);
             }
         });
+        // Such a Node has no node state that could store the problem.
+        let counts = KindCounts::new(scrape, NODE_STATE.kind);
+        let count = metrics.problems.with([NODE_STATE.kind, RETIRED]);
+        for name in nodes.find_names(|node| find_retired("", node).is_some()) {
+            let has_state = states.get(self.caches.namespace(), &name).is_some();
+            if let Some(node) = nodes.get("", &name).filter(|_| !has_state) {
+                counts.add_problem(&name, &node.uid, RETIRED, &count);
+            }
+        }
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{kind_counts::MAX_NAMED_OBJECTS, *};
 use crate::{
-    api::{API_VERSION, Condition},
+    api::{API_VERSION, Condition, causes::Cause},
     k8s::reflectors::Reflectors,
     rules::rollout::{progress::tracker::RolloutEvent, terms::NodeWait},
     testing::{fake_api::FakeApi, policy_spec},
@@ -55,6 +55,7 @@ fn put_node(api: &FakeApi, state: Value) {
 struct Replica {
     source: ConditionMetrics,
     metrics: Metrics,
+    scraper: Scraper,
 }
 
 impl Replica {
@@ -69,14 +70,18 @@ impl Replica {
         };
         let metrics = Metrics::new();
         // The first use of a cache starts its watch.
-        source.export(&metrics);
-        Self { source, metrics }
+        source.export(&metrics, Scraper::WithToken);
+        Self {
+            source,
+            metrics,
+            scraper: Scraper::WithToken,
+        }
     }
 
     /// Returns the sorted time series that contain a text, without the prefix of their names.
     async fn scrape(&self, text: &str) -> Vec<String> {
         tokio::time::sleep(Duration::from_secs(5)).await;
-        self.source.export(&self.metrics);
+        self.source.export(&self.metrics, self.scraper);
         let encoded = self.metrics.encode().unwrap();
         let mut series: Vec<String> = encoded
             .lines()
@@ -191,20 +196,58 @@ async fn a_policy_that_asks_for_no_vfs_is_no_problem() {
     assert_eq!(replica.scrape(r#"name="some""#).await.len(), 1);
 }
 
+/// Returns a node state whose checks have found these problems.
+fn impaired(name: &str, phase: &str, problems: &[&str]) -> Value {
+    let mut state = object(
+        name,
+        &[["Ready", "False", "NotReady"], ["Phase", "True", phase]],
+    );
+    let causes: Vec<_> = problems.iter().map(|it| Cause::new(it, None)).collect();
+    let stored = Cause::condition(&causes, &[], Some(1), Timestamp::UNIX_EPOCH);
+    let conditions = state["status"]["conditions"].as_array_mut().unwrap();
+    conditions.extend(stored.map(|it| json!(it)));
+    state
+}
+
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_down_is_a_problem_if_it_has_settings_and_a_node() {
+async fn the_stored_problems_of_a_node_count_while_its_node_exists() {
     let api = FakeApi::default();
-    let down = [["Ready", "False", "NotReady"], ["Phase", "True", "Down"]];
-    let mut used = object("used", &down);
-    used["spec"] = json!({"interfaces": [{"pciAddress": "0000:18:00.0", "numVfs": 4}]});
-    put_node(&api, used);
-    put_node(&api, object("plain", &down));
+    put_node(&api, impaired("used", "Down", &["Down", "Invented"]));
+    put_node(&api, impaired("plain", "Down", &[]));
     let replica = Replica::start(&api);
     assert_eq!(replica.scrape(r#""used",problem="Down""#).await.len(), 1);
     assert_eq!(replica.scrape(r#""plain",problem="Down""#).await.len(), 0);
+    assert_eq!(replica.scrape("Invented").await, [""; 0]);
     api.delete(NODES, "used");
     assert_eq!(replica.scrape(r#"name="used""#).await, [""; 0]);
     replica.assert_has(r#"nodes{phase="Down"} 1"#).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_scrape_without_the_token_gets_a_series_for_each_object_but_no_name() {
+    let api = FakeApi::default();
+    for name in ["secret-a", "secret-b"] {
+        put_node(
+            &api,
+            impaired(name, "Ready", &["NoLink", "PodWithoutVf", "PodWithoutVf"]),
+        );
+    }
+    put(&api, "sriovnetworks", object("secret-net", &[]));
+    let dra = json!({"sriovnetwork.openshift.io/device-allocation": "dra"});
+    api.put(
+        NODES,
+        json!({"metadata": {"name": "secret-dra", "annotations": dra}}),
+    );
+    let mut replica = Replica::start(&api);
+    let named = replica.scrape("secret").await;
+    assert_eq!(named.len(), 6, "{named:#?}");
+    replica.scraper = Scraper::Anonymous;
+    assert_eq!(replica.scrape("secret").await, [""; 0]);
+    assert_eq!(replica.scrape(",id=").await.len(), named.len());
+    for (problem, count) in [("PodWithoutVf", 2), ("Retired", 1), ("NoGuids", 0)] {
+        let series = format!(r#"problems{{kind="SriovNetworkNodeState",problem="{problem}"}}"#);
+        replica.assert_has(&format!("{series} {count}")).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

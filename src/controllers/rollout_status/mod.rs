@@ -14,6 +14,7 @@
 //! this version of the policy. So this controller asks for the nodes that are pending there.
 
 mod pacing;
+mod pod_check;
 mod selected;
 mod writer;
 
@@ -26,6 +27,7 @@ use tracing::debug;
 
 use self::{
     pacing::{CountTimes, DeferredNodes},
+    pod_check::PodCheck,
     writer::RolloutStatusWriter,
 };
 use super::{
@@ -37,15 +39,19 @@ use super::{
     writes::calls::NODE_STATE,
 };
 use crate::{
-    api::SriovOperatorConfig,
-    base::time,
+    api::{Condition, SriovOperatorConfig, causes::Cause},
+    base::{object::Cached, time},
     caches::ClusterStores,
     k8s::{apply::Repairs, cache::Cache, call::CallError as Error, object::ObjectKey},
-    rules::rollout::{
-        conditions::StoredConditions,
-        hold::has_pause,
-        progress::tracker::RolloutTracker,
-        stored::{NodeStateSummary, StoredPolicy, StoredPool},
+    rules::{
+        model::NodeSummary,
+        rollout::{
+            checks::{CheckedNode, CommandFacts, lost_pods::PODS_UNCHECKED},
+            conditions::StoredConditions,
+            hold::has_pause,
+            progress::tracker::RolloutTracker,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        },
     },
 };
 
@@ -70,7 +76,9 @@ type PendingSince = HashMap<StatusKey, Instant>;
 pub(crate) struct RolloutStatusController {
     namespace: String,
     config: Cache<SriovOperatorConfig>,
+    nodes: Cache<NodeSummary>,
     states: Cache<NodeStateSummary>,
+    pods: Arc<PodCheck>,
     table: Arc<NodeTable>,
     _reader: TableReader,
     /// The node states that lose their conditions. The config daemon of version 1.5 replaces the
@@ -134,10 +142,12 @@ impl RolloutStatusController {
             move |change| selecting.add_with_node(change.name, &queue)
         });
         let lost: Arc<Mutex<Repairs<Box<str>>>> = Arc::default();
+        let pods = Arc::new(PodCheck::new(context));
         let states = inputs.watch(caches.node_states(), {
-            let lost = Arc::clone(&lost);
+            let (lost, pods) = (Arc::clone(&lost), Arc::clone(&pods));
             move |change, queue| {
                 let name = &change.key.name;
+                pods.record(name, change.after.map(|it| &it.body));
                 match change.before.zip(change.after) {
                     Some((before, after)) if before.uid == after.uid => {
                         if after.conditions.is_empty() && !before.conditions.is_empty() {
@@ -150,7 +160,7 @@ impl RolloutStatusController {
                 queue.add_after(StatusKey::NodeState(name.clone()), BATCH_DELAY);
             }
         });
-        inputs.watch(caches.nodes(), {
+        let nodes = inputs.watch(caches.nodes(), {
             let selecting = selecting.clone();
             move |change, queue| {
                 if change.before.is_some() && change.has_changed(|node| &node.labels) {
@@ -185,7 +195,9 @@ impl RolloutStatusController {
         Self {
             namespace: caches.namespace().to_owned(),
             config,
+            nodes,
             states,
+            pods,
             table,
             _reader: reader,
             lost,
@@ -227,22 +239,56 @@ impl RolloutStatusController {
         if delay.is_undecided || self.is_starting() && is_pending {
             return Ok(ReconcileOutcome::RequeueAfter(BATCH_DELAY));
         }
+        let Some(node) = self.nodes.get("", name) else {
+            return Ok(done);
+        };
+        let (pods, listed) = self.pods.check(name, &node, &state).await;
         let hold = delay.shown_hold();
         let drain_wait = delay.drain_wait.as_ref();
-        let conditions = verdict.conditions_of(name, &state, hold, drain_wait, time::now());
-        if state.conditions.is_equal_to(&conditions) {
-            return Ok(done);
+        let checked = CheckedNode {
+            name,
+            node: &node,
+            state: &state,
+            verdict: &verdict,
+            lost_pods: &pods.lost,
+            is_drain_blocked: drain_wait.is_some_and(|it| it.reason.needs_repair()),
+            now: time::now(),
+            command: CommandFacts::default(),
+        };
+        let mut found = checked.impairment();
+        if pods.is_open() {
+            found.causes.insert(0, Cause::new(PODS_UNCHECKED, None));
         }
+        let conditions = verdict.all_conditions(name, &state, hold, drain_wait, found, checked.now);
+        let retry_in = self.write_conditions(name, &state, conditions).await?;
+        listed?;
+        let list_in = pods.due.map(|at| at.duration_since(Instant::now()));
+        Ok(done.requeue_within(retry_in).requeue_within(list_in))
+    }
+
+    /// Returns the time until the next attempt, if another program keeps removing the conditions.
+    async fn write_conditions(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        conditions: Vec<Condition>,
+    ) -> Result<Option<Duration>, Error> {
+        if state.conditions.is_equal_to(&conditions) {
+            self.pods.record_stored(name);
+            return Ok(None);
+        }
+        let now = Instant::now().into_std();
         if let Err(conflict) = self.lost.lock().check_repair(&name.into(), now) {
-            return Ok(done.requeue_within(Some(conflict.retry_in)));
+            return Ok(Some(conflict.retry_in));
         }
         let status = json!({ "conditions": conditions });
-        if let Some(version) = self.writer.apply(&NODE_STATE, name, &state, status).await? {
+        if let Some(version) = self.writer.apply(&NODE_STATE, name, state, status).await? {
             let body = state.with_conditions(state.conditions.written(&conditions));
             self.states
                 .record(&self.object(name), state.with(version, body));
+            self.pods.record_stored(name);
         }
-        Ok(done)
+        Ok(None)
     }
 
     fn has_backlog(&self) -> bool {

@@ -9,8 +9,10 @@
 //! | [`change`] | names the next change of a node, and its writes |
 //! | [`drains`] | decides about a requested drain, and about the pods that stay |
 //! | [`progress`] | judges each node, and sums up policies and pools |
+//! | [`checks`] | finds the problems of a node that no phase shows |
 
 pub(crate) mod change;
+pub(crate) mod checks;
 pub(crate) mod conditions;
 pub(crate) mod drains;
 pub(crate) mod hold;

@@ -8,6 +8,7 @@ mod daemons;
 mod device_plugin;
 mod evictions;
 mod holds;
+mod lost_vfs;
 mod moves;
 mod needless;
 pub(crate) mod openshift;

@@ -1,4 +1,4 @@
-//! A real Prometheus evaluates the alerts and the dashboard of the chart during healthy rollouts.
+//! A real Prometheus evaluates the alerts and the dashboard of the chart.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -9,12 +9,12 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::harness::{WORKER, policy};
+use super::harness::{Rollout, WORKER, policy};
 use crate::support::config_daemons::ConfigDaemons;
-use crate::support::kinds::{DAEMON_SET, NETWORK, POLICY, POOL, text};
+use crate::support::kinds::{DAEMON_SET, NETWORK, NODE_STATE, POLICY, POOL, text};
 use crate::support::load::is_answered;
 use crate::support::manifests::root;
-use crate::support::operator::Operator;
+use crate::support::operator::{METRICS_TOKEN, Operator};
 use crate::support::probe::Probe;
 use crate::support::process::{Launch, Process};
 use crate::support::scene::{PATIENCE, Scene};
@@ -33,7 +33,11 @@ struct Prometheus {
 }
 
 impl Prometheus {
-    fn start(api: Probe, replicas: [&Operator; 2]) -> Result<Self> {
+    fn start<const N: usize>(
+        api: Probe,
+        replicas: [&Operator; N],
+        token: Option<&str>,
+    ) -> Result<Self> {
         let provided = Command::new(root().join("tests/tools/prometheus/provide.sh"))
             .arg("prometheus")
             .stderr(Stdio::inherit())
@@ -46,10 +50,14 @@ impl Prometheus {
             let address = replica.metrics().address().to_string();
             json!({ "targets": [address], "labels": { "namespace": NAMESPACE, "pod": address } })
         });
+        let mut job = json!({ "job_name": "operator", "static_configs": targets[..] });
+        if let Some(token) = token {
+            job["authorization"] = json!({ "credentials": token });
+        }
         let config = json!({
             "global": { "scrape_interval": "5s", "evaluation_interval": "5s" },
             "rule_files": ["rules.json"],
-            "scrape_configs": [{ "job_name": "operator", "static_configs": targets }],
+            "scrape_configs": [job],
         });
         let directory = tempfile::tempdir()?;
         let path = directory.path();
@@ -164,7 +172,7 @@ async fn thirty_drains_raise_no_alert_and_fill_the_dashboard() -> Result<()> {
     roll_out(admin, &mut daemons, 4).await?;
 
     let api = Probe::new(scene.cluster.address(3), 19_090);
-    let mut prometheus = Prometheus::start(api, [&scene.operator, &follower])?;
+    let mut prometheus = Prometheus::start(api, [&scene.operator, &follower], None)?;
     prometheus.has_data("sum(up) == 2").await?;
     let ready = r#"sum(sriov_operator_objects{kind="SriovNetworkNodeState",ready="True"})"#;
     for num_vfs in [5, 6, 7] {
@@ -200,4 +208,38 @@ async fn thirty_drains_raise_no_alert_and_fill_the_dashboard() -> Result<()> {
     prometheus
         .has_data(r#"ALERTS{alertname="SriovOperatorConfigDegraded"}"#)
         .await
+}
+
+#[tokio::test]
+#[ignore = "takes seven minutes, and needs Prometheus: make long"]
+async fn a_lost_link_fires_its_alert_with_and_without_the_token() -> Result<()> {
+    let mut rollout = Rollout::with_nodes(1, &[]).await?;
+    rollout.until_ready().await?;
+    let Rollout { scene, admin, .. } = &rollout;
+    let mut servers = Vec::new();
+    for (port, token, label) in [(19_090, Some(METRICS_TOKEN), "name"), (19_091, None, "id")] {
+        let api = Probe::new(scene.cluster.address(3), port);
+        servers.push((Prometheus::start(api, [&scene.operator], token)?, label));
+    }
+    let mut nics = admin.must_get(NODE_STATE, "w-0").await?["status"]["interfaces"].take();
+    nics[0]["linkSpeed"] = "-1 Mb/s".into();
+    admin
+        .merge_status(NODE_STATE, "w-0", &json!({ "interfaces": nics }))
+        .await?;
+    let query =
+        r#"ALERTS{alertname="SriovOperatorNodeImpaired",alertstate="firing",problem="NoLink"}"#;
+    for (server, label) in &mut servers {
+        let alert = eventually(Duration::from_secs(480), query, async || {
+            server
+                .query(query)
+                .await?
+                .pop()
+                .context("the alert does not fire")
+        });
+        let labels = alert.await?["metric"].take();
+        println!("{labels}");
+        ensure!(labels[*label].is_string(), "{labels}");
+        ensure!((labels["name"] == "w-0") == (*label == "name"), "{labels}");
+    }
+    Ok(())
 }

@@ -251,7 +251,7 @@ fn every_alert_has_a_description_and_a_test() -> Result<()> {
     let alerts = rules["spec"]["groups"][0]["rules"]
         .as_array()
         .context("the PrometheusRule has no rules")?;
-    ensure!(alerts.len() == 20, "found {} alerts", alerts.len());
+    ensure!(alerts.len() == 21, "found {} alerts", alerts.len());
     for alert in alerts {
         for field in [
             "/alert",

@@ -413,6 +413,41 @@ tests:
           - {value: 1, labels: '{alertname="SriovOperatorNodeDown",name="w-0"}'}
       - {eval_time: 53m, expr: *firing}
 
+  - name: a node loses its link, and another has a pod without its VF, with and without the token
+    interval: 1m
+    input_series:
+      - *leader
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",name="w-0",problem="NoLink",namespace="sriov",pod="a"}
+        values: 1x9 stale
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",name="w-0",problem="NoLink",namespace="sriov",pod="b"}
+        values: _x11 1x8 stale
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",id="1a2b3c4d",problem="PodWithoutVf",namespace="sriov",pod="b"}
+        values: 1x19 stale
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - eval_time: 5m
+        expr: *firing
+        exp_samples: &impaired
+          - {value: 1, labels: '{alertname="SriovOperatorNodeImpaired",name="w-0",problem="NoLink"}'}
+          - {value: 1, labels: '{alertname="SriovOperatorNodeImpaired",id="1a2b3c4d",problem="PodWithoutVf"}'}
+      - {eval_time: 12m, expr: *firing, exp_samples: *impaired}
+      - {eval_time: 23m, expr: *firing}
+
+  - name: without the token, the time still counts for each node
+    interval: 1m
+    input_series:
+      - *leader
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",id="00000001",problem="Down",namespace="sriov",pod="a"}
+        values: 1x19 stale
+      - series: sriov_operator_object_problem{kind="SriovNetworkNodeState",id="00000002",problem="Down",namespace="sriov",pod="a"}
+        values: _x20 1x35
+    promql_expr_test:
+      - {eval_time: 40m, expr: *firing}
+      - eval_time: 50m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="SriovOperatorNodeDown",id="00000002"}'}
+
   - name: a PodDisruptionBudget blocks a drain
     interval: 1m
     input_series:

@@ -2,6 +2,8 @@
 {{- if .Values.monitoring.prometheusRule.enabled }}
 {{- $here := printf "namespace=%q" .Release.Namespace }}
 {{- $webhooks := "name=~\".+[.]sriovnetwork[.]openshift[.]io|(.+[.])?network-resources-injector-config[.]k8s[.]io\"" }}
+{{- /* A scrape without the token gets the label id instead of name. */}}
+{{- $name := "{{ or $labels.name \"NAME\" }}" }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -187,22 +189,22 @@ spec:
             description: A part of the operator does not work, or a setting has no effect. kubectl sriov status names the cause.
         - alert: SriovOperatorObjectNotReady
           # A node state needs no alert of its own, because its policies show its problem.
-          expr: max by (kind, name) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="NotReady",{{ $here }}}[2m])) > 0
+          expr: max by (kind, name, id) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="NotReady",{{ $here }}}[2m])) > 0
           for: 15m
           labels:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is not ready.
+            summary: The {{ "{{ $labels.kind }}" }} {{ $name }} is not ready.
             description: No rollout and no hold explains this. The condition Ready of the object names the cause.
         - alert: SriovOperatorObjectDegraded
-          expr: max by (kind, name) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="Degraded",{{ $here }}}[2m])) > 0
+          expr: max by (kind, name, id) (max_over_time(sriov_operator_object_problem{kind!~"SriovOperatorConfig|SriovNetworkNodeState",problem="Degraded",{{ $here }}}[2m])) > 0
           for: 5m
           labels:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The {{ "{{ $labels.kind }}" }} {{ "{{ $labels.name }}" }} is degraded.
+            summary: The {{ "{{ $labels.kind }}" }} {{ $name }} is degraded.
             description: A node has failed, or the policy does not fit a node. The condition Degraded of the object names the node.
         - alert: SriovOperatorResourceNotOffered
           expr: max by (phase) (max_over_time(sriov_operator_nodes{phase=~"NotOffered|VfsLost|OfferLost",{{ $here }}}[2m])) > 0
@@ -215,24 +217,34 @@ spec:
             description: New pods that need these VFs cannot start there. kubectl sriov status names the nodes and the resources.
         - alert: SriovOperatorNodeDown
           # The time counts for each node, because an upgrade reboots one node after the other.
-          expr: max by (name) (max_over_time(sriov_operator_object_problem{problem="Down",{{ $here }}}[2m])) > 0
+          expr: max by (name, id) (max_over_time(sriov_operator_object_problem{problem="Down",{{ $here }}}[2m])) > 0
           for: 30m
           labels:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The SR-IOV node {{ "{{ $labels.name }}" }} is NotReady.
+            summary: The SR-IOV node {{ $name }} is NotReady.
             description: Pods cannot use its VFs, and it gets no change. Repair or delete the node.
+        - alert: SriovOperatorNodeImpaired
+          # The problems in the pattern have their own alerts.
+          expr: max by (name, id, problem) (max_over_time(sriov_operator_object_problem{kind="SriovNetworkNodeState",problem!~"NotReady|Degraded|DrainBlocked|Down",{{ $here }}}[2m])) > 0
+          for: 5m
+          labels:
+            severity: warning
+            namespace: {{ .Release.Namespace | quote }}
+          annotations:
+            summary: The SR-IOV node {{ $name }} has the problem {{ "{{ $labels.problem }}" }}.
+            description: Pods can lack their VFs or their link. kubectl sriov status names the NICs or the pods, and the remedy.
         - alert: SriovOperatorDrainBlocked
           # The time counts for each node, because a PodDisruptionBudget delays many healthy drains.
-          expr: max by (name) (max_over_time(sriov_operator_object_problem{problem="DrainBlocked",{{ $here }}}[2m])) > 0
+          expr: max by (name, id) (max_over_time(sriov_operator_object_problem{problem="DrainBlocked",{{ $here }}}[2m])) > 0
           for: 15m
           labels:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
-            summary: The node {{ "{{ $labels.name }}" }} cannot drain.
-            description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ "{{ $labels.name }}" }} names the cause.
+            summary: The node {{ $name }} cannot drain.
+            description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ $name }} names the cause.
         - alert: SriovOperatorRolloutStopped
           # `make generate` writes the reasons. The others are a choice, or have a time limit.
           expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy|ResourceInUse",{{ $here }}}[2m])) > 0

@@ -4,6 +4,30 @@
 {{- if not $port }}
 {{- fail "monitoring.serviceMonitor.enabled is true, but operator.metricsBindAddress turns the metrics off" }}
 {{- end }}
+# The operator compares the token of this account with that of a scrape. The account needs no role.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: sriov-operator-metrics-reader
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+{{- with include "sriov-operator.pullSecrets" . }}
+{{ . }}
+{{- end }}
+---
+# Kubernetes adds the token, so that each rendering of the chart gives the same object.
+apiVersion: v1
+kind: Secret
+type: kubernetes.io/service-account-token
+metadata:
+  name: sriov-operator-metrics-token
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "sriov-operator.labels" . | nindent 4 }}
+  annotations:
+    kubernetes.io/service-account.name: sriov-operator-metrics-reader
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -43,6 +67,11 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ .Values.monitoring.serviceMonitor.interval }}
+      # Only with this token do the metrics name the objects that have a problem.
+      authorization:
+        credentials:
+          name: sriov-operator-metrics-token
+          key: token
 {{- with .Values.operator.metricsExporter.prometheusOperator }}
 {{- if and .serviceAccount .namespace }}
 ---

@@ -121,3 +121,13 @@ spec:
             {{- toYaml .Values.operator.resources | nindent 12 }}
           securityContext:
             {{- include "sriov-operator.containerSecurity" . | nindent 12 }}
+          volumeMounts:
+            - name: metrics-token
+              mountPath: /var/run/secrets/sriov-operator/metrics
+              readOnly: true
+      volumes:
+        # Without this Secret, the metrics name no object.
+        - name: metrics-token
+          secret:
+            secretName: sriov-operator-metrics-token
+            optional: true

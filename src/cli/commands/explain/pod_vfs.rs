@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
+use serde_json::json;
 
 use super::explanation::{Evidence, Explanation};
 use crate::{
@@ -14,10 +15,12 @@ use crate::{
     },
     k8s::{collection::Collection, object::RawObject},
     rules::{
-        model::vf_use::{DeviceCounts, HOLDING_PODS, requested_devices},
-        node::multus::{Attachment, VfFault, find_vf_fault, is_report_newer},
-        rollout::terms::DaemonReport,
-        workload::pod::sandbox_ready_at,
+        model::{pod_fields::PodFields, vf_use::HOLDING_PODS},
+        node::multus::VfFault,
+        rollout::{
+            checks::lost_pods::{AttachedPod, LostPod},
+            terms::DaemonReport,
+        },
     },
 };
 
@@ -28,90 +31,81 @@ pub(super) fn explain(
     state: &SriovNetworkNodeState,
     now: Timestamp,
 ) -> Option<Explanation> {
-    let phase = pod.status.as_ref()?.phase.as_deref();
-    // A pod that stops returns its VFs to the host.
-    if phase != Some("Running") || pod.metadata.deletion_timestamp.is_some() {
-        return None;
-    }
+    let pod = AttachedPod::new(&serde_json::from_value(json!(pod)).ok()?)?;
     let node = NodeWithVerdict::new(None, state, NodeContext::default(), now)?;
-    if !is_report_newer(node.state.times.report?, sandbox_ready_at(pod)?) {
-        return None;
-    }
-    let attached = Attachment::all(pod.annotations().get(NETWORK_STATUS)?);
-    // The VF of a pod with a claim need not belong to any of its requests.
-    let mut claims = pod
-        .spec
-        .iter()
-        .flat_map(|spec| spec.resource_claims.iter().flatten());
-    let has_claim = claims.next().is_some();
-    let requested = if has_claim {
-        DeviceCounts::new()
-    } else {
-        requested_devices(pod)
-    };
-    let mut addresses = attached.iter().filter_map(Attachment::pci_address);
-    let (address, fault) =
-        addresses.find_map(|it| Some((it, find_vf_fault(it, &requested, state)?)))?;
-    let namespace = pod.namespace().unwrap_or_default();
-    let name = pod.name_any();
-    let (text, reported) = match fault {
-        // The device of this pod comes from another device plugin.
-        VfFault::Lost if !has_claim && !has_our_resource(&requested, &node) => return None,
-        VfFault::Lost => (
-            "has lost its VF".to_owned(),
+    explain_attached(&pod, state, &node)
+}
+
+fn explain_attached(
+    pod: &AttachedPod,
+    state: &SriovNetworkNodeState,
+    node: &NodeWithVerdict,
+) -> Option<Explanation> {
+    let resources: Vec<&str> = node.state.resource_names(&node.node).collect();
+    let reported_at = node.state.times.report;
+    let fault = reported_at.and_then(|at| pod.find_fault(state, at, &resources));
+    let key = &pod.key;
+    let (text, field, reported) = match &fault {
+        Some((address, VfFault::Lost)) => (
+            key.text(),
+            format!("the VF {address}"),
             "on the host, or missing".to_owned(),
         ),
-        // The VF stays in its resource until the config daemon has read the new spec.
-        VfFault::Moved(_) if node.verdict.report == DaemonReport::Outdated => return None,
-        VfFault::Moved(resource) => (
-            format!(
-                "keeps a VF that has moved to the resource {resource}, so a new pod that gets this VF does not start"
-            ),
-            format!("in the resource {resource}"),
+        // An earlier report has shown the loss to the operator.
+        _ if LostPod::all(&node.state.conditions.verdict.problems).contains(key) => (
+            key.text(),
+            "status.conditions[Impaired]".to_owned(),
+            key.to_string(),
         ),
+        // The VF stays in its resource until the config daemon has read the new spec.
+        Some((address, VfFault::Moved(resource)))
+            if node.verdict.report != DaemonReport::Outdated =>
+        {
+            (
+                format!(
+                    "The pod {key} keeps a VF that has moved to the resource {resource}, so a new pod \
+                 that gets this VF does not start. Delete the pod."
+                ),
+                format!("the VF {address}"),
+                format!("in the resource {resource}"),
+            )
+        }
+        _ => return None,
     };
+    let addresses = fault.map_or_else(|| pod.addresses.join(", "), |(it, _)| it.to_owned());
     let state = format!("SriovNetworkNodeState {}", state.name_any());
-    Some(Explanation::problem(
-        &format!("The pod {namespace}/{name} {text}. Delete the pod."),
-        vec![
-            Evidence::new(
-                &format!("Pod {namespace}/{name}"),
-                &annotation_path(NETWORK_STATUS),
-                address,
-            ),
-            Evidence::new(&state, &format!("the VF {address}"), reported),
-        ],
-        format!("kubectl -n {namespace} delete pod {name}"),
-    ))
+    let evidence = vec![
+        Evidence::new(
+            &format!("Pod {key}"),
+            &annotation_path(NETWORK_STATUS),
+            addresses,
+        ),
+        Evidence::new(&state, &field, reported),
+    ];
+    Some(Explanation::problem(&text, evidence, key.restart_command()))
 }
 
-/// Returns true if a pod requests a resource that the spec of its node has, or has had.
-fn has_our_resource(requested: &DeviceCounts, node: &NodeWithVerdict) -> bool {
-    node.state.resource_names(&node.node).any(|name| {
-        requested
-            .keys()
-            .any(|it| it.rsplit('/').next() == Some(name))
-    })
-}
-
-/// Returns the problems of all pods of a node.
+/// Returns the problems of all pods of a node, or `None` if they cannot be read.
 pub(super) async fn read(
     reader: &FactReader<'_>,
     state: &SriovNetworkNodeState,
     now: Timestamp,
-) -> Vec<Explanation> {
+) -> Option<Vec<Explanation>> {
+    let node = NodeWithVerdict::new(None, state, NodeContext::default(), now)?;
     let fields = format!("spec.nodeName={},{HOLDING_PODS}", state.name_any());
     let pods = Collection::of::<Pod>(None).with_fields(fields);
     let has_device = |pod: &RawObject| pod.text.contains("pci-address");
     let mut problems = Vec::new();
-    let add = |_: &_, pod: Pod| problems.extend(explain(&pod, state, now));
-    reader.scan(&pods.in_small_pages(), has_device, add).await;
-    problems
+    let add = |_: &_, pod: PodFields| {
+        problems.extend(AttachedPod::new(&pod).and_then(|it| explain_attached(&it, state, &node)));
+    };
+    let listed = reader.scan(&pods.in_small_pages(), has_device, add).await;
+    listed.read().map(|()| problems)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::Value;
 
     use super::*;
     use crate::{
@@ -209,7 +203,9 @@ mod tests {
         api.put("/api/v1/pods", pod("0000:01:10.2", "07:00:00"));
         let cluster = ConnectedCluster::fake(&api);
         let state = state("21-override-vfs-in-use", "after");
-        let found = read(&FactReader::new(&cluster), &state, NOW.parse().unwrap()).await;
+        let found = read(&FactReader::new(&cluster), &state, NOW.parse().unwrap())
+            .await
+            .unwrap();
         assert!(
             found[0].text.starts_with("The pod default/p keeps a VF"),
             "{found:?}"

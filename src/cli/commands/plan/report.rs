@@ -37,7 +37,10 @@ use crate::{
         },
         model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
-        rollout::change::timed_wait::TimedWait,
+        rollout::{
+            change::timed_wait::TimedWait,
+            checks::{FindingGroup, announce},
+        },
         validate::{firmware_risks::FirmwareRisks, node_policy::find_wait},
     },
 };
@@ -278,11 +281,10 @@ fn describe_timed_waits(
     let is_free = |name: &&str| preview.nodes.get(*name).is_some_and(|it| it.hold.is_none());
     let waits = harmed.into_iter().filter(is_free).filter_map(|name| {
         let wait = TimedWait::find(state.nodes.get(name)?, state.node_state(name)?)?;
-        Some((name, wait))
+        Some(announce(name, wait, time::now()))
     });
-    TimedWait::describe_all(waits, time::now())
-        .map(|(_, text)| text)
-        .collect()
+    let groups = FindingGroup::all(&waits.collect::<Vec<_>>(), time::now());
+    groups.into_iter().map(|it| it.what).collect()
 }
 
 /// Adds the reboots for a MachineConfig to the sorted nodes, with or without a config daemon.

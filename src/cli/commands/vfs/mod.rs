@@ -10,7 +10,10 @@ mod screen;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeMap, process::ExitCode};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::ExitCode,
+};
 
 use anyhow::Result;
 use k8s_openapi::api::core::v1::Pod;
@@ -18,7 +21,10 @@ use serde::Deserialize;
 
 use self::report::{VfReport, VfTally};
 use crate::{
-    api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{
+        Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+        causes::Cause,
+    },
     cli::{
         input::cluster::{
             ClusterArgs, ConnectedCluster, FactReader, installation::advise_about_namespace,
@@ -27,7 +33,10 @@ use crate::{
         output::{ReportArgs, ReportFormat},
     },
     k8s::{collection::Collection, object::RawObject},
-    rules::model::{NodeSummary, pod_fields::PodFields, vf_use::HOLDING_PODS},
+    rules::{
+        model::{NodeSummary, pod_fields::PodFields, vf_use::HOLDING_PODS},
+        rollout::checks::lost_pods::LostPod,
+    },
     settings::{DEFAULT_RESOURCE_PREFIX, GivenSettings},
 };
 
@@ -69,11 +78,17 @@ struct VfQuery {
     resource_prefix: Option<String>,
 }
 
-/// A node state without its status, which is large.
+/// A node state without its reported NICs, which are large.
 #[derive(Deserialize)]
 struct WantedState {
     #[serde(default)]
     spec: SriovNetworkNodeStateSpec,
+    status: Option<StateConditions>,
+}
+
+#[derive(Deserialize)]
+struct StateConditions {
+    conditions: Option<Vec<Condition>>,
 }
 
 impl VfsCommand {
@@ -98,6 +113,7 @@ impl VfQuery {
         let mut wanted = BTreeMap::new();
         let mut pods = Vec::new();
         let mut defined = Vec::new();
+        let mut lost = BTreeSet::new();
         let all_nodes = filter.nodes();
         let states = filter.narrow(
             cluster.collection::<SriovNetworkNodeState>(),
@@ -122,6 +138,10 @@ impl VfQuery {
                 |_| true,
                 |it, state: WantedState| {
                     wanted.insert(it.key.name.to_string(), report::wanted_vfs(&state.spec));
+                    let conditions = state.status.and_then(|it| it.conditions);
+                    lost.extend(LostPod::all(&Cause::read_all(
+                        &conditions.unwrap_or_default(),
+                    )));
                 }
             ),
             reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {
@@ -135,6 +155,9 @@ impl VfQuery {
         listed_nodes.required()?;
         filter.check_names(|node| nodes.contains_key(node))?;
         pods.retain(|pod| nodes.contains_key(&pod.node));
+        for pod in &mut pods {
+            pod.lost.take_if(|key| !lost.contains(key));
+        }
         claims::add_claimed_vfs(&reader, &states, &prefix, &mut pods).await;
         // The default text shows no PF, so it saves the second list of the node states.
         if format != ReportFormat::Text {

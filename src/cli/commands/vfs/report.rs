@@ -14,6 +14,7 @@ use crate::{
             vf_use::DeviceCounts,
         },
         node::multus::Attachment,
+        rollout::checks::lost_pods::{AttachedPod, LostPod},
     },
 };
 
@@ -39,6 +40,8 @@ pub(super) struct HoldingPod {
     pub(super) claims: PodClaims,
     /// The devices whose addresses Multus or a claim names.
     pub(super) vfs: Vec<PodVf>,
+    /// The entry by which a node state says that the pod has lost a VF.
+    pub(super) lost: Option<LostPod>,
 }
 
 /// A VF of a pod. The node state provides its PF, its index and its resource.
@@ -104,6 +107,15 @@ pub(super) struct PodUse {
     pub(super) vfs: i64,
     /// The VFs whose addresses are known.
     pub(super) devices: Vec<PodVf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) problem: Option<PodProblem>,
+}
+
+/// The loss of a VF.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(super) struct PodProblem {
+    pub(super) what: String,
+    pub(super) remedy: String,
 }
 
 /// The numbers of one resource on one node.
@@ -129,6 +141,7 @@ impl HoldingPod {
             devices: devices.unwrap_or_default(),
             claims,
             vfs: attached_vfs(pod),
+            lost: AttachedPod::new(pod).map(|it| it.key),
         })
     }
 
@@ -296,6 +309,10 @@ impl VfTally {
                             name: pod.name.clone(),
                             vfs: *count,
                             devices: pod.vfs_of(resource),
+                            problem: pod.lost.as_ref().map(|it| PodProblem {
+                                what: it.text(),
+                                remedy: it.restart_command(),
+                            }),
                         });
                 }
             }

@@ -1,8 +1,10 @@
 //! Chooses and words the rows of the text.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
-use super::report::{NodeResource, PodUse, PodVf, VfReport};
+use super::report::{NodeResource, PodProblem, PodUse, PodVf, VfReport};
 use crate::{
     base::text::ShortList,
     cli::output::{ColoredText, Report, Shortened},
@@ -12,6 +14,8 @@ use crate::{
 const MAX_ROWS: usize = 10;
 /// The most pods that the default output names below a row.
 const MAX_PODS: usize = 2;
+/// The most pods without their VFs that the default output names.
+const MAX_LOST_PODS: usize = 5;
 
 #[derive(Serialize)]
 struct VfScreen<'a> {
@@ -19,6 +23,7 @@ struct VfScreen<'a> {
     rows: Shortened<ResourceOfNodeRow<'a>>,
     /// A node that does not offer the wanted number of VFs.
     differing_node: Option<&'a str>,
+    lost_pods: Shortened<&'a PodProblem>,
 }
 
 #[derive(Serialize)]
@@ -59,7 +64,10 @@ impl Report for VfReport {
         if !is_wide && rows.len() > MAX_ROWS {
             rows.sort_by_key(|row| (row.ready, !differs(row), !row.cordoned, row.counts.free));
         }
+        let pods = self.nodes.iter().flat_map(|row| &row.pods);
+        let lost: BTreeSet<_> = pods.filter_map(|pod| pod.problem.as_ref()).collect();
         VfScreen {
+            lost_pods: Shortened::new(Vec::from_iter(lost), MAX_LOST_PODS, is_wide),
             sums: sums.collect(),
             rows: Shortened::new(rows, MAX_ROWS, is_wide).map(|row| node_row(row, is_wide)),
             differing_node: self

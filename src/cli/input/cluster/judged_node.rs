@@ -21,12 +21,11 @@ use crate::{
             settle_time,
         },
         rollout::{
+            checks::{CheckedNode, CommandFacts, Finding, lost_pods::LostPod},
             conditions::ConditionKind,
-            progress::judge::{
-                JudgeSettings, NodeFinding, NodeHistory, NodeVerdict, short_resources,
-            },
+            progress::judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
-            terms::{DaemonReport, DrainPhase, NodePhase, NodeWait, PHASE, WaitReason},
+            terms::{DaemonReport, NodePhase, NodeWait, PHASE, WaitReason},
         },
     },
 };
@@ -94,10 +93,7 @@ pub(crate) fn stored_verdict(
     // Without a stored phase, no operator applies the timeout of `Offering`, so apply one here.
     let is_unwatched = stored.verdict.since.is_none() && verdict.phase == NodePhase::Offering;
     if is_unwatched && verdict.has_lasted(SETTLING, now) {
-        let short = short_resources(node, state, context.prefix).into_iter();
-        verdict
-            .findings
-            .extend(short.map(NodeFinding::ShortResource));
+        verdict.short = short_resources(node, state, context.prefix).into();
     }
     verdict
 }
@@ -128,18 +124,19 @@ impl NodeWithVerdict {
         blocked.map(|it| &*it.text)
     }
 
-    /// Returns true if the operator begins the drain of the node only after the node is back.
-    pub(crate) fn awaits_return(&self) -> bool {
-        self.node.is_unreachable
-            && self.verdict.drain == DrainPhase::Requested
-            && !self.state.view().external
-    }
-
-    /// Returns true if the node has lost its VFs, and gets them back only after other drains.
-    pub(crate) fn awaits_turn_without_vfs(&self) -> bool {
-        self.verdict.phase == NodePhase::WaitingWithoutVfs
-            && self.blocked_drain().is_none()
-            && !self.state.view().external
+    /// Runs the checks of the node.
+    pub(crate) fn findings(&self, name: &str, command: CommandFacts<'_>) -> Vec<Finding> {
+        let checked = CheckedNode {
+            name,
+            node: &self.node,
+            state: &self.state,
+            verdict: &self.verdict,
+            lost_pods: &LostPod::all(&self.state.conditions.verdict.problems),
+            is_drain_blocked: self.blocked_drain().is_some(),
+            now: self.now,
+            command,
+        };
+        checked.findings()
     }
 
     /// Does the same for a node state of a report about all nodes.
@@ -347,10 +344,7 @@ mod tests {
                 "2026-01-02T00:00:00Z".parse().unwrap(),
             );
             assert_eq!(verdict.phase, NodePhase::Offering);
-            assert!(matches!(
-                verdict.findings[..],
-                [NodeFinding::ShortResource(_)]
-            ));
+            assert_eq!(verdict.short.len(), 1);
         }
     }
 

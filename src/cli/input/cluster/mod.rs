@@ -1,5 +1,6 @@
 //! Connects to a running cluster, and reads its parts.
 
+pub(crate) mod check_facts;
 pub(crate) mod claims;
 pub(crate) mod cleanup_job;
 pub(crate) mod client;

@@ -19,7 +19,6 @@ mod gather;
 mod machine_pools;
 mod networks;
 mod node_findings;
-mod node_warnings;
 mod nodes;
 mod pools;
 mod problems;
@@ -30,7 +29,7 @@ mod screen;
 mod summary;
 #[cfg(test)]
 mod tests;
-mod unlisted_nics;
+mod unused_nics;
 mod verdict;
 mod webhooks;
 mod wide;

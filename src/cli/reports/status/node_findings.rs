@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
+
 use crate::{
-    api::annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
-    base::text::{ShortList, node_count, one_line},
+    base::text::{ShortList, node_count},
     cli::input::cluster::{Readable, daemon_log::DaemonLog, judged_node::NodeWithVerdict},
     rules::{
         node::config_daemon::known_errors,
         rollout::{
-            drains::drain_request::{HIGHER_LIMIT, UNREACHABLE},
-            progress::judge::NodeFinding,
+            checks::{
+                CommandFacts, DOWN, Finding, FindingGroup, SHORT_RESOURCE, Severity, TIMED_WAIT,
+            },
             terms::NodePhase,
         },
     },
@@ -31,42 +33,15 @@ pub(crate) struct NodeFindings {
     pub(super) blocked: BTreeSet<String>,
     /// The nodes with a failure that a missing image cannot cause.
     pub(super) with_other_cause: BTreeSet<String>,
-    /// The nodes with each of the other problems, and the details.
-    groups: BTreeMap<NodeProblem, Vec<(String, String)>>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum NodeProblem {
-    Down,
-    WithoutVfs,
-    NoLink,
-    NoGuids,
-    ShortResource,
-    NotMoved,
-    Retired,
-}
-
-impl NodeProblem {
-    fn text(self) -> &'static str {
-        match self {
-            Self::Down => "nodes are NotReady, so they get no change",
-            Self::WithoutVfs => "nodes have lost their VFs, and wait for their turn to drain",
-            Self::Retired => {
-                "nodes without a config daemon keep the DRA driver and its classes deployed"
-            }
-            Self::NoLink => "pods cannot reach other nodes",
-            Self::NoGuids => "pods cannot start with InfiniBand VFs that have no GUID",
-            Self::NotMoved => "nodes do not follow the device allocation of their pool",
-            Self::ShortResource => "VFs exist, but pods cannot use all of them",
-        }
-    }
+    /// The results of the checks.
+    pub(super) checked: Vec<Finding>,
 }
 
 impl NodeFindings {
-    pub(super) fn add(&mut self, name: &str, node: &NodeWithVerdict, has_new_plugin: bool) {
+    pub(super) fn add(&mut self, name: &str, node: &NodeWithVerdict, facts: CommandFacts<'_>) {
         if node.is_starting() {
             self.starting.insert(name.to_owned());
-        } else if has_new_plugin || !node.is_quiet() {
+        } else if facts.has_new_plugin || !node.is_quiet() {
             self.changing.insert(name.to_owned());
         }
         let verdict = &node.verdict;
@@ -84,58 +59,29 @@ impl NodeFindings {
                 self.with_other_cause.insert(name.to_owned());
             }
         }
-        if node.awaits_turn_without_vfs() {
-            let nodes = self.groups.entry(NodeProblem::WithoutVfs).or_default();
-            nodes.push((name.to_owned(), String::new()));
-        }
-        for finding in &verdict.findings {
-            let (problem, details) = match finding {
-                NodeFinding::Down if node.awaits_return() => {
-                    (NodeProblem::Down, format!(" ({UNREACHABLE})"))
-                }
-                NodeFinding::Down => (NodeProblem::Down, String::new()),
-                NodeFinding::NoLink(nics) => {
-                    (NodeProblem::NoLink, format!(" ({nics} has no link)"))
-                }
-                NodeFinding::NoGuids(nics) => (NodeProblem::NoGuids, format!(" ({nics})")),
-                NodeFinding::NotMoved(cause) => {
-                    (NodeProblem::NotMoved, format!(" ({})", one_line(cause)))
-                }
-                // A device plugin that has just started is still searching for the VFs.
-                // The failure of a node already says why it offers too few.
-                NodeFinding::ShortResource(_) if has_new_plugin || verdict.phase.is_failure() => {
-                    continue;
-                }
-                NodeFinding::ShortResource(it) => (
-                    NodeProblem::ShortResource,
-                    format!(
-                        " (offers {} of {} VFs of {})",
-                        it.offered, it.existing, it.resource
-                    ),
-                ),
-            };
-            self.groups
-                .entry(problem)
-                .or_default()
-                .push((name.to_owned(), details));
-        }
+        self.checked.extend(node.findings(name, facts));
     }
 
-    /// Adds a node that has the mode of the DRA driver, but neither a config daemon nor a node
-    /// state.
-    pub(super) fn add_retired(&mut self, name: &str) {
-        let nodes = self.groups.entry(NodeProblem::Retired).or_default();
-        nodes.push((name.to_owned(), String::new()));
+    /// Groups the results of the checks that have this severity and pass the test.
+    pub(super) fn groups(
+        &self,
+        severity: Severity,
+        now: Timestamp,
+        test: impl Fn(&Finding) -> bool,
+    ) -> Vec<FindingGroup> {
+        let all = self.checked.iter();
+        FindingGroup::all(all.filter(|it| it.severity == severity && test(it)), now)
+    }
+
+    pub(super) fn first_timed_wait(&self, now: Timestamp) -> Option<String> {
+        let waits = self.groups(Severity::Warning, now, |it| it.check == TIMED_WAIT);
+        waits.into_iter().next().map(|it| it.what)
     }
 
     /// Returns true if one of the problems says that a node does not provide its VFs.
     pub(super) fn is_unusable(&self, node: &str) -> bool {
-        self.failures.contains_key(node)
-            || [NodeProblem::Down, NodeProblem::ShortResource]
-                .iter()
-                .filter_map(|problem| self.groups.get(problem))
-                .flatten()
-                .any(|(name, _)| name == node)
+        let mut own = self.checked.iter().filter(|it| *it.node == *node);
+        self.failures.contains_key(node) || own.any(|it| [DOWN, SHORT_RESOURCE].contains(&it.check))
     }
 
     /// Returns true if several nodes are stalled, all with the same failure.
@@ -157,6 +103,7 @@ impl NodeFindings {
         logs: &BTreeMap<String, DaemonLog>,
         has_quoted_stalls: bool,
         without_image: &BTreeSet<String>,
+        now: Timestamp,
     ) -> Vec<(String, String)> {
         let failed: BTreeSet<&String> = errors
             .keys()
@@ -198,26 +145,10 @@ impl NodeFindings {
                 }
             }
         }
-        let groups = self.groups.iter().filter_map(|(problem, nodes)| {
-            let mut nodes = nodes.iter().filter(|(name, _)| {
-                *problem != NodeProblem::ShortResource || !without_image.contains(name)
-            });
-            let names: ShortList = nodes
-                .clone()
-                .map(|(name, details)| format!("{name}{details}"))
-                .collect();
-            let (first, _) = nodes.next()?;
-            let remedy = match problem {
-                NodeProblem::Retired => format!(
-                    "when no pod of the node has a VF: kubectl annotate node {first} \
-                     {DEVICE_ALLOCATION}- {ALLOCATION_MOVE}-"
-                ),
-                NodeProblem::WithoutVfs => HIGHER_LIMIT.to_owned(),
-                _ => explain_command(first),
-            };
-            Some((format!("{}: {}", problem.text(), names.join(", ")), remedy))
+        let groups = self.groups(Severity::Problem, now, |it| {
+            it.check != SHORT_RESOURCE || !without_image.contains(&*it.node)
         });
-        problems.extend(groups);
+        problems.extend(groups.into_iter().map(|it| (it.what, it.remedy)));
         problems
     }
 }

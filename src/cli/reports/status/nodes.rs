@@ -7,12 +7,13 @@ use serde::Serialize;
 
 use super::{gather::StatusObjects, node_findings::NodeFindings};
 use crate::{
-    api::{DEVICE_PLUGIN_LABEL, node_state::Interface},
+    api::node_state::Interface,
     base::{
         text::{non_empty, shorten},
         time::annotation_text,
     },
     cli::input::cluster::{
+        check_facts::CheckFacts,
         judged_node::{NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,
         node::{is_pod_new, resource_prefix},
@@ -20,10 +21,11 @@ use crate::{
     rules::{
         drain::IDLE,
         model::{
-            allocation::{AllocationMode, MoveStep, NodeAllocation},
+            allocation::{MoveStep, NodeAllocation},
             nic_selector::Nic,
         },
-        render::DEVICE_PLUGIN,
+        render::{CONFIG_DAEMON, DEVICE_PLUGIN},
+        rollout::checks::find_retired,
         workload::pod::node_of,
     },
 };
@@ -146,6 +148,10 @@ impl NodesStatus {
             })
             .filter_map(node_of)
             .collect();
+        let daemon_sets = gathered.daemon_sets.as_ref();
+        let daemon = daemon_sets.map(|all| all.iter().find(|it| it.name_any() == CONFIG_DAEMON));
+        let (policies, supported) = (&gathered.policies, &gathered.supported_nics);
+        let shared = CheckFacts::new(&gathered.namespace, policies, supported, &daemon);
         for state in reported {
             let name = state.name();
             let summary = gathered.nodes.read().and_then(|nodes| nodes.get(name));
@@ -156,10 +162,11 @@ impl NodesStatus {
             let read = NodeWithVerdict::of_listed(summary.cloned(), state, context, gathered.now);
             let mut node = node(state, read.as_ref());
             if let Some(read) = &read {
-                let is_missing = gathered.nodes.read().is_some() && summary.is_none();
-                node.deleted = is_missing && read.state.written.keep_until.is_some();
+                let has_node = gathered.nodes.read().map(|_| summary.is_some());
+                node.deleted = has_node == Some(false) && read.state.written.keep_until.is_some();
                 node.offered = summary.and_then(|_| offered(read, prefix));
-                nodes.findings.add(name, read, new_plugins.contains(name));
+                let facts = shared.of_node(state, has_node, new_plugins.contains(name));
+                nodes.findings.add(name, read, facts);
             }
             *nodes
                 .by_sync_status
@@ -172,16 +179,14 @@ impl NodesStatus {
         }
         nodes.states.sort_by(|a, b| a.name.cmp(&b.name));
         for (name, node) in gathered.nodes.read().into_iter().flatten() {
-            let is_left = node.allocation().mode == AllocationMode::Dra
-                && node.labels.get(DEVICE_PLUGIN_LABEL).is_none();
-            if is_left
-                && nodes
+            let has_state = |_: &_| {
+                nodes
                     .states
                     .binary_search_by(|it| it.name.cmp(name))
-                    .is_err()
-            {
-                nodes.findings.add_retired(name);
-            }
+                    .is_ok()
+            };
+            let retired = find_retired(name, node).filter(|it| !has_state(it));
+            nodes.findings.checked.extend(retired);
         }
         nodes
     }

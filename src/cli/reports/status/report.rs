@@ -15,10 +15,9 @@ use super::{
     gather::StatusObjects,
     machine_pools::{self, MachinePoolStatus},
     networks::{self, NetworkStatus},
-    node_warnings,
     nodes::NodesStatus,
     pools::PoolStatus,
-    protections, replicas, unlisted_nics,
+    protections, replicas, unused_nics,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
 use crate::{
@@ -36,7 +35,7 @@ use crate::{
     k8s::lease::ObservedLease,
     rules::{
         model::ParsedPolicy,
-        rollout::{conditions::ConditionKind, hold::rollout_settings},
+        rollout::{checks::Severity, conditions::ConditionKind, hold::rollout_settings},
     },
 };
 
@@ -130,7 +129,13 @@ impl StatusReport {
             .filter_map(|(_, part)| part.reason().map(str::to_owned));
         let cluster = protections::cluster_of(gathered);
         let gaps = cluster.read().map(|it| protections::warnings(gathered, it));
+        let nodes = gathered.node_states.as_ref();
+        let nodes = nodes.map(|it| NodesStatus::new(it, gathered));
+        let of_nodes = nodes
+            .read()
+            .map(|it| it.findings.groups(Severity::Warning, now, |_| true));
         Self {
+            nodes,
             verdict: StatusVerdict::Unknown,
             summary: String::new(),
             namespace: gathered.namespace.clone(),
@@ -147,10 +152,6 @@ impl StatusReport {
             certificate_mode: certificates::mode(gathered),
             certificates: certificates::all(gathered),
             policies: gathered.policies.as_ref().map(|it| PolicyStatus::all(it)),
-            nodes: gathered
-                .node_states
-                .as_ref()
-                .map(|it| NodesStatus::new(it, gathered)),
             pools: cluster.map(|it| PoolStatus::all(gathered, &it)),
             held_nodes: gathered.held_nodes.clone(),
             daemon_logs: gathered.daemon_logs.clone(),
@@ -166,11 +167,11 @@ impl StatusReport {
             }),
             machine_config_pools: machine_pools::all(gathered),
             problems: Vec::new(),
-            warnings: node_warnings::timed_waits(gathered)
+            warnings: of_nodes
                 .into_iter()
-                .chain(unlisted_nics::warnings(gathered))
-                .chain(node_warnings::unused_nics(gathered))
-                .chain(node_warnings::deleted_nodes(gathered))
+                .flatten()
+                .map(|it| (it.what, it.remedy))
+                .chain(unused_nics::warnings(gathered))
                 .chain(gathered.cleanup_jobs.iter().map(|job| {
                     let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);
                     (what, job.delete_command())

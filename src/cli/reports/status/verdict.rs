@@ -2,7 +2,6 @@
 
 use super::{
     gather::StatusObjects,
-    node_warnings,
     report::{StatusReport, StatusVerdict},
 };
 use crate::{
@@ -58,9 +57,10 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
     let updating =
         workloads.find(|it| it.is_updating && (it.ready < it.desired || it.outdated > 0));
     if rollout.state == RolloutPhase::Complete
-        && let Some((wait, _)) = node_warnings::timed_waits(gathered).first()
+        && let Some(nodes) = report.nodes.read()
+        && let Some(wait) = nodes.findings.first_timed_wait(gathered.now)
     {
-        return (StatusVerdict::Progressing, short(wait));
+        return (StatusVerdict::Progressing, short(&wait));
     }
     match rollout.state {
         RolloutPhase::Complete => match updating {

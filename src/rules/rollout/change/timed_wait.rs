@@ -1,7 +1,7 @@
 //! Finds the waits whose end can drain a node or remove its VFs, so that the commands can announce
 //! them. Only the leader has their timers, so a deadline is the earliest possible end.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use jiff::Timestamp;
 
@@ -21,13 +21,13 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TimedWait {
     /// The thing that is missing, and the way to end the wait without harm.
-    cause: String,
-    end: WaitEnd,
+    pub(crate) cause: String,
+    pub(crate) end: WaitEnd,
 }
 
 /// The end of a wait. The earliest one is the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum WaitEnd {
+pub(crate) enum WaitEnd {
     /// Each failed attempt of a config daemon renews its report, so the beginning is unknown.
     AnyMoment,
     At(Timestamp),
@@ -87,26 +87,14 @@ impl TimedWait {
         };
         (!state.conditions.verdict.is_held()).then_some(Self { cause, end })
     }
+}
 
-    /// Returns the first node and a text for each cause, with the earliest deadline of its nodes.
-    pub(crate) fn describe_all<'a>(
-        waits: impl Iterator<Item = (&'a str, Self)>,
-        now: Timestamp,
-    ) -> impl Iterator<Item = (&'a str, String)> {
-        let mut groups: BTreeMap<String, Vec<(&str, WaitEnd)>> = BTreeMap::new();
-        for (node, wait) in waits {
-            groups.entry(wait.cause).or_default().push((node, wait.end));
+impl WaitEnd {
+    pub(crate) fn text(self, now: Timestamp) -> String {
+        match self {
+            Self::AnyMoment => "at any moment".to_owned(),
+            Self::At(at) => deadline_text(at, now),
+            Self::Later => "some minutes after the config daemon has finished".to_owned(),
         }
-        groups.into_iter().map(move |(cause, nodes)| {
-            let names: ShortList = nodes.iter().map(|(name, _)| name).collect();
-            let when = match nodes.iter().map(|(_, end)| *end).min() {
-                Some(WaitEnd::AnyMoment) => "at any moment".to_owned(),
-                Some(WaitEnd::At(at)) => deadline_text(at, now),
-                _ => "some minutes after the config daemon has finished".to_owned(),
-            };
-            let names = names.join(", ");
-            let text = format!("{names}: {cause}, the node can drain and lose VFs {when}");
-            (nodes[0].0, text)
-        })
     }
 }

@@ -11,16 +11,19 @@ pub(crate) enum ConditionKind {
     DrainProgressing,
     DrainDegraded,
     DrainComplete,
+    /// Exists only while a check of the node finds a problem.
+    Impaired,
 }
 
 impl ConditionKind {
-    pub(crate) const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 7] = [
         Self::Ready,
         Self::Progressing,
         Self::Degraded,
         Self::DrainProgressing,
         Self::DrainDegraded,
         Self::DrainComplete,
+        Self::Impaired,
     ];
 
     /// Returns the value of the field `type`.
@@ -32,6 +35,7 @@ impl ConditionKind {
             Self::DrainProgressing => "DrainProgressing",
             Self::DrainDegraded => "DrainDegraded",
             Self::DrainComplete => "DrainComplete",
+            Self::Impaired => "Impaired",
         }
     }
 

@@ -13,24 +13,16 @@ pub(crate) enum ObjectProblem {
     NotReady,
     Degraded,
     DrainBlocked,
-    /// The Node of a node state with settings is NotReady.
-    Down,
 }
 
 impl ObjectProblem {
-    pub(crate) const ALL: [Self; 4] = [
-        Self::NotReady,
-        Self::Degraded,
-        Self::DrainBlocked,
-        Self::Down,
-    ];
+    pub(crate) const ALL: [Self; 3] = [Self::NotReady, Self::Degraded, Self::DrainBlocked];
 
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::NotReady => "NotReady",
             Self::Degraded => "Degraded",
             Self::DrainBlocked => "DrainBlocked",
-            Self::Down => "Down",
         }
     }
 }

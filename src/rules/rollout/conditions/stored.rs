@@ -51,6 +51,8 @@ pub(crate) struct StoredVerdict {
     pub(crate) wait: Option<WaitReason>,
     /// The waits in the condition `Causes`, without their texts.
     waits: Box<[NodeWait]>,
+    /// The other entries of that condition, which the checks of the node have stored.
+    pub(crate) problems: Box<[Cause]>,
     pub(crate) offers: Option<Arc<OfferRecord>>,
 }
 
@@ -192,6 +194,8 @@ impl StoredConditions {
             .filter_map(NodeWait::of_cause)
             .take(2)
             .collect();
+        let is_problem = |cause: &Cause| NodeWait::of_cause(cause).is_none();
+        verdict.problems = stored.into_iter().filter(is_problem).collect();
         Self {
             content: fingerprint((content, phase, offers, causes.map(|it| &it.message))),
             transitions: transitions.into(),

@@ -70,7 +70,7 @@ fn has_former_resource(policy: &ParsedPolicy, state: &NodeStateSummary) -> bool 
 /// Returns true if a node is down, and no rollout has to wait for it.
 fn is_idle_and_down(node: &LabeledNode<'_>) -> bool {
     node.judged.is_some_and(|(state, verdict)| {
-        verdict.phase == NodePhase::Down && verdict.findings.is_empty() && !state.has_vfs()
+        verdict.phase == NodePhase::Down && !verdict.is_missed(state) && !state.has_vfs()
     })
 }
 

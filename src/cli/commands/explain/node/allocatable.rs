@@ -20,14 +20,13 @@ use crate::{
         node::{
             dra::DRIVER_DAEMON_SET,
             kubelet::{K0S_DIRECTORY, is_k0s},
+            multus::is_report_newer,
         },
         render::DEVICE_PLUGIN,
         rollout::{
-            change::plugin_map::PluginMaps,
-            progress::judge::{NodeFinding, short_resources},
-            terms::NodePhase,
+            change::plugin_map::PluginMaps, progress::judge::short_resources, terms::NodePhase,
         },
-        workload::pod::why_not_running,
+        workload::pod::{container_starts, why_not_running},
     },
     settings::{DEFAULT_RESOURCE_PREFIX, KUBELET_ROOT_DIR},
 };
@@ -46,11 +45,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let is_new = facts
         .pod(DEVICE_PLUGIN)
         .is_some_and(|pod| is_pod_new(pod, facts.now));
-    let has_finding = judged
-        .verdict
-        .findings
-        .iter()
-        .any(|it| matches!(it, NodeFinding::ShortResource(_)));
+    let has_finding = !judged.verdict.short.is_empty();
     let explain = match judged.verdict.phase {
         NodePhase::NotOffered => Explanation::problem,
         NodePhase::OfferLost if has_finding => Explanation::problem,
@@ -228,11 +223,27 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
             facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
         );
     }
+    if has_seen_vfs(facts, pod) {
+        return (
+            "The device plugin has started after they were created, so a restart does not help. It \
+             omits a VF that the default route of the host uses. Check `ip route show default` on \
+             the node, and the log of the device plugin.",
+            Evidence::new(&object, "status", "running"),
+            facts.kubectl(&format!("logs {name} --all-containers --tail=100")),
+        );
+    }
     (
         "The device plugin has not found them. Restart it, so that it searches again.",
         Evidence::new(&object, "status", "running"),
         facts.kubectl(&format!("delete pod {name}")),
     )
+}
+
+/// Returns true if the VFs of the last report existed when the device plugin searched for them.
+fn has_seen_vfs(facts: &NodeFacts, plugin: &Pod) -> bool {
+    let reported_at = facts.judged().and_then(|it| it.state.times.report);
+    let times = reported_at.zip(container_starts(plugin).max());
+    times.is_some_and(|(reported, started)| !is_report_newer(reported, started))
 }
 
 fn offered(facts: &NodeFacts, resource: &str) -> Option<u32> {
@@ -293,6 +304,27 @@ mod tests {
         facts.pods = Readable::Read(vec![object(pod)]);
         facts.judge();
         assert_eq!(explain(&facts), []);
+    }
+
+    #[test]
+    fn only_a_device_plugin_that_is_older_than_the_vfs_needs_a_restart() {
+        for (started, said) in [
+            ("06:00:00", ["Restart it", "delete pod plugin-x"]),
+            ("06:59:55", ["default route", "logs plugin-x"]),
+            ("07:10:00", ["default route", "logs plugin-x"]),
+        ] {
+            let mut facts = one_of_four();
+            let mut pod = plugin_pod();
+            let running = json!({"running": {"startedAt": format!("2027-01-15T{started}Z")}});
+            pod["status"]["containerStatuses"] =
+                json!([{"name": "a", "ready": true, "state": running}]);
+            facts.pods = Readable::Read(vec![object(pod)]);
+            change_state(&mut facts, |state| {
+                let write = json!({"manager": "daemon", "subresource": "status", "time": "2027-01-15T07:00:00Z"});
+                state["metadata"]["managedFields"] = json!([write]);
+            });
+            problem(&explain(&facts), &said);
+        }
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! Explains if the node uses the DRA driver, how far its move is, and why it does not move.
+//! Explains if the node uses the DRA driver, and how far its move is.
 
 use super::facts::{NodeFacts, name_of};
 use crate::{
-    api::annotations::{ALLOCATION_MOVE, ALLOCATION_PROBLEM, DEVICE_ALLOCATION},
+    api::annotations::{ALLOCATION_MOVE, DEVICE_ALLOCATION},
     base::field_error::annotation_path,
     cli::{
         commands::explain::explanation::{Evidence, Explanation},
@@ -21,17 +21,6 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     };
     let allocation = judged.node.allocation();
     let mode = allocation.mode;
-    let kept = judged.node.allocation_problem().map(|problem| {
-        let text = format!(
-            "The node does not follow its pool, and uses {}: {problem}",
-            allocation.target()
-        );
-        Explanation::problem(
-            &text,
-            vec![show(facts, ALLOCATION_PROBLEM, problem)],
-            "kubectl sriov plan".to_owned(),
-        )
-    });
     let state = match allocation.step {
         Some(step) => Some(explain_move(facts, judged, step)),
         None => (mode == AllocationMode::Dra).then(|| {
@@ -42,7 +31,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             )
         }),
     };
-    kept.into_iter().chain(state).collect()
+    Vec::from_iter(state)
 }
 
 fn show(facts: &NodeFacts, annotation: &str, value: &str) -> Evidence {

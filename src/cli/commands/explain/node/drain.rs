@@ -12,10 +12,7 @@ use crate::{
     },
     rules::{
         drain::protocol::has_drain_request,
-        rollout::{
-            drains::drain_request::{HIGHER_LIMIT, UNREACHABLE},
-            terms::DrainPhase,
-        },
+        rollout::{drains::drain_request::UNREACHABLE, terms::DrainPhase},
     },
 };
 
@@ -67,14 +64,11 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         (None, Some(note)) => Some(("the Event DrainWaiting", note)),
         (None, None) => stored.map(|it| ("status.conditions[DrainProgressing]", &*it.text)),
     };
-    if judged.awaits_return() {
+    if judged.verdict.awaits_return(&judged.node, &judged.state) {
         text = format!("{text}: {UNREACHABLE}");
     } else if let Some((field, cause)) = cause {
         text = format!("{text}: {cause}");
         evidence.push(Evidence::new(&object, field, cause));
-    }
-    if judged.awaits_turn_without_vfs() {
-        text = format!("{text}. The node has lost its VFs, so {HIGHER_LIMIT}");
     }
     let next = if phase == DrainPhase::Draining {
         let name = &facts.name;

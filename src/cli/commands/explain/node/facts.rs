@@ -25,6 +25,7 @@ use crate::{
     },
     rules::{
         drain::drained_pod::DrainedPod,
+        model::{NodeSummary, supported_nics::SupportedNics},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::{conditions::changed_at, terms::NodeWait},
         workload::pod::find_pod,
@@ -44,6 +45,7 @@ pub(crate) struct NodeFacts {
     pub(super) policies: Readable<Vec<SriovNetworkNodePolicy>>,
     pub(super) pools: Readable<Vec<SriovNetworkPoolConfig>>,
     pub(super) daemon_set: Readable<Option<DaemonSet>>,
+    pub(super) supported_nics: Readable<Option<SupportedNics>>,
     pub(super) plugin_config: Readable<Vec<ConfigMap>>,
     /// The pods of the operator on this node, and those that the scheduler has not placed.
     pub(super) pods: Readable<Vec<Pod>>,
@@ -56,8 +58,9 @@ pub(crate) struct NodeFacts {
     /// The reason why a change of the node or its drain waits.
     pub(super) held: Option<NodeWait>,
     pub(super) is_operator_stopped: bool,
-    /// The pods that have lost their VFs, or keep those of another resource.
-    pub(super) pod_problems: Vec<Explanation>,
+    /// The pods that have lost their VFs, or keep those of another resource. `None` if the pods
+    /// cannot be read.
+    pub(super) pod_problems: Option<Vec<Explanation>>,
     /// The pods that can block the current change with an open VF.
     pub(super) vfio_pods: Vec<DrainedPod>,
     /// Empty unless a policy selects the node, but none of its NICs.
@@ -67,6 +70,10 @@ pub(crate) struct NodeFacts {
 impl NodeFacts {
     pub(super) fn node(&self) -> Option<&Node> {
         self.node.read()?.as_ref()
+    }
+
+    pub(super) fn node_summary(&self) -> Option<NodeSummary> {
+        serde_json::from_value(json!(self.node()?)).ok()
     }
 
     pub(super) fn labels(&self) -> Option<&BTreeMap<String, String>> {
@@ -84,9 +91,7 @@ impl NodeFacts {
 
     /// Stores the verdict that follows from the Node, the node state, the pods and the Events.
     pub(super) fn judge(&mut self) {
-        let node = self
-            .node()
-            .and_then(|node| serde_json::from_value(json!(node)).ok());
+        let node = self.node_summary();
         let context = NodeContext {
             prefix: self.prefix(),
             events: self.events.read().map(Vec::as_slice).unwrap_or_default(),

@@ -1,6 +1,9 @@
 //! Checks that the VFs for InfiniBand and RoCE have GUIDs.
 
-use super::facts::{NodeFacts, name_of};
+use super::{
+    facts::{NodeFacts, name_of},
+    findings,
+};
 use crate::{
     api::node_state::Interface,
     cli::commands::explain::explanation::{Evidence, Explanation},
@@ -8,7 +11,7 @@ use crate::{
         model::nic_selector::Nic,
         node::{config_daemon::guid::nics_without_guids, roce},
         render::CONFIG_DAEMON,
-        rollout::progress::judge::NodeFinding,
+        rollout::checks::NO_GUIDS,
     },
 };
 
@@ -16,8 +19,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
     let (Some(judged), Some(state)) = (facts.judged(), facts.state()) else {
         return Vec::new();
     };
-    let mut findings = judged.verdict.findings.iter();
-    let has_finding = findings.any(|it| matches!(it, NodeFinding::NoGuids(_)));
+    let has_finding = findings::find(facts).iter().any(|it| it.check == NO_GUIDS);
     let Some(status) = &state.status else {
         return Vec::new();
     };

@@ -6,14 +6,13 @@ mod applied;
 mod config;
 mod crashes;
 mod daemon;
-mod deleted;
 mod drain;
 mod facts;
+mod findings;
 mod guids;
 mod hardware;
 mod held;
 mod labels;
-mod link;
 mod operator;
 
 mod policies;
@@ -43,15 +42,15 @@ const QUESTIONS: &[fn(&NodeFacts) -> Vec<Explanation>] = &[
     vfio_pods::explain,
     applied::explain,
     allocatable::explain,
-    link::explain,
+    findings::explain,
     guids::explain,
-    |facts| facts.pod_problems.clone(),
+    |facts| facts.pod_problems.clone().unwrap_or_default(),
     policies::explain,
 ];
 
 /// Answers all questions.
 pub(crate) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    if let Some(answer) = deleted::explain(facts) {
+    if let Some(answer) = findings::explain_deleted(facts) {
         return vec![answer];
     }
     QUESTIONS

@@ -35,8 +35,10 @@ impl NodeFacts {
             &[Part::ConfigDaemon, Part::PluginConfig],
         ]
         .concat();
-        let (snapshot, is_operator_stopped, node, state, placed, unplaced, events) = tokio::join!(
+        let (snapshot, supported, is_operator_stopped, node, state, placed, unplaced, events) = tokio::join!(
             FactReader::keeping(cluster, &parts),
+            // The list only adds a warning, so a missing permission is not reported.
+            FactReader::keeping(cluster, &[Part::SupportedNics]),
             installation::is_stopped(reader),
             reader.get(&nodes, name),
             reader.get_own(name),
@@ -61,6 +63,7 @@ impl NodeFacts {
             policies: snapshot.all(Part::POLICIES).await,
             pools: snapshot.all(Part::POOLS).await,
             daemon_set: snapshot.one(Part::ConfigDaemon).await,
+            supported_nics: supported.one(Part::SupportedNics).await,
             plugin_config: snapshot.all(Part::PluginConfig).await,
             pods: placed.and_then(|mut placed| {
                 unplaced.map(|unplaced| {
@@ -73,7 +76,7 @@ impl NodeFacts {
             log: None,
             held: None,
             is_operator_stopped,
-            pod_problems: Vec::new(),
+            pod_problems: None,
             vfio_pods: Vec::new(),
             used_models: UsedModels::default(),
         };

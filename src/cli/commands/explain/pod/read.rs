@@ -82,7 +82,7 @@ impl PodFacts {
         let mut neighbors = Vec::new();
         let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
         if let (Some(state), Some("Pending")) = (&node_state, phase) {
-            neighbors = pod_vfs::read(reader, state, now).await;
+            neighbors = pod_vfs::read(reader, state, now).await.unwrap_or_default();
         }
         let mut all_events = events.read().into_iter().flatten();
         let has_warning = all_events.any(|it| it.type_.as_deref() == Some("Warning"));

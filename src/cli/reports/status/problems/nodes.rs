@@ -14,6 +14,7 @@ impl Problems<'_> {
                 &self.report.daemon_logs,
                 self.has_quoted_stalls,
                 &self.causes.nodes,
+                self.report.observed_at,
             );
             for (what, remedy) in problems {
                 self.add(what, remedy);

@@ -17,14 +17,35 @@ use crate::{
     },
 };
 
+/// The problems that the checks of a node have found, for people and as data.
+#[derive(Default)]
+pub(crate) struct Impairment {
+    pub(crate) condition: Option<WantedCondition>,
+    pub(crate) causes: Vec<Cause>,
+}
+
 impl NodeVerdict {
-    /// Returns all conditions to apply to the node state. `drain_wait` delays its drain.
+    /// Returns the conditions of a node whose checks find nothing.
+    #[cfg(test)]
     pub(crate) fn conditions_of(
         &self,
         name: &str,
         state: &NodeStateSummary,
         hold: Option<&NodeWait>,
         drain_wait: Option<&NodeWait>,
+        now: Timestamp,
+    ) -> Vec<Condition> {
+        self.all_conditions(name, state, hold, drain_wait, Impairment::default(), now)
+    }
+
+    /// Returns all conditions to apply to the node state. `drain_wait` delays its drain.
+    pub(crate) fn all_conditions(
+        &self,
+        name: &str,
+        state: &NodeStateSummary,
+        hold: Option<&NodeWait>,
+        drain_wait: Option<&NodeWait>,
+        impairment: Impairment,
         now: Timestamp,
     ) -> Vec<Condition> {
         // A new leader or a short other wait must not cause two writes for each node of a queue.
@@ -35,7 +56,8 @@ impl NodeVerdict {
             .filter(|it| it.reason == WaitReason::PoolFull && self.drain == DrainPhase::Requested)
             .map(|it| NodeWait::of_full_pool(it.object.as_deref()));
         let drain_wait = drain_wait.or(queued.as_ref());
-        let wanted = self.wanted_conditions(name, hold, drain_wait);
+        let mut wanted = self.wanted_conditions(name, hold, drain_wait);
+        wanted.extend(impairment.condition);
         let mut conditions = state.conditions.next(&wanted, state.generation, now);
         // The text of a failure can have facts that only the leader has seen, so the commands take
         // it from here.
@@ -66,7 +88,10 @@ impl NodeVerdict {
             .shown_hold(hold)
             .into_iter()
             .chain(drain_wait);
-        let causes: Vec<Cause> = waits.map(NodeWait::cause).collect();
+        let causes: Vec<Cause> = waits
+            .map(NodeWait::cause)
+            .chain(impairment.causes)
+            .collect();
         conditions.extend(Cause::condition(&causes, &[], generation, since));
         conditions
     }

@@ -234,8 +234,12 @@ impl NodeHistory {
             let missing = short.iter().filter(|it| self.is_missing(it, now));
             verdict.missing = missing.map(|it| it.resource.clone()).collect();
         }
-        let is_settled = has_lasted(self.since, SETTLING, now);
-        verdict.add_findings(node, state, activity, short, is_settled);
+        verdict.activity = activity;
+        if activity == NodePhase::Ready
+            || activity == NodePhase::Offering && phase == NodePhase::NotOffered
+        {
+            verdict.short = short.into();
+        }
         verdict.add_facts(node, state, self.evidence.lost_settings.as_deref());
         verdict.offers.clone_from(&self.offers.record);
         if activity != NodePhase::Unselected {

@@ -36,6 +36,7 @@ mod verdict;
 #[cfg(test)]
 pub(crate) use self::history::phase_of_report;
 pub(crate) use self::{
+    conditions::Impairment,
     history::{JudgeSettings, NodeHistory},
-    verdict::{NodeFinding, NodeVerdict, short_resources},
+    verdict::{NodeVerdict, short_resources},
 };

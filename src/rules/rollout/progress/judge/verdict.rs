@@ -1,4 +1,4 @@
-//! The verdict about a node: its phase, its findings and their text.
+//! The verdict about a node: its phase, its facts and their text.
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
 
@@ -38,23 +38,12 @@ pub(crate) struct NodeVerdict {
     pub(super) offers: Option<Arc<OfferRecord>>,
     /// The phase that counts in a trial. It ignores the losses that are older than the change.
     pub(super) trial_phase: NodePhase,
-    pub(crate) findings: Vec<NodeFinding>,
+    /// The phase without a failure.
+    pub(crate) activity: NodePhase,
+    /// The resources of which the node has offered too few VFs for longer than their start takes.
+    pub(crate) short: Box<[ShortResource]>,
     /// The phase with its facts, for users.
     pub(crate) text: Cow<'static, str>,
-}
-
-/// A problem that needs a person, but does not make the node `Degraded`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NodeFinding {
-    /// A node with VFs or with work is NotReady, and no reboot explains this.
-    Down,
-    /// The names of the NICs that have no link.
-    NoLink(Box<str>),
-    /// The names of the InfiniBand NICs whose VFs lack GUIDs.
-    NoGuids(Box<str>),
-    ShortResource(ShortResource),
-    /// The reason why the node does not get the device allocation of its pool.
-    NotMoved(Box<str>),
 }
 
 /// A resource of which a node offers fewer devices than it has VFs.
@@ -100,7 +89,7 @@ pub(super) fn has_lasted(since: Option<Timestamp>, time: Duration, now: Timestam
 }
 
 impl NodeVerdict {
-    /// Returns a verdict without findings.
+    /// Returns a verdict without the facts about the node.
     pub(crate) fn of_report(
         phase: NodePhase,
         since: Option<Timestamp>,
@@ -132,42 +121,10 @@ impl NodeVerdict {
             lost: Box::default(),
             offers: None,
             trial_phase: phase,
-            findings: Vec::new(),
+            activity: phase,
+            short: Box::default(),
             text,
         }
-    }
-
-    /// `activity` is the phase without a failure. `is_settled` is true if the node has had some
-    /// time since its last step.
-    pub(super) fn add_findings(
-        &mut self,
-        node: &NodeSummary,
-        state: &NodeStateSummary,
-        activity: NodePhase,
-        short: Vec<ShortResource>,
-        is_settled: bool,
-    ) {
-        let findings = &mut self.findings;
-        match activity {
-            NodePhase::Unselected => return,
-            NodePhase::Down if !state.written.configures && self.drain == DrainPhase::Idle => {}
-            NodePhase::Down | NodePhase::Interrupted => findings.push(NodeFinding::Down),
-            NodePhase::Offering | NodePhase::Ready => {
-                // The config daemon reports a NIC before its link is negotiated, and reports again
-                // only after 30 seconds.
-                if is_settled {
-                    findings.extend(state.details.without_link.clone().map(NodeFinding::NoLink));
-                }
-                let without_guids = state.details.without_guids.clone();
-                findings.extend(without_guids.map(NodeFinding::NoGuids));
-                if activity == NodePhase::Ready || self.phase == NodePhase::NotOffered {
-                    findings.extend(short.into_iter().map(NodeFinding::ShortResource));
-                }
-            }
-            _ => {}
-        }
-        let problem = node.allocation_problem();
-        findings.extend(problem.map(|problem| NodeFinding::NotMoved(problem.into())));
     }
 
     /// Adds the facts about the node to the text. `lost_settings` are those for which the node has
@@ -342,6 +299,19 @@ impl NodeVerdict {
     /// rollout waits for its return.
     pub(crate) fn is_in_rollout(&self) -> bool {
         self.phase != NodePhase::Unselected
+    }
+
+    /// Returns true if a node with VFs or with work is NotReady, and no reboot explains this.
+    pub(crate) fn is_missed(&self, state: &NodeStateSummary) -> bool {
+        match self.activity {
+            NodePhase::Down => state.written.configures || self.drain != DrainPhase::Idle,
+            activity => activity == NodePhase::Interrupted,
+        }
+    }
+
+    /// Returns true if the operator begins the drain of the node only after the node is back.
+    pub(crate) fn awaits_return(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        node.is_unreachable && self.drain == DrainPhase::Requested && !state.view().external
     }
 
     /// Returns true if the phase has had no step for this time.

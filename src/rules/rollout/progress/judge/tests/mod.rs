@@ -100,6 +100,27 @@ impl Followed {
             .judge(&node, &state, self.settings, at(seconds))
     }
 
+    /// Returns the subjects that the checks find.
+    fn findings(&mut self, seconds: i64) -> Vec<String> {
+        let verdict = self.verdict(seconds);
+        let (node, state) = summaries(&self.node, &self.state);
+        let checked = crate::rules::rollout::checks::CheckedNode {
+            name: "a",
+            node: &node,
+            state: &state,
+            verdict: &verdict,
+            lost_pods: &[],
+            is_drain_blocked: false,
+            now: at(seconds),
+            command: crate::rules::rollout::checks::CommandFacts::default(),
+        };
+        checked
+            .findings()
+            .into_iter()
+            .map(|it| it.subject)
+            .collect()
+    }
+
     fn phase(&mut self, seconds: i64) -> NodePhase {
         self.verdict(seconds).phase
     }
@@ -255,9 +276,8 @@ fn a_link_may_be_missing_for_a_minute_after_a_change() {
     node.report_nic(0, "linkAdminState", json!("up"));
     node.report_nic(0, "linkSpeed", json!("-1 Mb/s"));
     node.report(0, "Succeeded");
-    assert_eq!(node.verdict(59).findings, []);
-    let findings = node.verdict(60).findings;
-    assert_eq!(findings, [NodeFinding::NoLink("ens1".into())]);
+    assert_eq!(node.findings(59), [""; 0]);
+    assert_eq!(node.findings(60), ["a (ens1 has no link)"]);
 }
 
 #[test]
@@ -506,10 +526,7 @@ fn a_node_with_fewer_devices_than_vfs_is_ready_but_one_without_any_fails() {
     assert_eq!(fewer.phase(69), NodePhase::Offering);
     let verdict = fewer.verdict(70);
     assert_eq!(verdict.canary_progress(), CanaryProgress::Ready);
-    assert!(matches!(
-        verdict.findings[..],
-        [NodeFinding::ShortResource(_)]
-    ));
+    assert_eq!(fewer.findings(70), ["a (offers 3 of 4 VFs of fast)"]);
 
     let mut none = configured(0);
     assert_eq!(none.phase(1809), NodePhase::Offering);
