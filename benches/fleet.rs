@@ -121,7 +121,7 @@ pub(crate) async fn measure(report: &mut Report, nodes: usize, idle: Duration) -
     report.add_without_limit("memory afterwards", resident, "MiB");
     report.figure("heap afterwards", heap(process)?, "MiB", MOST_HEAP);
     report.add_without_limit("highest memory", most, "MiB");
-    measure_idle(report, &mut scene, &mut written, idle).await?;
+    measure_idle(report, &mut scene, &mut written, nodes, idle).await?;
     write_ratio::measure(report, &mut scene, EVERYWHERE, written.restart(), nodes).await?;
     sizes::finish(scene)
 }
@@ -132,12 +132,19 @@ async fn measure_idle(
     report: &mut Report,
     scene: &mut Scene,
     written: &mut Written,
+    nodes: usize,
     idle: Duration,
 ) -> Result<()> {
     scene.operator.stop().await?;
+    written.count(scene)?;
+    let mut offset = written.offset;
     start(scene).await?;
     tokio::time::sleep(LEADS).await;
     written.settled(scene, Instant::now(), 0).await?;
+    let mut lists = scene.cluster.calls_from(&mut offset)?;
+    lists.retain(|call| call.uri.contains("/pods?") && call.uri.contains("spec.nodeName"));
+    let (name, most) = ("nodes whose pods a new leader lists", count(nodes / 100));
+    report.figure(name, count(lists.len()), "lists", Limit::AtMost(most));
     let process = scene.operator.process_id()?;
     let started = cpu(process)?;
     // A controller takes its keys at the beginning of a period. In the first period, its caches can

@@ -48,13 +48,19 @@ impl Cause {
         }
     }
 
-    /// Returns the stored causes. A compromised node can write a longer message than the operator.
+    /// Returns the stored causes.
     pub(crate) fn read_all(conditions: &[Condition]) -> Vec<Self> {
-        let mut own = conditions.iter().filter(|it| it.type_ == CAUSES);
-        let stored = own.find(|it| it.message.len() <= MAX_BYTES);
-        stored
-            .and_then(|it| serde_json::from_str(&it.message).ok())
-            .unwrap_or_default()
+        let stored = conditions.iter().find(|it| it.type_ == CAUSES);
+        stored.map_or_else(Vec::new, |it| Self::parse(&it.message))
+    }
+
+    /// Reads the message of the condition. A compromised node can write a longer one than the
+    /// operator.
+    pub(crate) fn parse(message: &str) -> Vec<Self> {
+        if message.len() > MAX_BYTES {
+            return Vec::new();
+        }
+        serde_json::from_str(message).unwrap_or_default()
     }
 
     /// Returns the condition, which exists only with a cause. It has the first causes that fit.

@@ -31,7 +31,7 @@ fn object(name: &str, conditions: &[[&str; 3]]) -> Value {
         .map(|[type_, status, reason]| Condition::new(&[], type_, status, reason, "", Some(1), now))
         .collect();
     json!({
-        "metadata": {"name": name, "namespace": "sriov", "generation": 1},
+        "metadata": {"name": name, "namespace": "sriov", "uid": name, "generation": 1},
         "spec": {},
         "status": {"conditions": conditions, "matchedNodeCount": 0},
     })

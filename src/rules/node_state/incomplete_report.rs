@@ -28,6 +28,7 @@ pub(crate) struct ConfiguredNics(Box<[ExpectedNic]>);
 pub(crate) struct ExpectedNic {
     pci_address: u64,
     name: Option<Box<str>>,
+    wants_vfs: bool,
     external_vfs: i64,
     /// The fingerprints of its resources.
     resources: Box<[u64]>,
@@ -87,6 +88,7 @@ impl ConfiguredNics {
             .map(|interface| ExpectedNic {
                 pci_address: fingerprint(interface.pci_address.as_str()),
                 name: non_empty(interface.name.as_ref()).map(Box::from),
+                wants_vfs: interface.num_vfs > Some(0),
                 external_vfs: external_vfs(interface),
                 resources: interface
                     .groups()
@@ -135,6 +137,14 @@ impl ConfiguredNics {
     pub(crate) fn contains(&self, nic: &Nic) -> bool {
         let address = fingerprint(&*nic.pci_address);
         self.0.iter().any(|it| it.pci_address == address)
+    }
+
+    /// Returns true if the spec gives a NIC at least one VF.
+    pub(crate) fn wants_vfs_of(&self, nic: &Nic) -> bool {
+        let address = fingerprint(&*nic.pci_address);
+        self.0
+            .iter()
+            .any(|it| it.wants_vfs && it.pci_address == address)
     }
 
     /// Returns the NICs that give a resource VFs.

@@ -22,8 +22,8 @@ use serde::Deserialize;
 use self::report::{VfReport, VfTally};
 use crate::{
     api::{
-        Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
-        causes::Cause,
+        SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
+        causes::{CAUSES, Cause},
     },
     cli::{
         input::cluster::{
@@ -88,7 +88,22 @@ struct WantedState {
 
 #[derive(Deserialize)]
 struct StateConditions {
-    conditions: Option<Vec<Condition>>,
+    conditions: Option<Vec<StateCondition>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StateCondition {
+    r#type: String,
+    message: String,
+}
+
+impl WantedState {
+    fn lost_pods(&self) -> Vec<LostPod> {
+        let mut conditions = self.status.iter().flat_map(|it| &it.conditions).flatten();
+        let causes = conditions.find(|it| it.r#type == CAUSES);
+        causes.map_or_else(Vec::new, |it| LostPod::all(&Cause::parse(&it.message)))
+    }
 }
 
 impl VfsCommand {
@@ -138,10 +153,7 @@ impl VfQuery {
                 |_| true,
                 |it, state: WantedState| {
                     wanted.insert(it.key.name.to_string(), report::wanted_vfs(&state.spec));
-                    let conditions = state.status.and_then(|it| it.conditions);
-                    lost.extend(LostPod::all(&Cause::read_all(
-                        &conditions.unwrap_or_default(),
-                    )));
+                    lost.extend(state.lost_pods());
                 }
             ),
             reader.for_each(&policies, |policy: SriovNetworkNodePolicy| {

@@ -162,8 +162,10 @@ impl NodesStatus {
             let read = NodeWithVerdict::of_listed(summary.cloned(), state, context, gathered.now);
             let mut node = node(state, read.as_ref());
             if let Some(read) = &read {
-                let has_node = gathered.nodes.read().map(|_| summary.is_some());
-                node.deleted = has_node == Some(false) && read.state.written.keep_until.is_some();
+                let is_missing = gathered.nodes.read().is_some() && summary.is_none();
+                node.deleted = is_missing && read.state.written.keep_until.is_some();
+                // The list of the Nodes can be older than a node state that has no expiry.
+                let has_node = summary.map(|_| true).or(node.deleted.then_some(false));
                 node.offered = summary.and_then(|_| offered(read, prefix));
                 let facts = shared.of_node(state, has_node, new_plugins.contains(name));
                 nodes.findings.add(name, read, facts);

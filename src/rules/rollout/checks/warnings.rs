@@ -51,7 +51,7 @@ pub(super) fn find_unlisted_nics(it: &CheckedNode<'_>) -> Vec<Finding> {
         .state
         .nics
         .iter()
-        .filter(|nic| it.state.written.nics.contains(nic));
+        .filter(|nic| it.state.written.nics.wants_vfs_of(nic));
     let unlisted = configured.flat_map(|nic| unlisted_models(ids, [(it.name, nic)]));
     let findings = unlisted.map(|(model, nic)| {
         let effect = format!(

@@ -270,7 +270,7 @@ fn the_next_leader_restarts_the_older_pods_of_a_destroyed_resource() {
         let condition = json!({"type": "PodReadyToStartContainers", "status": sandbox, "lastTransitionTime": time});
         let mut patch = json!({"status": {"conditions": [condition]}});
         if !has_network {
-            patch = merged(patch, &annotated(NETWORK_STATUS, Value::Null));
+            patch["metadata"]["annotations"][NETWORK_STATUS] = Value::Null;
         }
         let pods = [pod("a", &patch)];
         let mut next = RestartedPods::resume(RestartDuty::parse(&stored).unwrap());
