@@ -6,7 +6,7 @@
 
 # Set these arguments to build from other images, such as those of a mirror. `make images` updates
 # the defaults. Each default names its registry, because podman and buildah assume none.
-ARG RUST_IMAGE=docker.io/library/rust:1.90-trixie@sha256:e227f20ec42af3ea9a3c9c1dd1b2012aa15f12279b5e9d5fb890ca1c2bb5726c
+ARG RUST_IMAGE=docker.io/library/rust:1.100-trixie@sha256:223cc32ddca8f3ee90c436dbc94b6b5f052ea7f9653c5201e9612f08ad7d21b8
 # The image is cc and not base, because Rust programs need libgcc_s.
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot@sha256:08476c244888bfb425bae1ae4dd7c17f093e972aab8426883d97f3c6f280f7c1
 

@@ -28,6 +28,9 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version-file: .python-version
       # The control plane and Helm take long to build. A release runs no cached
       # program, because each of its jobs can upload files that the release then signs.
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
@@ -42,7 +45,7 @@ jobs:
       # With `stable`, the new lints of a Rust release would fail unrelated pull requests.
       - run: rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt && rustup default "$RUST"
         env:
-          RUST: 1.95.0
+          RUST: 1.100.1
       # The key has the version of the compiler, because this file names it.
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         if: github.ref_type != 'tag'

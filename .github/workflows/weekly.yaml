@@ -97,7 +97,7 @@ jobs:
           persist-credentials: false
       - run: sudo apt-get update && sudo apt-get install --yes valgrind
       # Another compiler gives other counts.
-      - run: rustup toolchain install 1.95.0 --profile minimal && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 --profile minimal && rustup default 1.100.1
       - run: cargo bench --locked --profile dist --bench bench -- instructions
 
   simulation:

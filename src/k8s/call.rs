@@ -14,6 +14,7 @@ use std::{
     time::Duration,
 };
 
+use http::{HeaderValue, header::ACCEPT};
 use kube::{
     Api, Resource, ResourceExt,
     api::{DeleteParams, Patch, PatchParams, Preconditions},
@@ -301,16 +302,29 @@ pub(crate) async fn patch_as_text<K: Resource + Clone>(
     api.clone().into_client().request_text(request).await
 }
 
-/// Like [`patch_as_text`], but the answer has only the metadata of the object.
-pub(crate) async fn patch_metadata_as_text<K: Resource + Clone>(
+/// The part of an object that the API server returns after a write.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Returned {
+    Object,
+    Metadata,
+}
+
+/// Like [`patch_as_text`], but for the subresource `status`.
+pub(crate) async fn patch_status_as_text<K: Resource + Clone>(
     api: &Api<K>,
     name: &str,
     params: &PatchParams,
     patch: &Patch<impl Serialize>,
+    returned: Returned,
 ) -> Result<String, kube::Error> {
-    let request = Request::new(api.resource_url())
-        .patch_metadata(name, params, patch)
+    let mut request = Request::new(api.resource_url())
+        .patch_subresource("status", name, params, patch)
         .map_err(kube::Error::BuildRequest)?;
+    if returned == Returned::Metadata {
+        let metadata = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+        let headers = request.headers_mut();
+        headers.insert(ACCEPT, HeaderValue::from_static(metadata));
+    }
     api.clone().into_client().request_text(request).await
 }
 

@@ -198,8 +198,8 @@ pub struct TlsOptions {
     #[arg(value_name = "VERSION", value_enum)]
     pub(crate) min_version: Option<TlsVersion>,
     /// Key exchange groups of the webhook server, in order of preference, separated by commas:
-    /// X25519, secp256r1, secp384r1, X25519MLKEM768 or SecP256r1MLKEM768. The operator ignores
-    /// secp521r1 and SecP384r1MLKEM1024, which rustls does not support, and reports them.
+    /// X25519, secp256r1, secp384r1, X25519MLKEM768, SecP256r1MLKEM768 or SecP384r1MLKEM1024. The
+    /// operator ignores secp521r1, which rustls does not support, and reports it.
     #[arg(long = "tls-curve-preferences", env = "TLS_CURVE_PREFERENCES")]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_setting))]
     pub(crate) curves: List<Curve>,
@@ -389,7 +389,7 @@ mod tests {
         });
         assert_eq!(suites.count(), aws_lc_rs::ALL_CIPHER_SUITES.len());
         let groups = CURVES.map(|name| Curve(name).to_rustls().is_some());
-        assert_eq!(groups, [true, true, true, false, true, true, false]);
+        assert_eq!(groups, [true, true, true, false, true, true, true]);
     }
 
     #[test]

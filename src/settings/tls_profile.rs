@@ -173,7 +173,7 @@ mod tests {
         let (custom, warnings) = profile(&json!({"type": "Custom", "custom": {
             "ciphers": ["ECDHE-RSA-AES128-GCM-SHA256", "MADE-UP"],
             "minTLSVersion": "VersionTLS99",
-            "groups": ["SecP384r1MLKEM1024", "secp256r1", "brainpool"],
+            "groups": ["secp521r1", "secp256r1", "brainpool"],
         }}))
         .unwrap();
         assert_eq!(custom.cipher_suites.len(), 1);

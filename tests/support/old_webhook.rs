@@ -44,9 +44,12 @@ impl OldWebhook {
         let leaf = CertificateParams::new(vec![service.to_owned()])?.signed_by(&key, &ca)?;
         let key = PrivateKeyDer::try_from(key.serialize_der())
             .map_err(|error| anyhow::anyhow!("{error}"))?;
-        let tls = rustls::ServerConfig::builder()
-            .with_no_client_auth()
-            .with_single_cert(vec![leaf.der().clone()], key)?;
+        let tls = rustls::ServerConfig::builder_with_provider(
+            rustls::crypto::aws_lc_rs::default_provider().into(),
+        )
+        .with_safe_default_protocol_versions()?
+        .with_no_client_auth()
+        .with_single_cert(vec![leaf.der().clone()], key)?;
 
         let mut tasks = JoinSet::new();
         let listener = TcpListener::bind((address, PORT)).await?;

@@ -46,7 +46,7 @@ impl BlockMasks {
         let mut masks = Self::default();
         let (parts, _) = block.as_chunks::<LANES>();
         for (index, part) in parts.iter().enumerate() {
-            let part = u8x16::new(*part);
+            let part = u8x16::from_array(*part);
             let braces = part | u8x16::splat(BRACE_BIT);
             let at = |of: u8x16, byte: u8| {
                 let equal = of.simd_eq(u8x16::splat(byte));

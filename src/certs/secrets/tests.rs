@@ -77,8 +77,7 @@ fn interrupted(api: &FakeApi, writes: usize, pauses: &[u8]) -> Client {
             let count = |left: usize| left.checked_sub(1);
             let set = Ordering::Relaxed;
             let fetch = Ordering::Relaxed;
-            #[allow(deprecated, reason = "Rust 1.90 lacks the successor `try_update`")]
-            if is_write && writes.fetch_update(set, fetch, count).is_err() {
+            if is_write && writes.try_update(set, fetch, count).is_err() {
                 return Err(kube::Error::Service("the process is dead".into()));
             }
             let answer: Response<Body> = inner.send(request).await?;

@@ -15,7 +15,7 @@ use crate::{
     base::finalizers::{FinalizerChange, Finalizers},
     k8s::{
         apply::{Kind, patch_params},
-        call::{CallError, CallSlots, call, found, patch_as_text, patch_metadata_as_text},
+        call::{CallError, CallSlots, Returned, call, found, patch_as_text, patch_status_as_text},
         object::RawObject,
     },
     rules::network::NetworkRef,
@@ -90,8 +90,7 @@ impl<'a> ResourceRef<'a> {
         let patch = Patch::Apply(self.status_body(status.clone()));
         let params = PatchParams::apply(manager).force();
         let api = self.kind.api(client, self.namespace);
-        let name = format!("{}/status", self.name);
-        let written = patch_as_text(&api, &name, &params, &patch);
+        let written = patch_status_as_text(&api, self.name, &params, &patch, Returned::Object);
         unless_outdated(call("write the status of", self, written).await)
     }
 
@@ -110,9 +109,9 @@ impl<'a> ResourceRef<'a> {
         let params = PatchParams::apply(manager).force();
         let patch = Patch::Apply(body);
         let api = self.kind.api(client, self.namespace);
-        let name = format!("{}/status", self.name);
         let written = async {
-            let answer = patch_metadata_as_text(&api, &name, &params, &patch).await?;
+            let answer =
+                patch_status_as_text(&api, self.name, &params, &patch, Returned::Metadata).await?;
             let object = RawObject::parse(&answer).map_err(kube::Error::SerdeError)?;
             Ok(object.version)
         };

@@ -2,7 +2,7 @@
 
 use std::{io::ErrorKind, net::SocketAddr, time::Duration};
 
-use rustls::ClientConfig;
+use rustls::{ClientConfig, crypto::aws_lc_rs};
 use tokio::{
     io::AsyncReadExt,
     net::{TcpSocket, TcpStream},
@@ -283,7 +283,9 @@ async fn a_client_with_a_valid_certificate_counts_as_served() {
     };
     let server = start_with(at_most(4), &usual(), Some(&client_ca), ca);
     let (certificate, key) = server.ca.issue("apiserver");
-    let config = ClientConfig::builder()
+    let config = ClientConfig::builder_with_provider(aws_lc_rs::default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_root_certificates(server.ca.roots())
         .with_client_auth_cert(vec![certificate], key)
         .unwrap();

@@ -39,9 +39,12 @@ async fn start_later_webhook(scene: &Scene) -> Result<JoinSet<()>> {
     let serving = issuer.issue_for(&address.ip().to_string())?;
     let certificate = CertificateDer::from_pem_slice(serving.certificate.as_bytes())?;
     let key = PrivateKeyDer::from_pem_slice(serving.key.as_bytes())?;
-    let tls = rustls::ServerConfig::builder()
-        .with_no_client_auth()
-        .with_single_cert(vec![certificate], key)?;
+    let tls = rustls::ServerConfig::builder_with_provider(
+        rustls::crypto::aws_lc_rs::default_provider().into(),
+    )
+    .with_safe_default_protocol_versions()?
+    .with_no_client_auth()
+    .with_single_cert(vec![certificate], key)?;
     let router = Router::new().fallback(any(add_network));
     let mut server = JoinSet::new();
     server.spawn(old_webhook::serve(

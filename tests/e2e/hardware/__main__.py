@@ -1,13 +1,11 @@
 """Reads the settings, asks the user, runs the steps, and always restores the NIC and writes the report."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys
 import traceback
 from collections.abc import Callable
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from types import FrameType
 
@@ -70,7 +68,7 @@ def describe_environment(target: Target) -> dict[str, str]:
     images = {container["image"] for pod in pods for container in pod["containers"] + pod.get("initContainers", [])}
     config = get("sriovoperatorconfig", "default", "--namespace", target.namespace)
     return {
-        "Date": datetime.now(timezone.utc).strftime("%Y-%m-%d %H:%M UTC"),
+        "Date": datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         "NIC": f"{nic['name']}, PCI ID {nic.get('vendor')}:{nic.get('deviceID')}, driver {nic.get('driver')}, up to {nic['totalvfs']} VFs",
         "Node": ", ".join(
             system[name] for name in ("osImage", "kernelVersion", "architecture", "containerRuntimeVersion", "kubeletVersion")

@@ -1,7 +1,5 @@
 """Compares the output of `plan` with the changes that the watches have seen."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Reads facts from the objects of the cluster."""
 
-from __future__ import annotations
-
 from .kubectl import Json, field
 from .target import RESOURCE
 

@@ -1,7 +1,5 @@
 """Runs kubectl and the command line of the operator."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Decides if the suite may use the NIC. Nothing here changes the cluster."""
 
-from __future__ import annotations
-
 from .comparison import Prediction
 from .facts import find_nic, is_at_rest, pods_with_resources
 from .kubectl import Json, SuiteError, exists, field, get, kubectl, sriov

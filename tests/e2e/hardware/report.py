@@ -1,7 +1,5 @@
 """The progress on the terminal, and the report in Markdown."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time
@@ -69,8 +67,8 @@ class Report:
             (step.name, "FAILED" if step.problems else "passed", f"{step.seconds:.0f} s", step.predicted, step.observed)
             for step in self.steps
         ]
-        widths = [max(map(len, column)) for column in zip(*rows)]
-        lines = ["| " + " | ".join(cell.ljust(width) for cell, width in zip(row, widths)) + " |" for row in rows]
+        widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+        lines = ["| " + " | ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)) + " |" for row in rows]
         lines.insert(1, "| " + " | ".join("-" * width for width in widths) + " |")
         return "\n".join(lines)
 

@@ -1,7 +1,5 @@
 """The steps, and the restoration of the NIC."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

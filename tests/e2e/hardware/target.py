@@ -1,7 +1,5 @@
 """The NIC under test, and the objects that the suite creates for it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from .kubectl import Json

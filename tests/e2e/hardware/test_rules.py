@@ -1,7 +1,5 @@
 """Tests the decisions of the suite that need no cluster."""
 
-from __future__ import annotations
-
 import unittest
 
 from .comparison import Prediction

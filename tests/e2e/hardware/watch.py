@@ -3,8 +3,6 @@
 A drain without pods lasts less than a second, so polling would miss it.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading
@@ -60,7 +58,7 @@ class Watch(threading.Thread):
                 if not self._version:
                     self._list()
                 self._follow()
-            except (SuiteError, OSError, ValueError):
+            except SuiteError, OSError, ValueError:
                 # The API server is away, or Ctrl-C has ended kubectl. The suite still needs the watch to restore the NIC.
                 self._version = ""
             self._stopped.wait(1)

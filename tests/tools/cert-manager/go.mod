@@ -1,7 +1,7 @@
 // The path is below that of cert-manager, because its webhook is an internal package.
 module github.com/cert-manager/cert-manager/test-binary
 
-go 1.26.0
+go 1.27.0
 
 toolchain go1.27.3
 

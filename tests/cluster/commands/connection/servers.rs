@@ -72,7 +72,11 @@ impl Server {
 fn acceptor(pki: &Pki) -> Result<TlsAcceptor> {
     let certificate = CertificateDer::from_pem_slice(&std::fs::read(pki.file("apiserver.crt"))?)?;
     let key = PrivateKeyDer::from_pem_slice(&std::fs::read(pki.file("apiserver.key"))?)?;
-    let config = rustls::ServerConfig::builder().with_no_client_auth();
+    let config = rustls::ServerConfig::builder_with_provider(
+        rustls::crypto::aws_lc_rs::default_provider().into(),
+    )
+    .with_safe_default_protocol_versions()?
+    .with_no_client_auth();
     Ok(Arc::new(config.with_single_cert(vec![certificate], key)?).into())
 }
 
