@@ -27,7 +27,10 @@ fn has_finished(it: &CheckedNode<'_>) -> bool {
 
 pub(super) fn find_outage(it: &CheckedNode<'_>) -> Vec<Finding> {
     let name = it.name;
-    Vec::from_iter(it.verdict.is_missed(it.state).then(|| Finding {
+    // A node with a failed config daemon is `Degraded` already, and its stored phase does not tell
+    // a new leader if a reboot explains the outage.
+    let is_missed = it.verdict.is_missed(it.state) && !it.verdict.phase.is_stall();
+    Vec::from_iter(is_missed.then(|| Finding {
         headline: "nodes are NotReady, so they get no change:".into(),
         subject: if it.verdict.awaits_return(it.node, it.state) {
             format!("{name} ({UNREACHABLE})")
