@@ -1099,6 +1099,16 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          volumeMounts:
+            - name: metrics-token
+              mountPath: /var/run/secrets/sriov-operator/metrics
+              readOnly: true
+      volumes:
+        # Without this Secret, the metrics name no object.
+        - name: metrics-token
+          secret:
+            secretName: sriov-operator-metrics-token
+            optional: true
 ---
 # Source: sriov-operator/templates/operator/flowcontrol.yaml
 apiVersion: flowcontrol.apiserver.k8s.io/v1
