@@ -82,7 +82,7 @@ fn keep_writing(admin: User) -> JoinSet<()> {
     tasks.spawn(async move {
         let mut tick = tokio::time::interval(Duration::from_secs(1) / 100);
         let mut writes = JoinSet::new();
-        for number in 0_usize.. {
+        for number in 0..usize::MAX {
             tick.tick().await;
             let admin = Arc::clone(&admin);
             writes.spawn(async move {

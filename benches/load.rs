@@ -73,9 +73,12 @@ impl Target {
         for certificate in CertificateDer::pem_slice_iter(bundle) {
             roots.add(certificate.context("the bundle is not valid PEM")?)?;
         }
-        let mut config = ClientConfig::builder()
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let mut config = ClientConfig::builder_with_provider(
+            rustls::crypto::aws_lc_rs::default_provider().into(),
+        )
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots)
+        .with_no_client_auth();
         config.resumption = rustls::client::Resumption::disabled();
         Ok(Self {
             address,

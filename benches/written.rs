@@ -13,7 +13,7 @@ use crate::{load::count, support::scene::Scene};
 /// config daemon.
 const QUIET: Duration = Duration::from_secs(12);
 /// The time limit until the operator has finished.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(900);
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(15);
 /// The interval in which the audit log is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

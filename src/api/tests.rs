@@ -121,13 +121,12 @@ fn the_crds_are_equivalent_to_those_of_the_upstream_operator() {
         }
         let mut columns: Vec<&str> = version["additionalPrinterColumns"]
             .as_array()
-            .map(|columns| {
+            .map_or_default(|columns| {
                 columns
                     .iter()
                     .map(|column| column["name"].as_str().unwrap())
                     .collect()
-            })
-            .unwrap_or_default();
+            });
         columns.sort_unstable();
         for column in expected["columns"].as_array().unwrap() {
             assert!(columns.contains(&column.as_str().unwrap()), "{name}");

@@ -70,7 +70,7 @@ impl CertificateWithKey {
     ) -> Result<Self, UnusableCertificate> {
         let [certificate, key] = names.map(|name| {
             let value = data.get(name);
-            value.map(|value| value.0.as_slice()).unwrap_or_default()
+            value.map_or_default(|value| value.0.as_slice())
         });
         let [certificate_name, key_name] = names;
         Self::parse(
@@ -193,7 +193,7 @@ fn describe_invalid_key(name: &'static str, key: &PrivateKey) -> UnusableCertifi
 /// Reads `ca.crt` of a Secret.
 pub(crate) fn cas_of_secret(data: Option<&SecretData>) -> Bundle {
     let pem = data.and_then(|data| data.get(CA_CRT));
-    pem.map(|pem| Bundle::from_live(&pem.0)).unwrap_or_default()
+    pem.map_or_default(|pem| Bundle::from_live(&pem.0))
 }
 
 impl PartialEq for CertificateWithKey {

@@ -80,10 +80,7 @@ pub(crate) struct PublishedWebhooks(BTreeMap<WebhookConfiguration, Cache<LiveObj
 impl LiveWebhookConfiguration {
     /// The CAs of the main entry. Empty if there is no bundle.
     pub(crate) fn bundle(&self) -> Bundle {
-        self.ca_bundle
-            .as_deref()
-            .map(Bundle::from_live)
-            .unwrap_or_default()
+        self.ca_bundle.as_deref().map_or_default(Bundle::from_live)
     }
 }
 

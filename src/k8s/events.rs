@@ -50,7 +50,7 @@ const MAX_NAME_PREFIX: usize = 230;
 const CONTROLLER: &str = "sriov-operator";
 /// The time after which a note that still holds is published again. The API server deletes an Event
 /// after an hour.
-const REPEAT_AFTER: Duration = Duration::from_secs(50 * 60);
+const REPEAT_AFTER: Duration = Duration::from_mins(50);
 /// The number of different notes about one object that are published for one reason. Thousands of
 /// nodes can have the same problem.
 const MAX_NOTES: usize = 50;

@@ -198,7 +198,7 @@ mod tests {
         let object = |entries: &[&str]| format!(r#"{{"managedFields":[{}]}}"#, entries.join(","));
         let small = r#"{"manager":"operator"}"#;
         let cleaned = clean(object(&[&large, &large, &large, small]).repeat(2).into());
-        assert!(cleaned == object(&[&large, small]).repeat(2));
+        assert_eq!(cleaned, object(&[&large, small]).repeat(2));
     }
 
     /// Moving the rest of the text for each list would copy a terabyte.
@@ -209,7 +209,7 @@ mod tests {
         };
         let text = page("[1]");
         let started = tokio::time::Instant::now();
-        assert!(clean(text.into()) == page("[]"));
+        assert_eq!(clean(text.into()), page("[]"));
         assert!(started.elapsed().as_secs() < 20, "{:?}", started.elapsed());
     }
 

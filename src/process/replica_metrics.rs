@@ -119,7 +119,7 @@ mod tests {
         for is_required in [true, false] {
             let cache = CacheStatus {
                 name: "things".to_owned(),
-                silence: Some(Duration::from_secs(900)),
+                silence: Some(Duration::from_mins(15)),
                 objects: 0,
                 ignored: 0,
                 error: Some(error.clone()),

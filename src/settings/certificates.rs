@@ -119,7 +119,7 @@ fn ca_bundle(text: &str) -> Result<String, &'static str> {
 }
 
 /// The longest lifetime of a CA, because later dates do not fit into every certificate.
-const LONGEST_LIFETIME: Duration = Duration::from_secs(36_500 * 86_400);
+const LONGEST_LIFETIME: Duration = Duration::from_hours(36_500 * 24);
 
 /// The time for which the certificates of the operator are valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::Args)]

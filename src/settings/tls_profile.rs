@@ -80,8 +80,7 @@ fn strings<'a>(object: &'a Value, field: &str) -> Vec<&'a str> {
     object
         .get(field)
         .and_then(Value::as_array)
-        .map(|items| items.iter().filter_map(Value::as_str).collect())
-        .unwrap_or_default()
+        .map_or_default(|items| items.iter().filter_map(Value::as_str).collect())
 }
 
 fn options(suites: &[&str], min_version: &str, groups: &[&str]) -> (TlsOptions, Vec<TlsWarning>) {

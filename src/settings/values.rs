@@ -62,7 +62,7 @@ pub(super) fn boolean(text: &str) -> Result<bool, &'static str> {
 /// Parses a duration such as `90s`, `1h30m` or `3650d`. The limit is 200 years, because later dates
 /// do not fit into certificates.
 pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
-    const LONGEST: Duration = Duration::from_secs(200 * 366 * 86_400);
+    const LONGEST: Duration = Duration::from_hours(200 * 366 * 24);
     // humantime panics if the sum overflows, which needs a longer text.
     Some(text)
         .filter(|text| text.len() <= 24)

@@ -120,8 +120,7 @@ impl History {
         let versions = inner.facts.get(&fact);
         versions
             .and_then(|versions| versions.last())
-            .map(|version| version.value.clone())
-            .unwrap_or_default()
+            .map_or_default(|version| version.value.clone())
     }
 
     /// Records that watches were interrupted at `since`, and can need until `until` to resume.
@@ -183,7 +182,7 @@ impl Inner {
             // A cache can already be behind when its watch is interrupted.
             oldest = oldest.min(since.checked_sub(LAG).unwrap_or(since));
         }
-        let versions = self.facts.get(&fact).map(Vec::as_slice).unwrap_or_default();
+        let versions = self.facts.get(&fact).map_or_default(Vec::as_slice);
         let successors = versions.iter().skip(1).map(Some).chain([None]);
         versions
             .iter()

@@ -88,10 +88,7 @@ impl ProcessRecord {
     }
 
     fn age(&self) -> Duration {
-        self.samples
-            .last()
-            .map(|sample| sample.age)
-            .unwrap_or_default()
+        self.samples.last().map_or_default(|sample| sample.age)
     }
 
     /// Returns the memory after the warm-up and at the end, as medians. Returns nothing for a

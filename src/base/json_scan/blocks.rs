@@ -87,7 +87,7 @@ impl EndSearch {
         }
         let mut brackets = opening | closing;
         while brackets != 0 {
-            let bracket = brackets & brackets.wrapping_neg();
+            let bracket = brackets.isolate_lowest_one();
             brackets ^= bracket;
             if opening & bracket != 0 {
                 self.depth += 1;
@@ -106,7 +106,7 @@ impl EndSearch {
         let mut escaped = std::mem::take(&mut self.escaped);
         let mut rest = backslashes & !escaped;
         while rest != 0 {
-            let backslash = rest & rest.wrapping_neg();
+            let backslash = rest.isolate_lowest_one();
             escaped |= backslash << 1;
             self.escaped = backslash >> 63;
             rest &= !(backslash | backslash << 1);

@@ -69,8 +69,7 @@ impl ServingSecret {
             certificate: CertificateWithKey::from_secret(data),
             ca_crt: data
                 .and_then(|data| data.get(CA_CRT))
-                .map(|value| value.0.clone())
-                .unwrap_or_default(),
+                .map_or_default(|value| value.0.clone()),
         }
     }
 

@@ -129,9 +129,7 @@ impl CaState {
 }
 
 fn value<'a>(data: &'a SecretData, key: &str) -> &'a [u8] {
-    data.get(key)
-        .map(|value| value.0.as_slice())
-        .unwrap_or_default()
+    data.get(key).map_or_default(|value| value.0.as_slice())
 }
 
 #[cfg(test)]

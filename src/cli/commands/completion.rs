@@ -89,7 +89,7 @@ fn values(argument: &Arg) -> Vec<String> {
 }
 
 fn line(completion: &str, help: Option<&StyledStr>) -> String {
-    let help = help.map(ToString::to_string).unwrap_or_default();
+    let help = help.map_or_default(ToString::to_string);
     format!(
         "{completion}\t{}\n",
         help.lines().next().unwrap_or_default()

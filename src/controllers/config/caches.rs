@@ -157,14 +157,17 @@ mod tests {
         let status = config(
             json!({"metadata": {"uid": "a", "generation": 1, "resourceVersion": "2"}, "status": {"injector": "x"}}),
         );
-        assert!(identity(&before.metadata) == identity(&status.metadata));
+        assert_eq!(identity(&before.metadata), identity(&status.metadata));
         for changed in [
             json!({"metadata": {"uid": "b", "generation": 1}}),
             json!({"metadata": {"uid": "a", "generation": 2}}),
             json!({"metadata": {"uid": "a", "generation": 1, "finalizers": ["x"]}}),
             json!({"metadata": {"uid": "a", "generation": 1, "deletionTimestamp": "2026-01-01T00:00:00Z"}}),
         ] {
-            assert!(identity(&before.metadata) != identity(&config(changed).metadata));
+            assert_ne!(
+                identity(&before.metadata),
+                identity(&config(changed).metadata)
+            );
         }
     }
 }

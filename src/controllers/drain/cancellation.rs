@@ -287,7 +287,7 @@ impl DrainController {
 
 pub(super) fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {
     let status = state.status.as_ref();
-    status.map(ReportedNode::from).unwrap_or_default()
+    status.map_or_default(ReportedNode::from)
 }
 
 /// Returns true if a node drains or is drained, and its config daemon can answer. The operator

@@ -206,8 +206,7 @@ impl DrainController {
         known.unwrap_or_else(|| {
             let earlier = state
                 .drain_started()
-                .map(|at| time::span(at, time::now()))
-                .unwrap_or_default();
+                .map_or_default(|at| time::span(at, time::now()));
             Box::new(Evictions::start(
                 &self.client,
                 &self.namespace,

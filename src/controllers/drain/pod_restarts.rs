@@ -199,10 +199,7 @@ impl DrainController {
         mut restarts: Restarts,
         is_first: bool,
     ) -> bool {
-        let elapsed = restarts
-            .ended
-            .map(|(at, _)| at.elapsed())
-            .unwrap_or_default();
+        let elapsed = restarts.ended.map_or_default(|(at, _)| at.elapsed());
         let step = self.restart_after_change(drained, &mut restarts.pods, is_first, elapsed);
         let goes_on = self.attempt(drained, step).await.unwrap_or(true);
         self.store_restarts(drained.name, goes_on.then_some(restarts));
@@ -300,7 +297,7 @@ impl DrainController {
 
     async fn read_vfs(&self, name: &str) -> Result<NodeVfs, String> {
         let state = self.writer.read_state(name).await.map_err(text)?;
-        Ok(state.as_ref().map(NodeVfs::new).unwrap_or_default())
+        Ok(state.as_ref().map_or_default(NodeVfs::new))
     }
 
     /// Returns the pods with VFs, and true if the device plugin is stopped.

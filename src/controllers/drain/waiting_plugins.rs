@@ -162,11 +162,7 @@ impl DrainController {
             if is_draining_or_drained(read.annotations().get(CURRENT_STATE).map(String::as_str)) {
                 return Ok(());
             }
-            let reported = read
-                .status
-                .as_ref()
-                .map(ReportedNode::from)
-                .unwrap_or_default();
+            let reported = read.status.as_ref().map_or_default(ReportedNode::from);
             if let Some(difference) = find_unusable_vfs(&reported, &read.spec) {
                 let note = format!(
                     "the node offers no VFs until it is drained, because the device plugin {pod} \

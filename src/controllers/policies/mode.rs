@@ -175,8 +175,7 @@ impl PolicyController {
     /// Returns true if a node offers VFs, or does so after its move.
     pub(super) fn is_serving(&self, name: &str, label: Option<&str>) -> bool {
         let node = self.nodes.get("", name);
-        node.map(|node| node.allocation())
-            .unwrap_or_default()
+        node.map_or_default(|node| node.allocation())
             .is_serving(label)
     }
 }

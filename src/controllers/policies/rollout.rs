@@ -85,10 +85,7 @@ impl PolicyController {
         let config = rollout_settings(Some(&config));
         let pools = self.pools.selecting_nodes();
         let stored = self.trials.get();
-        let before = stored
-            .as_ref()
-            .map(|it| it.body.clone())
-            .unwrap_or_default();
+        let before = stored.as_ref().map_or_default(|it| it.body.clone());
         let names = self.relevant_nodes(&config, &pools, &before);
         if names.is_empty() && before.is_empty() && !self.delays.read(RolloutTracker::has_decisions)
         {

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The longest time for which a config daemon is away from a node that is up.
-const MAX_AWAY: Duration = Duration::from_secs(1800);
+const MAX_AWAY: Duration = Duration::from_mins(30);
 
 /// The next step for a stale node state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn a_stale_node_state_is_kept_for_some_time() {
         let now: Timestamp = "2026-01-01T12:00:00Z".parse().unwrap();
-        let half_an_hour = Duration::from_secs(1800);
+        let half_an_hour = Duration::from_mins(30);
         let kept = StaleStep::Keep("2026-01-01T12:30:00Z".parse().unwrap(), None);
         for (keep_until, after, expected) in [
             (None, half_an_hour, kept),

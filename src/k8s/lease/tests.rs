@@ -88,7 +88,7 @@ async fn of_two_that_start_at_once_one_leads() {
     let first = Replica::start(&api, "first");
     let second = Replica::start(&api, "second");
     sleep(Duration::from_secs(60)).await;
-    assert!(first.is_leader() != second.is_leader());
+    assert_ne!(first.is_leader(), second.is_leader());
 }
 
 #[tokio::test(start_paused = true)]

@@ -109,8 +109,7 @@ fn run(plugin: &ExecConfig) -> Result<Credential> {
         let hint = plugin
             .install_hint
             .as_deref()
-            .map(|hint| format!(". {hint}"))
-            .unwrap_or_default();
+            .map_or_default(|hint| format!(". {hint}"));
         anyhow!("failed to run the login plugin {program}: {error}{hint}")
     })?;
     ensure!(

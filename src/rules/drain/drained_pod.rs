@@ -202,9 +202,7 @@ impl DrainedPod {
             controller,
             counts: count_each(&requested, &devices),
             resources: requested,
-            addresses: networks
-                .map(|it| attached_addresses(it))
-                .unwrap_or_default(),
+            addresses: networks.map_or_default(|it| attached_addresses(it)),
             attached_at: status.sandbox_ready_at(),
             lacks_sandbox: status.lacks_sandbox(),
             is_ready: status.true_condition("Ready").is_some(),

@@ -62,11 +62,7 @@ pub(crate) fn annotations_for_spec(
     {
         return None;
     }
-    let reported = state
-        .status
-        .as_ref()
-        .map(ReportedNode::from)
-        .unwrap_or_default();
+    let reported = state.status.as_ref().map_or_default(ReportedNode::from);
     adds_reboot(&reported, &state.spec, spec, settings)
         .then(|| full_drain_annotations(current, annotation(DRAIN_STARTED).is_some(), now))
 }

@@ -43,7 +43,7 @@ impl HostReport {
         links: impl FnOnce() -> Vec<ReportedLink>,
     ) -> Self {
         let ports = || nics.iter().filter(|nic| &*nic.vendor == MELLANOX);
-        let links = ports().next().map(|_| links()).unwrap_or_default();
+        let links = ports().next().map_or_default(|_| links());
         let linked = links
             .into_iter()
             .filter(|link| speed_mbps(&link.link_speed).is_some())

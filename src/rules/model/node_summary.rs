@@ -259,10 +259,7 @@ impl NodeSummary {
     }
 
     pub(crate) fn allocation(&self) -> NodeAllocation {
-        self.allocation
-            .as_ref()
-            .map(|it| it.state)
-            .unwrap_or_default()
+        self.allocation.as_ref().map_or_default(|it| it.state)
     }
 
     /// Returns why the node does not get the mode of its pool.

@@ -15,7 +15,7 @@ use crate::{
 
 /// The time for which the canaries must be ready if no annotation says it.
 const DEFAULT_READY_FOR: Duration = Duration::from_secs(600);
-const LONGEST_READY_FOR: Duration = Duration::from_secs(30 * 86_400);
+const LONGEST_READY_FOR: Duration = Duration::from_hours(30 * 24);
 
 /// The annotations of one object that hold a rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,7 +128,7 @@ mod tests {
         let canary = |annotations| settings(annotations).canary.unwrap();
         assert_eq!(canary(&[(CANARY_NODES, "2")]).ready_for, DEFAULT_READY_FOR);
         let both = canary(&[(CANARY_NODES, "2"), (CANARY_READY_FOR, "1h 30m")]);
-        assert_eq!((both.nodes, both.ready_for), (2, Duration::from_secs(5400)));
+        assert_eq!((both.nodes, both.ready_for), (2, Duration::from_mins(90)));
         let window = |applies_to| {
             let settings = settings(&[(WINDOW, "22:00-04:00"), (WINDOW_APPLIES_TO, applies_to)]);
             settings.window.unwrap().holds_all

@@ -18,14 +18,13 @@ fn selected(cluster: &Cluster, pairs: &[(&str, &str)]) -> Vec<String> {
     let nodes = cluster.nodes();
     nodes
         .selection(&selector(pairs))
-        .map(|selection| {
+        .map_or_default(|selection| {
             nodes
                 .selected(&selection)
                 .iter()
                 .map(|n| n.name().to_owned())
                 .collect()
         })
-        .unwrap_or_default()
 }
 
 #[test]

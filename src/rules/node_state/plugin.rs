@@ -296,7 +296,7 @@ impl<'a> ResourceVfs<'a> {
         let parsed = ParsedSelectors::new(selectors);
         devices.nics.iter().all(|nic| {
             let mine = self.nics.iter().find(|(n, _)| std::ptr::eq(*n, nic));
-            let ranges = mine.map(|(_, ranges)| ranges.clone()).unwrap_or_default();
+            let ranges = mine.map_or_default(|(_, ranges)| ranges.clone());
             // A policy can name virtual functions that the NIC will not have.
             let nic = devices.configured(nic);
             let wanted = intersection(&nic.all_vfs(), &normalized(ranges));

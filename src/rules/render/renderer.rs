@@ -137,8 +137,7 @@ fn by_directory(mut names: Vec<String>) -> BTreeMap<String, Vec<String>> {
 fn template_error(file: &str, error: &minijinja::Error) -> RenderError {
     let detail = error
         .detail()
-        .map(|detail| format!(": {detail}"))
-        .unwrap_or_default();
+        .map_or_default(|detail| format!(": {detail}"));
     RenderError::Template {
         file: file.to_owned(),
         line: error.line().unwrap_or_default(),

@@ -22,7 +22,7 @@ pub fn default_node_policy(subject: &ValidationSubject<'_>) -> Option<Vec<u8>> {
         return None;
     }
     let stored = subject.old_spec.and_then(Value::as_object);
-    let lacked = stored.map(policy_defaults).unwrap_or_default();
+    let lacked = stored.map_or_default(policy_defaults);
     let patch: Vec<Value> = policy_defaults(subject.spec.as_object()?)
         .into_iter()
         .filter(|default| !lacked.contains(default))

@@ -82,8 +82,7 @@ impl ResourceDevices {
             }
             let mut selected = nodes
                 .selection(policy.node_selector())
-                .map(|selection| nodes.selected(&selection))
-                .unwrap_or_default();
+                .map_or_default(|selection| nodes.selected(&selection));
             selected.truncate(remaining);
             remaining -= selected.len();
             for (node, nics) in view.cluster.with_nics(&selected) {

@@ -20,9 +20,7 @@ pub(crate) fn invalid_holds(
     name: &str,
     annotations: &Value,
 ) -> Vec<FieldError> {
-    settings_of(kind, name, annotations)
-        .map(|settings| settings.errors)
-        .unwrap_or_default()
+    settings_of(kind, name, annotations).map_or_default(|settings| settings.errors)
 }
 
 /// Warns that a hold ends with its object, because a replacement can lack the annotation.

@@ -315,7 +315,7 @@ mod tests {
 
     fn text(statuses: &[Value], was_ready: bool, seconds: i64) -> String {
         let (failing, _) = check(statuses, was_ready, seconds);
-        failing.map(|pods| pods.text()).unwrap_or_default()
+        failing.map_or_default(|pods| pods.text())
     }
 
     fn ready(status: &str) -> Value {

@@ -190,7 +190,7 @@ async fn invalid_data_does_not_affect_other_clients() {
     server.has_ended("handshake_failed", 4).await;
     let mut client = server.connect().await;
     client.write("\r\n\u{1}\u{2}garbage\r\n\r\n").await.unwrap();
-    assert!(client.read().await.unwrap().code == 400);
+    assert_eq!(client.read().await.unwrap().code, 400);
     server.has_ended("broken", 1).await;
     assert_eq!(good.post("/echo", "x").await.unwrap(), ok("x"));
 }

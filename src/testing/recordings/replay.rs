@@ -335,7 +335,7 @@ impl Moment {
 
     fn judge(&self, history: &mut NodeHistory) -> NodeVerdict {
         let settings = JudgeSettings {
-            timeout: Some(Duration::from_secs(1800)),
+            timeout: Some(Duration::from_mins(30)),
             prefix: Some("openshift.io"),
             daemon: None,
         };

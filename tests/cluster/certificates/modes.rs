@@ -97,9 +97,7 @@ async fn everything(scene: &Scene) -> Result<Vec<Value>> {
 }
 
 fn conditions(config: &Value, kind: &str) -> String {
-    world::condition(config, kind)
-        .map(|condition| condition.to_string())
-        .unwrap_or_default()
+    world::condition(config, kind).map_or_default(|condition| condition.to_string())
 }
 
 /// Waits until a condition contains all these texts.

@@ -315,6 +315,5 @@ async fn expired_certificates_are_replaced_immediately() -> Result<()> {
 
 fn keys(data: &Value) -> Vec<&String> {
     data.as_object()
-        .map(|data| data.keys().collect())
-        .unwrap_or_default()
+        .map_or_default(|data| data.keys().collect())
 }

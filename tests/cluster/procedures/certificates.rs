@@ -78,7 +78,7 @@ async fn no_call_fails_on_the_way_to_provided_certificates_and_back() -> Result<
     // cert-manager would replace the Secrets, and no new replica would become ready.
     create_crds_of_cert_manager(admin).await?;
     let direct = release.follow(&["e2e:use-cert-manager"]).await;
-    let error = direct.err().map(|it| it.to_string()).unwrap_or_default();
+    let error = direct.err().map_or_default(|it| it.to_string());
     ensure!(error.contains("First upgrade with"), "{error}");
 
     release.follow(&["test:keep-secrets"]).await?;

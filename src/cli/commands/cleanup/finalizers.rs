@@ -139,7 +139,7 @@ impl Cleaner {
                 other => return other,
             }
             let current = found(call("read", what, api.get_metadata(&name)).await)?;
-            metadata = current.map(|current| current.metadata).unwrap_or_default();
+            metadata = current.map_or_default(|current| current.metadata);
         }
         Err(CallError::conflict("patch", what))
     }

@@ -72,7 +72,7 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> Result<
                 let nad = nads.get(&(namespace, network.name.as_str()));
                 nad.cloned()
             },
-            marked: marked.get(network).map(Vec::as_slice).unwrap_or_default(),
+            marked: marked.get(network).map_or_default(Vec::as_slice),
             is_installed,
             namespace: &namespace,
         });

@@ -156,9 +156,7 @@ fn check(objects: &[Value], known: KnownCluster, warnings: &mut Vec<String>) -> 
                 let flag = FLAGS
                     .iter()
                     .find(|(field, _)| error.field.starts_with(field));
-                let flag = flag
-                    .map(|(_, flag)| format!(" ({flag})"))
-                    .unwrap_or_default();
+                let flag = flag.map_or_default(|(_, flag)| format!(" ({flag})"));
                 format!("{}{flag}: {}", error.field, error.message)
             })
             .collect();

@@ -133,7 +133,7 @@ fn candidate_nodes<'a>(request: &NetworkRequest, cluster: &'a Cluster) -> Result
         bail!("--node: the node {node} does not exist");
     }
     let selection = all.selection(request.selector.as_ref().unwrap_or(&BTreeMap::new()));
-    let mut nodes = selection.map(|it| all.selected(&it)).unwrap_or_default();
+    let mut nodes = selection.map_or_default(|it| all.selected(&it));
     if nodes.is_empty() && request.selector.is_some() {
         bail!("--selector: no node has these labels");
     }
@@ -306,8 +306,7 @@ fn select_node(cluster: &Cluster, name: &str) -> Result<BTreeMap<String, String>
     let selector = BTreeMap::from([(HOSTNAME.to_owned(), hostname.unwrap_or(name).to_owned())]);
     let selected = nodes
         .selection(&selector)
-        .map(|it| nodes.selected(&it))
-        .unwrap_or_default();
+        .map_or_default(|it| nodes.selected(&it));
     if !nodes.is_empty() && !selected.iter().map(|node| node.name()).eq([name]) {
         bail!("--node: the label {HOSTNAME} does not select {name} alone. Use --selector");
     }

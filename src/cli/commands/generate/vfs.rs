@@ -216,7 +216,7 @@ fn physical_nics(
     if range.is_some() && names.is_empty() {
         names.extend(targets.nics.iter().map(|it| &*it.nic.name));
     }
-    let suffix = range.map(|range| format!("#{range}")).unwrap_or_default();
+    let suffix = range.map_or_default(|range| format!("#{range}"));
     NicChoice::Physical {
         pf_names: names.iter().map(|name| format!("{name}{suffix}")).collect(),
         root_devices: addresses.into_iter().map(str::to_owned).collect(),

@@ -114,8 +114,7 @@ impl NodesByNics {
     pub(super) fn add(&mut self, node: &str, state: &ListedState) {
         let status = state.status.as_ref().map(|status| &status.0);
         let mut nics: Vec<ListedNic> = status
-            .map(links)
-            .unwrap_or_default()
+            .map_or_default(links)
             .into_iter()
             .map(|(nic, link, speed)| {
                 let wanted = find_wanted(&state.spec, &nic.pci_address);

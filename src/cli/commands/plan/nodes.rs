@@ -267,7 +267,7 @@ impl<'a> NodeEffects<'a> {
             .extend(refusals.map(|text| format!("node {name}: {text}")));
 
         let node = self.state.nodes.get(name);
-        let allocation = node.map(NodeSummary::allocation).unwrap_or_default();
+        let allocation = node.map_or_default(NodeSummary::allocation);
         let requested = requested_change(self.state, name, &changes);
         if !cancels_request {
             changes.extend(requested);
@@ -386,8 +386,7 @@ impl<'a> NodeEffects<'a> {
             .state
             .nodes
             .get(name)
-            .map(|node| node.operating_system)
-            .unwrap_or_default();
+            .map_or_default(|node| node.operating_system);
         let mut reported = reported.clone();
         if cancels_request {
             reported.is_synced = false;

@@ -13,7 +13,7 @@ pub(super) struct OtherOutcome(pub(super) HashMap<String, Vec<NodeChange>>);
 impl OtherOutcome {
     /// Adds the other changes of a node. An effect stays certain only if both outcomes have it.
     pub(super) fn merge(&self, node: &str, changes: &mut Vec<NodeChange>) {
-        let others = self.0.get(node).map(Vec::as_slice).unwrap_or_default();
+        let others = self.0.get(node).map_or_default(Vec::as_slice);
         merge_rows(changes, others, |change, condition| {
             let is_shared = |it: &NodeChange| it.is_certain && it.effect == change.effect;
             change.is_certain &= condition == OLD && others.iter().any(is_shared);

@@ -140,8 +140,7 @@ fn nodes(facts: &ClusterFacts) -> Finding {
         let selector = default_daemon_nodes(nodes, None);
         let selected = nodes
             .selection(&selector)
-            .map(|selection| nodes.selected(&selection))
-            .unwrap_or_default();
+            .map_or_default(|selection| nodes.selected(&selection));
         let labels: Vec<String> = selector
             .iter()
             .map(|(key, value)| format!("{key}={value}"))

@@ -59,7 +59,7 @@ const INJECTOR_OFF: &str = "the injector is off, so a pod gets a VF only if its 
 /// Exit code if the command cannot run the test.
 const NOT_TESTED: u8 = 2;
 /// The longest `--timeout`. The pods hold their VFs for this time if the command is killed.
-const MAX_TIMEOUT: Duration = Duration::from_secs(86_400);
+const MAX_TIMEOUT: Duration = Duration::from_hours(24);
 const NAMESPACE_HELP: &str = "Namespace in which to look for the network. By default, the command \
     tries the namespace of the context, and then all others. If the command cannot find the \
     operator, give the operator's namespace here instead";

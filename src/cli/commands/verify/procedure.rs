@@ -144,7 +144,7 @@ impl TestRun<'_> {
             name: &self.next_name(),
             placement,
             address: self.addresses.get(self.observed.len()).copied(),
-            peers: &responder.map(ObservedPod::addresses).unwrap_or_default(),
+            peers: &responder.map_or_default(ObservedPod::addresses),
         };
         let manifest = self.template.pod(self.network, &role);
         self.observed.push(self.pods.create(manifest).await?);

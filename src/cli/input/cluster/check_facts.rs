@@ -35,7 +35,7 @@ impl<'a> CheckFacts<'a> {
     ) -> Self {
         let pf_names = policies.read().into_iter().flatten().filter_map(|it| {
             let names = it.spec.as_ref()?.nic_selector.pf_names.as_ref()?;
-            Some((it.metadata.name.as_deref()?, names)).filter(|_| !names.is_empty())
+            (!names.is_empty()).then_some((it.metadata.name.as_deref()?, names))
         });
         let uses_list = daemon
             .read()

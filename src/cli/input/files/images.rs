@@ -92,7 +92,7 @@ pub(crate) fn default_images() -> Result<Images> {
     let deployed = DeployedImage::all()?;
     let image = |name: &str| {
         let found = deployed.iter().find(|image| image.name == name);
-        found.map(|found| found.image.clone()).unwrap_or_default()
+        found.map_or_default(|found| found.image.clone())
     };
     Ok(Images {
         config_daemon: image("sriovConfigDaemon"),

@@ -315,7 +315,7 @@ impl RolloutReport {
             added.nodes = Some(SelectionProgress {
                 ready: status.ready_node_count.unwrap_or_default(),
                 matched,
-                message: progressing.map(|it| it.message.clone()).unwrap_or_default(),
+                message: progressing.map_or_default(|it| it.message.clone()),
             });
         }
     }

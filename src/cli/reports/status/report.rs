@@ -413,11 +413,11 @@ impl PolicyStatus {
         // A policy that asks for no VFs is never ready.
         let is_empty = spec.num_vfs == 0 && matched > Some(0);
         Self {
-            ready: ready.map(|ready| ready.status.clone()).unwrap_or_default(),
-            message: ready.map(|ready| ready.message.clone()).unwrap_or_default(),
+            ready: ready.map_or_default(|ready| ready.status.clone()),
+            message: ready.map_or_default(|ready| ready.message.clone()),
             needs_help: ready.is_some_and(|ready| ready.status == "False")
                 && (is_degraded || is_resting && !is_empty),
-            reason: ready.map(|ready| ready.reason.clone()).unwrap_or_default(),
+            reason: ready.map_or_default(|ready| ready.reason.clone()),
             name: policy.metadata.name.clone().unwrap_or_default(),
             priority: spec.priority.unwrap_or_default(),
             resource_name: spec.resource_name.clone(),

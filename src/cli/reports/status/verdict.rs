@@ -38,7 +38,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
     let first = rollout
         .deciding()
         .next()
-        .map(|it| match it.state {
+        .map_or_default(|it| match it.state {
             // The rows about the waiting nodes have the whole text. The change can be that of
             // another object, such as a deleted policy.
             RolloutPhase::Waiting if WaitReason::parse(&it.reason).is_some() => {
@@ -48,8 +48,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
                 )
             }
             _ => short(&it.line()),
-        })
-        .unwrap_or_default();
+        });
     let mut workloads = report
         .components
         .iter()

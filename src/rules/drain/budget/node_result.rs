@@ -18,11 +18,7 @@ impl DrainBudget {
 
     /// Records the result of a node. Returns the nodes to reconcile.
     pub(crate) fn set_result(&mut self, name: &str, result: NodeResult) -> Vec<SharedName> {
-        let before = self
-            .nodes
-            .get(name)
-            .map(|node| node.result)
-            .unwrap_or_default();
+        let before = self.nodes.get(name).map_or_default(|node| node.result);
         if before == result {
             return Vec::new();
         }

@@ -83,7 +83,7 @@ fn selected_nic_changes(
     if !changes.is_empty() {
         return changes;
     }
-    let old = before.map(resources).unwrap_or_default();
+    let old = before.map_or_default(resources);
     let new = resources(after);
     if old != new {
         let text = format!("resources: {old} -> {new}");

@@ -95,7 +95,7 @@ fn the_innermost_error_decides_the_advice() {
         ),
     ] {
         for message in wrapped(&format!("{outer}: {inner}")) {
-            let advice = find(&message).map(SandboxError::advice).unwrap_or_default();
+            let advice = find(&message).map_or_default(SandboxError::advice);
             assert!(advice.contains(said), "{message}: {advice}");
         }
     }

@@ -304,8 +304,7 @@ impl ComparedNode<'_> {
 
     fn stored_origin(&self) -> SpecOrigin {
         self.stored
-            .map(|stored| (*stored.origin).clone())
-            .unwrap_or_default()
+            .map_or_default(|stored| (*stored.origin).clone())
     }
 
     fn versions(&self) -> Versions {

@@ -255,7 +255,7 @@ mod tests {
             (state.unwrap(), serde_json::from_value(node).unwrap());
         let now = Timestamp::from_second(seconds).unwrap();
         let settings = JudgeSettings {
-            timeout: Some(std::time::Duration::from_secs(1800)),
+            timeout: Some(std::time::Duration::from_mins(30)),
             prefix: Some("example.com"),
             daemon: None,
         };

@@ -148,8 +148,7 @@ pub(crate) fn selected_nodes<'a>(policy: &ParsedPolicy, view: ClusterView<'a>) -
     let nodes = view.cluster.nodes();
     nodes
         .selection(policy.node_selector())
-        .map(|selection| nodes.selected(&selection))
-        .unwrap_or_default()
+        .map_or_default(|selection| nodes.selected(&selection))
 }
 
 /// The NICs that do not support a setting of the policy.

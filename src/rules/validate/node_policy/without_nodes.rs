@@ -37,8 +37,7 @@ pub(crate) fn find_wait(policy: &ParsedPolicy, cluster: &Cluster) -> Option<Stri
     let selector = policy.node_selector();
     let selected = nodes
         .selection(selector)
-        .map(|it| nodes.selected(&it))
-        .unwrap_or_default();
+        .map_or_default(|it| nodes.selected(&it));
     if selected.is_empty() {
         return Some(no_match::describe_no_node(selector, nodes));
     }

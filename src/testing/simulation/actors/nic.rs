@@ -13,6 +13,7 @@ pub(crate) const MAX_MTU: u64 = 9216;
 const DEFAULT_MTU: u64 = 1500;
 
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Nic {
     bus: usize,
     pub(crate) name: String,

@@ -110,9 +110,7 @@ impl RunningPlugin {
 
 /// Writes the devices of the running program into the Node or into its `ResourceSlice`.
 pub(crate) fn publish(world: &World, server: &Server, plugin: Option<&RunningPlugin>) {
-    let devices = plugin
-        .map(|it| it.devices(world, server))
-        .unwrap_or_default();
+    let devices = plugin.map_or_default(|it| it.devices(world, server));
     let is_dra = plugin.is_some_and(|plugin| plugin.is_dra);
     // The kubelet keeps the name of a resource that has no devices left.
     let node = world.node(server);

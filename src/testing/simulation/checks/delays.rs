@@ -10,4 +10,4 @@ pub(crate) const GRACE: Duration = Duration::from_secs(MAX_WATCH_DELAY + 15);
 /// The time after which a new pause or window counts, also if a watch or a list is late.
 pub(crate) const HOLD_GRACE: Duration = Duration::from_secs(3);
 /// A server that is absent for longer can exceed the progress timeout of 30 minutes.
-pub(crate) const HARMLESS_ABSENCE: Duration = Duration::from_secs(25 * 60);
+pub(crate) const HARMLESS_ABSENCE: Duration = Duration::from_mins(25);

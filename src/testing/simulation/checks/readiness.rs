@@ -18,7 +18,7 @@ use crate::testing::simulation::{
 };
 
 /// The operator waits 30 minutes for a config daemon that has lost its label.
-const AWAITED: Duration = Duration::from_secs(25 * 60);
+const AWAITED: Duration = Duration::from_mins(25);
 
 /// The time within which a leader with current caches updates the conditions.
 pub(crate) const REACTION: Duration = Duration::from_secs(10);

@@ -23,11 +23,11 @@ use crate::testing::simulation::{
 
 /// The time without progress after which a cluster is settled. It exceeds the longest timer of the
 /// operator.
-pub(crate) const QUIET: Duration = Duration::from_secs(36 * 60);
+pub(crate) const QUIET: Duration = Duration::from_mins(36);
 /// The number of drains or boots for one spec, within [`QUIET`], that needs a condition.
 const MANY: usize = 5;
 /// The longest wait for a cluster to settle.
-const SETTLE_LIMIT: Duration = Duration::from_secs(6 * 3600);
+const SETTLE_LIMIT: Duration = Duration::from_hours(6);
 
 /// Waits until the cluster has settled. Returns false if it does not settle.
 pub(crate) async fn wait(world: &World) -> bool {

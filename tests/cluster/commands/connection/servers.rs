@@ -65,7 +65,7 @@ impl Server {
     /// Returns the requests since the last call.
     pub(super) fn take_requests(&self) -> Vec<String> {
         let requests = self.requests.lock();
-        requests.map(|mut all| all.split_off(0)).unwrap_or_default()
+        requests.map_or_default(|mut all| all.split_off(0))
     }
 }
 

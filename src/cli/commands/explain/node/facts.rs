@@ -94,7 +94,7 @@ impl NodeFacts {
         let node = self.node_summary();
         let context = NodeContext {
             prefix: self.prefix(),
-            events: self.events.read().map(Vec::as_slice).unwrap_or_default(),
+            events: self.events.read().map_or_default(Vec::as_slice),
         };
         let state = self.state();
         self.judged = state.and_then(|state| NodeWithVerdict::new(node, state, context, self.now));

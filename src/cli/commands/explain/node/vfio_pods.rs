@@ -75,7 +75,7 @@ fn changing_resources(facts: &NodeFacts) -> Option<VfResources> {
 }
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let vfs = facts.state().map(NodeVfs::new).unwrap_or_default();
+    let vfs = facts.state().map_or_default(NodeVfs::new);
     let pods = facts.vfio_pods.iter();
     pods.filter_map(|pod| explain_pod(facts, pod, &vfs))
         .collect()

@@ -63,7 +63,7 @@ pub(super) async fn read_groups(
             return;
         }
         let networks = pod.annotations().get(NETWORK_STATUS);
-        let attached = networks.map(|it| Attachment::all(it)).unwrap_or_default();
+        let attached = networks.map_or_default(|it| Attachment::all(it));
         let status = pod.status.as_ref();
         let details = fingerprint((
             status.map(|it| (&it.phase, waiting_cause(&pod).map(|(reason, _)| reason))),

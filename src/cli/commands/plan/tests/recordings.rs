@@ -114,10 +114,7 @@ impl Prediction {
             }
         }
         let mut plan = plan_of(cluster(moment), &command(&flags).unwrap(), &objects).unwrap();
-        let node = plan["nodes"]
-            .get_mut(0)
-            .map(Value::take)
-            .unwrap_or_default();
+        let node = plan["nodes"].get_mut(0).map_or_default(Value::take);
         Self {
             node,
             warnings: warnings.join("\n"),

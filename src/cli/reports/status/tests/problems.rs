@@ -171,7 +171,7 @@ fn the_certificates() {
         "{of_cert_manager:?}"
     );
     let expired = problems(|world| {
-        world.now = after(now(), Duration::from_secs(3600 * 31));
+        world.now = after(now(), Duration::from_hours(31));
         world.lease = Readable::Read(Some(lease("a", world.now)));
     });
     assert!(

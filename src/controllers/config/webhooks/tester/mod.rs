@@ -36,7 +36,7 @@ const BACKOFF_WHILE_FAILING: Duration = Duration::from_secs(5);
 /// The longest backoff between attempts that prove nothing.
 const BACKOFF_WHILE_UNTESTED: Duration = Duration::from_secs(60);
 /// The time after which such attempts end until the webhook changes. It covers a slow upgrade.
-const UNTESTED_LIMIT: Duration = Duration::from_secs(30 * 60);
+const UNTESTED_LIMIT: Duration = Duration::from_mins(30);
 /// The time after which a bad result counts. A Service can lack its new endpoints for a moment.
 const LASTING_AFTER: Duration = Duration::from_secs(10);
 

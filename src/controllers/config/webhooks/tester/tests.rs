@@ -63,8 +63,7 @@ impl Leader {
         self.conditions
             .lock()
             .first()
-            .map(|it| it.reason.clone())
-            .unwrap_or_default()
+            .map_or_default(|it| it.reason.clone())
     }
 }
 

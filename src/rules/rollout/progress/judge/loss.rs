@@ -178,7 +178,7 @@ impl OfferHistory {
         }
         let node = view.node.identity;
         let own = self.record.as_deref().filter(|record| record.node == node);
-        let mut offers = own.map(|it| it.offers.to_vec()).unwrap_or_default();
+        let mut offers = own.map_or_default(|it| it.offers.to_vec());
         if *view.report == DaemonReport::Applied {
             offers.retain(|offer| !view.is_changed(offer));
             if matches!(view.activity, NodePhase::Ready | NodePhase::Offering) {

@@ -25,7 +25,7 @@ use crate::{
 };
 
 const SETTINGS: JudgeSettings<'_> = JudgeSettings {
-    timeout: Some(Duration::from_secs(1800)),
+    timeout: Some(Duration::from_mins(30)),
     prefix: Some("example.com"),
     daemon: None,
 };
