@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use time::OffsetDateTime;
 
@@ -47,7 +47,7 @@ pub(crate) enum CaError {
 impl CertificateWithKey {
     /// Creates a CA that is valid for `lifetime` from `now`.
     pub(crate) fn new_ca(now: Timestamp, lifetime: Duration) -> Result<Self, CaError> {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let mut params = params(CA_NAME, now, after(now, lifetime))?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![
@@ -81,7 +81,7 @@ impl CertificateWithKey {
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         with_key(&params.signed_by(&key, &issuer)?, &key)
     }
 }
@@ -152,6 +152,17 @@ mod tests {
         let validity = ca.certificate().validity();
         assert_eq!(validity.not_before, before(now(), BACKDATE));
         assert_eq!(validity.not_after, after(now(), Duration::from_secs(60)));
+    }
+
+    /// The default of rcgen is P-384, which slows each handshake.
+    #[test]
+    fn each_key_is_on_the_curve_p256() {
+        let ca = ca();
+        let issued = ca.issue(&operator_service(), now(), BACKDATE).unwrap();
+        for certificate in [ca.certificate(), issued.certificate()] {
+            let (_, x509) = parse_x509_certificate(certificate.der()).unwrap();
+            assert_eq!(x509.public_key().parsed().unwrap().key_size(), 256);
+        }
     }
 
     #[test]

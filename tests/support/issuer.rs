@@ -81,7 +81,10 @@ impl Issuer {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         dates(&mut params);
-        let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+        let ca = CertifiedIssuer::self_signed(
+            params,
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
+        )?;
         Ok(Self { ca })
     }
 
@@ -115,7 +118,7 @@ impl Issuer {
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
         dates(&mut params);
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         Ok(IssuedCertificate {
             certificate: params.signed_by(&key, &self.ca)?.pem(),
             key: key.serialize_pem(),

@@ -31,7 +31,10 @@ impl Pki {
             KeyUsagePurpose::KeyCertSign,
             KeyUsagePurpose::DigitalSignature,
         ];
-        let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+        let ca = CertifiedIssuer::self_signed(
+            params,
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
+        )?;
 
         let names = vec![
             api_server.to_string(),
@@ -49,7 +52,7 @@ impl Pki {
             self::params("admin", Some("system:masters"), Vec::new())?,
             ExtendedKeyUsagePurpose::ClientAuth,
         )?;
-        let accounts = KeyPair::generate()?;
+        let accounts = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
 
         let pki = Self {
             directory: directory.to_owned(),
@@ -137,7 +140,7 @@ fn sign(
 ) -> Result<(String, String)> {
     params.extended_key_usages = vec![usage];
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let certificate = params.signed_by(&key, ca)?;
     Ok((certificate.pem(), key.serialize_pem()))
 }
