@@ -1,14 +1,6 @@
-//! The result of a check, and the groups in which a report shows the results of many nodes.
+//! The result of a check.
 
-use std::collections::BTreeMap;
-
-use jiff::Timestamp;
-
-use super::rank;
-use crate::{base::text::ShortList, rules::rollout::change::timed_wait::WaitEnd};
-
-/// The most subjects that a group names.
-const SHOWN: usize = 3;
+use crate::rules::rollout::change::timed_wait::WaitEnd;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Severity {
@@ -41,51 +33,4 @@ pub(crate) struct Finding {
     pub(crate) fix: Option<String>,
     /// The command that shows more. Without it and without `fix`, the node state does.
     pub(crate) inspect: Option<String>,
-}
-
-/// The findings of one check that have the same headline.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FindingGroup {
-    pub(crate) check: &'static str,
-    pub(crate) severity: Severity,
-    pub(crate) what: String,
-    pub(crate) remedy: String,
-}
-
-impl FindingGroup {
-    /// Returns the groups in the order of the checks.
-    pub(crate) fn all<'a>(
-        findings: impl IntoIterator<Item = &'a Finding>,
-        now: Timestamp,
-    ) -> Vec<Self> {
-        let mut groups: BTreeMap<_, Vec<&Finding>> = BTreeMap::new();
-        for it in findings {
-            let key = (rank(it.check), it.severity, &it.headline);
-            groups.entry(key).or_default().push(it);
-        }
-        let groups = groups.into_values();
-        groups.filter_map(|it| Self::new(&it, now)).collect()
-    }
-
-    fn new(findings: &[&Finding], now: Timestamp) -> Option<Self> {
-        let first = findings.first()?;
-        let mut subjects = ShortList::new(SHOWN);
-        subjects.extend(findings.iter().map(|it| &it.subject));
-        let (headline, subjects) = (&first.headline, subjects.join(", "));
-        let fixes = findings.iter().take(SHOWN);
-        let fixes: Vec<&str> = fixes.filter_map(|it| it.fix.as_deref()).collect();
-        Some(Self {
-            check: first.check,
-            severity: first.severity,
-            what: match findings.iter().filter_map(|it| it.end).min() {
-                Some(end) => format!("{subjects}: {headline} {}", end.text(now)),
-                None => format!("{headline} {subjects}"),
-            },
-            remedy: match &first.remedy {
-                Some(remedy) => remedy.clone(),
-                None if fixes.is_empty() => format!("kubectl sriov explain node/{}", first.node),
-                None => fixes.join("; "),
-            },
-        })
-    }
 }

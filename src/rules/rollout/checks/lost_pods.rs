@@ -4,7 +4,6 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::POD_WITHOUT_VF;
 use crate::{
     api::{SriovNetworkNodeState, annotations::NETWORK_STATUS, causes::Cause},
     base::{
@@ -20,6 +19,7 @@ use crate::{
     },
 };
 
+pub(crate) const POD_WITHOUT_VF: &str = "PodWithoutVf";
 /// The cause that makes the next leader compare the pods of a node with its report.
 pub(crate) const PODS_UNCHECKED: &str = "PodsUnchecked";
 

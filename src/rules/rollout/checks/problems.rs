@@ -1,6 +1,10 @@
 //! The checks whose findings the operator stores.
 
-use super::{CheckedNode, Finding, RETIRED, Severity, lost_pods::LostPod};
+use super::{
+    facts::CheckedNode,
+    finding::{Finding, Severity},
+    lost_pods::LostPod,
+};
 use crate::{
     api::{
         DEVICE_PLUGIN_LABEL,
@@ -17,6 +21,7 @@ use crate::{
     },
 };
 
+pub(crate) const RETIRED: &str = "Retired";
 pub(super) const NODE: &str = "Node";
 pub(super) const STATE: &str = "SriovNetworkNodeState";
 

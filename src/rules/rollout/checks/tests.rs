@@ -1,15 +1,20 @@
 //! Tests the checks of a node, and the form in which the operator stores their findings.
 
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{lost_pods::AttachedPod, *};
+use super::{
+    lost_pods::{AttachedPod, LostPod},
+    *,
+};
 use crate::{
-    api::{SriovNetworkNodeState, annotations::NETWORK_STATUS},
+    api::{SriovNetworkNodeState, annotations::NETWORK_STATUS, causes::Cause},
     rules::{
         node::multus::VfFault,
         rollout::{
             conditions::StoredConditions,
             progress::judge::{JudgeSettings, NodeHistory},
+            stored::NodeStateSummary,
         },
     },
     testing::{merged, object},

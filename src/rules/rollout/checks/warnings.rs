@@ -2,7 +2,11 @@
 
 use jiff::Timestamp;
 
-use super::{CheckedNode, Finding, Severity, problems::STATE};
+use super::{
+    facts::CheckedNode,
+    finding::{Finding, Severity},
+    problems::STATE,
+};
 use crate::{
     api::KEEP_STATE_UNTIL,
     base::{field_error::annotation_path, time::expiry_text},
