@@ -222,7 +222,14 @@ impl Image {
             place(&from, folder.path(), Path::new(to))?;
         }
         for library in libraries(binary)? {
-            place(&library, folder.path(), &library)?;
+            let name = library.file_name().context("the library has no name")?;
+            // The image has no cache of ldconfig, so only the loader can keep an unusual path.
+            if name.to_string_lossy().starts_with("ld-") {
+                place(&library, folder.path(), &library)?;
+            } else {
+                place(&library, folder.path(), &Path::new("/lib").join(name))?;
+                place(&library, folder.path(), &Path::new("/lib64").join(name))?;
+            }
         }
         Ok(Self { folder, stage })
     }
