@@ -35,9 +35,9 @@ impl RestartDuty {
         Some(Self::new(words.next()?.parse().ok()?, words))
     }
 
-    /// Returns true if a pod has had its VFs since before the end of the change.
+    /// Returns true if a pod has got its VFs before the end of the change.
     pub(crate) fn covers(&self, pod: &DrainedPod) -> bool {
-        !pod.lacks_sandbox && pod.attached_at.is_none_or(|at| at < self.at)
+        pod.attached_at.is_none_or(|at| at < self.at)
     }
 
     pub(crate) fn has_resource(&self, name: &str) -> bool {

@@ -188,7 +188,9 @@ impl RestartedPods {
     }
 
     fn is_older(&self, pod: &DrainedPod) -> bool {
+        // A new leader can miss a boot. A pod without a sandbox gets new VFs with the next one.
         pod.is_running()
+            && !pod.lacks_sandbox
             && self.older.as_ref().is_none_or(|it| it.contains(&pod.uid))
             && self.inherited.as_ref().is_none_or(|it| it.covers(pod))
     }

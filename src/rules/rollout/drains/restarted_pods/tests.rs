@@ -91,6 +91,22 @@ fn only_a_successful_report_that_shows_the_loss_restarts_a_pod() {
 }
 
 #[test]
+fn a_pod_that_waits_for_its_sandbox_after_a_boot_stays() {
+    for (status, restarts) in [("False", 0), ("True", 1)] {
+        let sandbox = json!({"type": "PodReadyToStartContainers", "status": status});
+        let patch = json!({"status": {"conditions": [sandbox]}});
+        let pods = [pod(
+            "a",
+            &merged(patch, &annotated(RESTART_AFTER_DRAIN, "true")),
+        )];
+        let mut drain = RestartedPods::default();
+        assert_eq!(drain.choose_annotated(&pods).len(), restarts, "{status}");
+        drain.judge(&pods, &state("Succeeded", 4, 4, &json!({"name": "eth0"})));
+        assert_eq!(drain.choose_lost(&pods).len(), restarts, "{status}");
+    }
+}
+
+#[test]
 fn a_pod_that_has_got_its_vf_after_the_change_stays() {
     let report = |sync| state(sync, 4, 4, &json!({"name": "eth0"}));
     let mut drain = drained(&json!({}));
