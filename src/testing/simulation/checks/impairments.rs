@@ -63,7 +63,17 @@ pub(crate) fn check_reports(world: &World, server: &Server) {
     let state = world.state(server);
     let lost = lost_pods(world, server);
     let lacks_link = server.truth().nics.iter().any(|nic| !nic.has_cable);
+    let runs_dra = server.truth().runs_dra;
+    let intents = world.possible_intents();
+    let cannot_move = intents
+        .iter()
+        .any(|it| it.blocks_move(&server.name, runs_dra));
+    let is_unmoved = !reported(&state, "NotMoved").is_empty();
     let rules = [
+        (
+            is_unmoved && !cannot_move,
+            "a node that can move is reported",
+        ),
         (
             reported(&state, "PodWithoutVf") != lost,
             "the reported pods are not those without their VFs",
@@ -73,7 +83,7 @@ pub(crate) fn check_reports(world: &World, server: &Server) {
             "the reported link is not that of the server",
         ),
         (
-            state.is("Impaired") != (lacks_link || !lost.is_empty()),
+            state.is("Impaired") != (lacks_link || !lost.is_empty() || is_unmoved),
             "the condition Impaired does not match the server",
         ),
         (!state.is("Ready"), "a cable or a pod makes a node unready"),
