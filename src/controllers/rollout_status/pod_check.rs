@@ -1,5 +1,6 @@
 //! Compares the pods of a node with each successful report, to find those without their VFs. No
-//! cache has the pods of users, so a node is listed after such a report, and while it has such pods.
+//! cache has the pods of users, so a node is listed after such a report, and while it has such
+//! pods.
 
 use std::{collections::HashMap, time::Duration};
 
