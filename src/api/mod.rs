@@ -40,6 +40,7 @@ pub mod operator_config;
 pub mod ovs_network;
 pub mod pool_config;
 mod resource;
+pub(crate) mod webhook_entries;
 
 pub use annotations::WAIT_FOR_CONFIG;
 pub(crate) use annotations::{DAEMON_AWAY_UNTIL, KEEP_STATE_UNTIL, RESERVED_CPUS, STARTED_EARLY};

@@ -6,12 +6,14 @@ use kube::{ResourceExt as _, api::DynamicObject};
 use serde_json::{Value, json};
 
 use super::ownership::applied_entry;
-use crate::api::{annotations::INJECT_SERVICE_CA, dry_run::is_test_entry};
+use crate::api::{
+    annotations::INJECT_SERVICE_CA, dry_run::is_test_entry, webhook_entries::main_entry,
+};
 
 /// A live webhook configuration. Its test entry does not count, because it admits no object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LiveWebhookConfiguration {
-    /// The `caBundle` of its first webhook, which is the main entry.
+    /// The `caBundle` of its main entry.
     pub(crate) ca_bundle: Option<Vec<u8>>,
     /// True if the operator has written every bundle, and nobody has changed one since.
     pub(crate) is_own: bool,
@@ -44,7 +46,7 @@ fn decode(object: &DynamicObject) -> LiveWebhookConfiguration {
             .filter(|bundle| !bundle.is_empty())
     };
     LiveWebhookConfiguration {
-        ca_bundle: webhooks.first().copied().and_then(bundle),
+        ca_bundle: bundle(main_entry(&object.data["webhooks"])),
         is_own: webhooks
             .iter()
             .all(|webhook| has_own_bundle(object, &webhook["name"])),

@@ -9,6 +9,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::catalog::VALIDATING_PATH;
+use crate::api::webhook_entries::main_entry;
 
 /// The number of hexadecimal digits of a segment.
 const DIGITS: usize = 32;
@@ -17,7 +18,7 @@ pub(crate) const PLACEHOLDER: &str = "redacted";
 
 /// Returns the path of the main entry in the list `webhooks` of a configuration.
 pub(crate) fn main_path(entries: &Value) -> Option<&str> {
-    entries[0]["clientConfig"]["service"]["path"].as_str()
+    main_entry(entries)["clientConfig"]["service"]["path"].as_str()
 }
 
 /// Returns the segment of the main entry, unless it is missing or short enough to guess.
@@ -62,6 +63,20 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_foreign_first_entry_hides_no_segment() {
+        let random = format_segment(7);
+        let entry = |name: &str, path: String| json!({"name": name, "clientConfig": {"service": {"path": path}}});
+        let entries = json!([
+            entry("audit.example.com", "/audit".to_owned()),
+            entry(
+                "operator-webhook.sriovnetwork.openshift.io",
+                format!("{VALIDATING_PATH}/{random}")
+            ),
+        ]);
+        assert_eq!(segment(&entries), Some(&*random));
+    }
 
     #[test]
     fn only_a_long_random_segment_is_kept() {

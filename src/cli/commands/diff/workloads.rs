@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
+use crate::api::webhook_entries::main_entry;
 use crate::{
     api::pool_config::LabelSelector,
     base::text::ShortList,
@@ -77,7 +78,8 @@ async fn add_skipped_pods(cluster: &DiffCluster, report: &mut DiffReport) {
 
 /// Returns true if the API server sends the pods of a namespace to the live injector.
 fn receives(injector: &Value, namespace: &Value) -> bool {
-    let selector = LabelSelector::deserialize(&injector["webhooks"][0]["namespaceSelector"]).ok();
+    let selector =
+        LabelSelector::deserialize(&main_entry(&injector["webhooks"])["namespaceSelector"]).ok();
     let labels = &namespace["metadata"]["labels"];
     ParsedLabelSelector::parse("namespaceSelector", selector.as_ref())
         .is_ok_and(|selector| selector.is_match(|key| labels[key].as_str()))

@@ -13,6 +13,7 @@ use kube::ResourceExt;
 use serde_json::Value;
 
 use super::{injectors, permissions};
+use crate::api::webhook_entries::main_entry;
 use crate::{
     api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
     certs::published::WebhookConfiguration,
@@ -243,7 +244,8 @@ async fn read_webhooks(reader: &FactReader<'_>) -> Readable<Vec<(String, String)
         found = found.and_then(|mut found| {
             live.map(|live| {
                 let live = live.unwrap_or_default();
-                let called = live["webhooks"][0]["clientConfig"]["service"]["namespace"].as_str();
+                let called =
+                    main_entry(&live["webhooks"])["clientConfig"]["service"]["namespace"].as_str();
                 found.extend(called.map(|called| (configuration.to_string(), called.to_owned())));
                 found
             })

@@ -14,6 +14,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{components::is_enabled, gather::StatusObjects};
+use crate::api::webhook_entries::main_entry;
 use crate::{
     api::OPERATOR_LABEL,
     certs::{bundle::Bundle, published::WebhookConfiguration},
@@ -143,7 +144,7 @@ pub(super) fn plain_path_warning(gathered: &StatusObjects) -> Option<(String, St
 }
 
 fn registered(live: &Value) -> RegisteredWebhook {
-    let webhook = &live["webhooks"][0];
+    let webhook = main_entry(&live["webhooks"]);
     let policy = webhook["failurePolicy"].as_str().unwrap_or("Fail");
     let bundle = ca_bundle(live);
     let cas = bundle.certificates().iter().map(|certificate| CaStatus {
@@ -164,9 +165,8 @@ fn registered(live: &Value) -> RegisteredWebhook {
 
 /// Returns the `caBundle` of a webhook configuration.
 pub(crate) fn ca_bundle(live: &Value) -> Bundle {
-    let text = live
-        .pointer("/webhooks/0/clientConfig/caBundle")
-        .and_then(Value::as_str)
+    let text = main_entry(&live["webhooks"])["clientConfig"]["caBundle"]
+        .as_str()
         .unwrap_or_default();
     Bundle::from_live(&STANDARD.decode(text).unwrap_or_default())
 }

@@ -8,6 +8,7 @@ use super::{
     facts::PodFacts,
     requests::{count, needed_by, running_devices},
 };
+use crate::api::webhook_entries::is_main_entry;
 use crate::{
     certs::published::WebhookConfiguration,
     cli::commands::explain::explanation::{Evidence, Explanation},
@@ -114,7 +115,9 @@ fn cause(facts: &PodFacts) -> Option<InjectionCause> {
             "kubectl sriov status".to_owned(),
         ));
     };
-    let webhook = configuration.webhooks.iter().flatten().next();
+    let mut entries = configuration.webhooks.iter().flatten();
+    let named = entries.clone().find(|it| is_main_entry(&it.name));
+    let webhook = named.or_else(|| entries.next());
     if webhook.is_some_and(|webhook| is_exempt(webhook, &facts.namespace)) {
         return Some((
             format!(
