@@ -65,6 +65,25 @@ impl SecretReconciler {
         secret.is_some_and(|secret| !object::is_of_service_ca(&secret, service_uid))
     }
 
+    /// Deletes the Secret of `endpoint` if OpenShift's service CA has created it for an earlier
+    /// Service of the same name. The service CA would never replace it.
+    ///
+    /// # Errors
+    /// If a request fails.
+    pub(crate) async fn delete_restored(
+        &self,
+        endpoint: &TlsEndpoint,
+        service_uid: Option<&str>,
+    ) -> Result<(), SecretError> {
+        self.refresh().await?;
+        if let Some(secret) = self.secret(&endpoint.secret)
+            && object::is_of_earlier_service(&secret, &endpoint.service.name, service_uid)
+        {
+            self.delete(&secret).await?;
+        }
+        Ok(())
+    }
+
     /// Checks that OpenShift's service CA can create the Secret of `endpoint`.
     ///
     /// # Errors

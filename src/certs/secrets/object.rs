@@ -98,6 +98,19 @@ pub(super) fn is_of_service_ca(secret: &Secret, service_uid: Option<&str>) -> bo
     origins.any(|uid| Some(uid.as_str()) == service_uid) && !is_annotated_by_cert_manager(secret)
 }
 
+/// Returns whether OpenShift's service CA has created a Secret for an earlier Service of this name,
+/// as after the restoration of a backup.
+pub(super) fn is_of_earlier_service(secret: &Secret, service: &str, uid: Option<&str>) -> bool {
+    let names_service = ["beta", "alpha"].iter().any(|stage| {
+        let key = format!("service.{stage}.openshift.io/originating-service-name");
+        secret
+            .annotations()
+            .get(&key)
+            .is_some_and(|it| it == service)
+    });
+    names_service && !is_annotated_by_cert_manager(secret) && !is_of_service_ca(secret, uid)
+}
+
 /// The data of a Secret. Empty if there is no Secret, or if it has no data.
 pub(super) fn data(secret: Option<&Cached<Secret>>) -> SecretData {
     let data = secret.and_then(|secret| secret.data.clone());

@@ -127,9 +127,8 @@ pub(crate) enum SecretError {
     /// OpenShift's service CA has not created a serving Secret for the present Service.
     #[error(
         "Secret {namespace}/{name} exists, and OpenShift's service CA only writes to Secrets that \
-         it has created for the present Service, which excludes restored ones. To let the service \
-         CA create a new one, delete it. Until then, its certificate stays in use, but a \
-         webhook that is not registered stays off"
+         it has created for the present Service. To let the service CA create a new one, delete \
+         it. Until then, its certificate stays in use, but a webhook that is not registered stays off"
     )]
     NotOfServiceCa {
         /// Namespace of the Secret.

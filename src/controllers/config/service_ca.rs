@@ -58,6 +58,11 @@ impl ServiceCaCheck<'_> {
             let live = self.services.get(namespace, name);
             let service = live.as_ref().and_then(|live| live.as_service());
             let uid = service.and_then(|service| service.metadata.uid.as_deref());
+            if component.is_enabled(config)
+                && let Err(error) = self.secrets.delete_restored(endpoint, uid).await
+            {
+                report.add_secret_error(&error);
+            }
             let checked = self
                 .secrets
                 .check_service_ca(endpoint, uid, self.input)

@@ -55,25 +55,14 @@ async fn is_issued(scene: &Scene, (service, name): (&str, &str)) -> Result<()> {
 #[tokio::test]
 async fn a_new_installation_asks_for_no_certificate_while_an_older_secret_has_the_name()
 -> Result<()> {
-    names_older_secrets(false).await
-}
-
-#[tokio::test]
-async fn the_conditions_name_the_restored_secrets_of_the_service_ca() -> Result<()> {
-    names_older_secrets(true).await
-}
-
-async fn names_older_secrets(are_restored: bool) -> Result<()> {
     let mut scene = with_exporter_images().await?;
     let admin = &scene.admin().clone();
     let [operator, injector] = ENDPOINTS;
     let former = Issuer::new("former")?;
     for (service, name) in [operator, injector, EXPORTER] {
         let mut older = secret(name, "Opaque", &former.issue(service)?, &former.bundle());
-        if are_restored {
-            older["metadata"]["annotations"] =
-                json!({ ORIGINATING_SERVICE: service, ORIGINATING_UID: "former" });
-        }
+        older["metadata"]["annotations"] =
+            json!({ ORIGINATING_SERVICE: "other", ORIGINATING_UID: "former" });
         admin.create(&older).await?;
     }
     let _stand_in = StandIn::start(admin, Role::ServiceCa, Issuer::new("service-ca")?);
@@ -106,8 +95,7 @@ async fn names_older_secrets(are_restored: bool) -> Result<()> {
     both_answer(&scene).await?;
 
     // A registered webhook keeps working, but withdraws its request.
-    let annotations = are_restored.then(|| json!({ ORIGINATING_UID: "former" }));
-    let foreign = json!({ "metadata": { "annotations": annotations } });
+    let foreign = json!({ "metadata": { "annotations": null } });
     admin.merge(SECRET, operator.1, &foreign).await?;
     says(&scene, "Degraded", &[operator.1, "delete it"]).await?;
     let asks = async |expected: bool| {
@@ -123,6 +111,26 @@ async fn names_older_secrets(are_restored: bool) -> Result<()> {
     both_answer(&scene).await?;
     admin.delete(SECRET, operator.1).await?;
     asks(true).await?;
+    scene.was_allowed_everything()
+}
+
+#[tokio::test]
+async fn the_operator_deletes_the_restored_secrets_of_the_service_ca() -> Result<()> {
+    let mut scene = with_exporter_images().await?;
+    let admin = &scene.admin().clone();
+    let former = Issuer::new("former")?;
+    for (service, name) in ENDPOINTS {
+        let mut restored = secret(name, "Opaque", &former.issue(service)?, &former.bundle());
+        restored["metadata"]["annotations"] =
+            json!({ ORIGINATING_SERVICE: service, ORIGINATING_UID: "former" });
+        admin.create(&restored).await?;
+    }
+    let _stand_in = StandIn::start(admin, Role::ServiceCa, Issuer::new("service-ca")?);
+    start_on_openshift(&mut scene).await?;
+    scene.configure(&both_webhooks()).await?;
+    scene.is_ready().await?;
+    both_answer(&scene).await?;
+    scene.is_quiet("the new Secrets").await?;
     scene.was_allowed_everything()
 }
 
@@ -146,8 +154,8 @@ async fn the_exporter_gets_a_certificate_after_a_change_of_the_mode_and_after_te
     let [beta, alpha] = FAILURE_COUNTERS;
     let repair = format!("annotate service {service} {beta}- {alpha}-");
     says(&scene, "Ready", &["False", &repair]).await?;
-    let restored = json!({ "metadata": { "annotations": { ORIGINATING_UID: "former" } } });
-    admin.merge(SECRET, name, &restored).await?;
+    let foreign = json!({ "metadata": { "annotations": null } });
+    admin.merge(SECRET, name, &foreign).await?;
     says(&scene, "Degraded", &[name, "delete it"]).await?;
     says(&scene, "Ready", &["False", &repair]).await?;
     admin.delete(SECRET, name).await?;
