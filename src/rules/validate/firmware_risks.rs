@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    base::text::{ShortList, node_count},
+    base::{
+        field_error::FieldError,
+        text::{ShortList, node_count},
+    },
     rules::{
         model::{Cluster, Node, ParsedPolicy, daemon_settings::DaemonSettings},
         node::config_daemon::firmware_writes,
@@ -84,6 +87,39 @@ impl<'a> FirmwareRisks<'a> {
             affected.ports.insert(port.to_owned());
             affected.nodes.extend(names);
         }
+    }
+
+    /// Returns an error if a policy converts a port with a link that it does not name. Many users
+    /// take `linkType` for a filter.
+    pub(crate) fn find_unnamed(
+        &self,
+        policy: &ParsedPolicy,
+        cluster: &Cluster,
+    ) -> Option<FieldError> {
+        let link_type = policy.link_type()?;
+        let affected = self
+            .0
+            .get(&FirmwareRisk::LinkType(link_type.to_ascii_uppercase()))?;
+        let selector = policy.nics();
+        let mut unnamed = AffectedPorts::default();
+        for node in &affected.nodes {
+            for nic in cluster.nics(node).unwrap_or_default() {
+                let is_converted = affected.ports.contains(nic.label()) && selector.is_match(nic);
+                if is_converted && selector.claimed_vfs(nic).is_none() {
+                    unnamed.ports.insert(nic.label().to_owned());
+                    unnamed.nodes.insert(node);
+                }
+            }
+        }
+        (!unnamed.ports.is_empty()).then(|| {
+            let detail = format!(
+                "is no filter, and would convert ports that have a link: {}. If a node loses its \
+                 uplink, no revert reaches it. List the ports that you mean in \
+                 spec.nicSelector.pfNames or rootDevices",
+                unnamed.describe()
+            );
+            FieldError::invalid("spec.linkType", link_type, detail)
+        })
     }
 
     /// Returns the warnings. Each ends with its ports, so that a shortened one keeps its advice.

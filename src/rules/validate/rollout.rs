@@ -262,6 +262,9 @@ impl<'a> Rollout<'a> {
                 }
             }
         }
+        if let Some(error) = self.new.and_then(|it| risks.find_unnamed(it, self.cluster)) {
+            return validation.add_error(error);
+        }
         affected.set_limit(self.cluster.drainer_with(self.settings).pace(|| {
             let pools = self.cluster.pool_candidates(&drained);
             common_drain_limit(&pools, self.cluster.nodes(), &drained)
