@@ -46,6 +46,11 @@ pub const DRAIN_GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";
 /// Annotation of a node state: the pool that the node has left during its drain. Empty if the node
 /// had no pool.
 pub(crate) const DRAIN_LEFT_POOL: &str = "sriovnetwork.openshift.io/drain-left-pool";
+/// Annotation of a node state: `true` if the operator has taken `DrainComplete` back, so that the
+/// config daemon may already be changing the node.
+pub(crate) const DRAIN_REOPENED: &str = "sriovnetwork.openshift.io/drain-reopened";
+/// Annotation of a node state: the record with which the operator has stopped a loop of reboots.
+pub(crate) const REBOOTS_STOPPED: &str = "sriovnetwork.openshift.io/reboots-stopped";
 /// Annotation of a node state: the generation for which the operator has canceled a drain without a
 /// cause.
 pub(crate) const DRAIN_CANCELED: &str = "sriovnetwork.openshift.io/drain-canceled";

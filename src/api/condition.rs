@@ -14,6 +14,8 @@ pub const READY: &str = "Ready";
 pub(crate) const DRAINING: &str = "Draining";
 /// The condition of the config that says if config daemons make no progress.
 pub(crate) const NODES_STALLED: &str = "NodesStalled";
+/// The condition of the config that says if drains wait for the cordons of others.
+pub(crate) const WAITING_FOR_CORDONS: &str = "WaitingForCordons";
 
 // The condition `Degraded` of the config names these duties of controllers with their lasting
 // errors. `explain node` looks for them.
@@ -22,6 +24,14 @@ pub(crate) const DRAIN_DUTY: &str = "drain nodes";
 pub(crate) const DRA_DUTY: &str = "configure the DRA driver";
 /// The condition of the config that says if the API server fails to call a webhook.
 pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
+
+impl super::SriovOperatorConfig {
+    /// Returns the condition [`WAITING_FOR_CORDONS`] if it is True.
+    pub(crate) fn cordon_wait(&self) -> Option<&Condition> {
+        self.condition(WAITING_FOR_CORDONS)
+            .filter(|it| it.status == "True")
+    }
+}
 
 /// The longest message of a condition.
 const MAX_MESSAGE_BYTES: usize = 2048;

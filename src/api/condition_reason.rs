@@ -21,6 +21,7 @@ pub(crate) const WARNINGS: &str = "Warnings";
 pub(crate) const DRAIN_BLOCKED: &str = "DrainBlocked";
 pub(crate) const DRAINS_IN_PROGRESS: &str = "DrainsInProgress";
 pub(crate) const NO_DRAINS: &str = "NoDrains";
+pub(crate) const FOREIGN_CORDON: &str = "ForeignCordon";
 pub(crate) const NO_PROGRESS: &str = "NoProgress";
 pub(crate) const CALL_FAILED: &str = "CallFailed";
 pub(crate) const NOT_TESTED: &str = "NotTested";

@@ -73,6 +73,8 @@ reasons! {
     DrainBlocked: Warning DrainNode,
     /// A drain took too long, and the operator tries again later.
     DrainGivenUp: Warning DrainNode,
+    /// The operator has stopped a node that reboots in a loop.
+    RebootsStopped: Warning DrainNode,
     /// A node is drained, so that its config daemon can continue.
     DrainCompleted: Normal DrainNode,
     /// Pods that the operator never restarts stay on a drained node, and can lose their VFs.

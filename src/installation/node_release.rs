@@ -21,7 +21,8 @@ use crate::{
         DEVICE_PLUGIN_LABEL, SriovNetworkNodeState, SriovNetworkNodeStateSpec,
         annotations::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_DOUBT, DRAIN_GIVEN_UP,
-            DRAIN_LEFT_POOL, DRAIN_STARTED, EXTERNAL_DRAINER, SPEC_ORIGIN, STATE,
+            DRAIN_LEFT_POOL, DRAIN_REOPENED, DRAIN_STARTED, EXTERNAL_DRAINER, REBOOTS_STOPPED,
+            SPEC_ORIGIN, STATE,
         },
     },
     base::{json_scan::member, time},
@@ -352,6 +353,8 @@ fn without_drain() -> Value {
         DRAIN_STARTED: null,
         DRAIN_GIVEN_UP: null,
         DRAIN_LEFT_POOL: null,
+        DRAIN_REOPENED: null,
+        REBOOTS_STOPPED: null,
         DRAIN_DOUBT: null,
     } } })
 }

@@ -60,10 +60,10 @@ impl ConditionMetrics {
         for kind in NetworkKind::ALL {
             self.export_networks(kind, scrape);
         }
-        for reason in WaitReason::documented() {
+        for reason in WaitReason::counted() {
             let count = self.delays.read(|tracker| tracker.count_held(reason));
             let count = i64::try_from(count).unwrap_or(i64::MAX);
-            metrics.held_nodes.with([reason.as_str()]).set(count);
+            metrics.held_nodes.with([reason.label()]).set(count);
         }
     }
 

@@ -7,6 +7,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
+    time::Duration,
 };
 
 use jiff::Timestamp;
@@ -15,6 +16,7 @@ use parking_lot::Mutex;
 use super::key::{BATCH_DELAY, DrainKey};
 use crate::{
     api::{SriovOperatorConfig, condition::READY},
+    base::time,
     caches::Caches,
     controllers::{ControllerContext, ControllerInputs, Queue, shared::node_table::VerdictChange},
     k8s::cache::{Cache, CacheChange},
@@ -85,7 +87,8 @@ impl DrainCaches {
         });
         let nodes = inputs.watch(caches.nodes(), {
             let budget = Arc::clone(&budget);
-            move |change, queue| on_node(change, &budget, queue)
+            let timeout = context.settings.components.node_progress_timeout;
+            move |change, queue| on_node(change, &budget, timeout, queue)
         });
         let states = inputs.watch(caches.node_states(), {
             let budget = Arc::clone(&budget);
@@ -174,6 +177,11 @@ impl DrainCaches {
     /// budget nor a paused MachineConfigPool.
     pub(crate) fn record_held(&self, node: &str) {
         self.release_slot(node);
+        self.postpone_pause(node);
+    }
+
+    /// Records that a node needs no paused MachineConfigPool.
+    pub(super) fn postpone_pause(&self, node: &str) {
         if self.held.lock().insert(node.into()) {
             self.queue.add_after(DrainKey::PausedPools, BATCH_DELAY);
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
@@ -190,6 +198,17 @@ impl DrainCaches {
         }
         self.release_slot(node);
         self.budget(|budget| budget.claim(node, given_up))
+    }
+
+    /// Lets the cordon of a node age. Returns the delay until it counts no more.
+    pub(super) fn follow_cordon(&self, node: &str, has_lost_vfs: bool) -> Option<Duration> {
+        let now = time::now();
+        let (next, left) = self.budget(|budget| budget.follow_cordon(node, has_lost_vfs, now));
+        if !next.is_empty() {
+            self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+        }
+        add_nodes(&self.queue, &next);
+        left
     }
 
     /// Records whether a node counts toward `maxUnavailable` because of its pods.
@@ -271,6 +290,7 @@ fn add_nodes(queue: &Queue<DrainKey>, nodes: &[Arc<str>]) {
 fn on_node(
     change: &CacheChange<'_, NodeSummary>,
     budget: &Mutex<DrainBudget>,
+    progress_timeout: Duration,
     queue: &Queue<DrainKey>,
 ) {
     if !change.has_changed(|node| node) {
@@ -278,7 +298,16 @@ fn on_node(
     }
     queue.add_after(DrainKey::DevicePlugins, BATCH_DELAY);
     let labels = change.after.map(|node| &node.labels);
-    add_nodes(queue, &budget.lock().set_node(&change.key.name, labels));
+    let mut budget = budget.lock();
+    add_nodes(queue, &budget.set_node(&change.key.name, labels));
+    if let Some(node) = change.after {
+        let next = budget.set_cordon(&change.key.name, node, progress_timeout, time::now());
+        add_nodes(queue, &next);
+    }
+    drop(budget);
+    if change.has_changed(NodeSummary::foreign_cordon) {
+        queue.add_after(DrainKey::Conditions, BATCH_DELAY);
+    }
     queue.add(DrainKey::Node(change.key.name.clone()));
     // The node may have been the last one of its MachineConfigPool with a request.
     if change
@@ -321,6 +350,9 @@ fn on_state(
             protocol::is_draining_or_drained(change.after.and_then(|state| state.drain_progress()));
         let mut budget = budget.lock();
         add_nodes(queue, &budget.set_draining(name, is_draining_or_drained));
+        let has_settings = change.after.is_some_and(|it| it.written.has_settings());
+        let is_adopted = change.after.is_some_and(|it| it.has_adopted_drain());
+        add_nodes(queue, &budget.set_settings(name, has_settings, is_adopted));
         if let Some(pool) = change.after.and_then(|state| state.drain_left_pool()) {
             budget.set_left_pool(name, pool);
         }

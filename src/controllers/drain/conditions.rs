@@ -1,8 +1,8 @@
-//! The conditions of the config about nodes: `Draining`, and `NodesStalled` if config daemons make
-//! no progress. Pure. The operator adds a condition when it is True for the first time. The
-//! controller of the config writes the other conditions.
+//! The conditions of the config about nodes: `Draining`, `WaitingForCordons`, and `NodesStalled` if
+//! config daemons make no progress. Pure. The operator adds a condition when it is True for the
+//! first time. The controller of the config writes the other conditions.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 
@@ -10,12 +10,13 @@ use super::stalled::StalledNodes;
 use crate::{
     api::{
         Condition, SriovOperatorConfig,
-        condition::{DRAINING, NODES_STALLED},
+        condition::{DRAINING, NODES_STALLED, WAITING_FOR_CORDONS},
         condition_reason::{
-            AS_EXPECTED, DRAIN_BLOCKED, DRAINS_IN_PROGRESS, NO_DRAINS, NO_PROGRESS,
+            AS_EXPECTED, DRAIN_BLOCKED, DRAINS_IN_PROGRESS, FOREIGN_CORDON, NO_DRAINS, NO_PROGRESS,
         },
     },
     base::text::ShortList,
+    rules::drain::foreign_cordon::{describe_counted, describe_reboot_wait},
 };
 
 /// The number of blocked nodes that a message names.
@@ -24,7 +25,20 @@ const LISTED_NODES: usize = 5;
 /// Returns true if the stored conditions say that a node cannot drain.
 pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
     let draining = config.condition(DRAINING);
-    draining.is_some_and(|it| it.reason == DRAIN_BLOCKED)
+    draining.is_some_and(|it| it.reason == DRAIN_BLOCKED) || config.cordon_wait().is_some()
+}
+
+/// Describes the nodes whose reboots wait for their own cordons, and those whose cordons delay other
+/// nodes. One object has these names, so that an upgrade writes no node state for each node.
+pub(super) fn describe_cordons(waiting: &[Box<str>], counted: &[Arc<str>]) -> Option<String> {
+    let list = |names: &mut dyn Iterator<Item = &str>| names.collect::<ShortList>().join(", ");
+    let reboots = waiting
+        .first()
+        .map(|first| describe_reboot_wait(&list(&mut waiting.iter().map(|it| &**it)), first));
+    let others =
+        (!counted.is_empty()).then(|| describe_counted(&list(&mut counted.iter().map(|it| &**it))));
+    let texts: Vec<String> = reboots.into_iter().chain(others).collect();
+    (!texts.is_empty()).then(|| texts.join(". Other "))
 }
 
 /// Returns the conditions if one of them has changed. `blocked` says why nodes cannot drain, by
@@ -34,6 +48,7 @@ pub(crate) fn changed_conditions(
     is_draining: bool,
     blocked: &BTreeMap<Box<str>, String>,
     stalled: &StalledNodes,
+    cordons: Option<&str>,
     now: Timestamp,
 ) -> Option<Vec<Condition>> {
     let before = config.conditions();
@@ -61,9 +76,13 @@ pub(crate) fn changed_conditions(
     } else {
         condition(NODES_STALLED, true, NO_PROGRESS, &stalled.message())
     };
-    // One write contains both, because the API server removes the conditions that a field manager
+    let cordons = match cordons {
+        Some(message) => condition(WAITING_FOR_CORDONS, true, FOREIGN_CORDON, message),
+        None => condition(WAITING_FOR_CORDONS, false, AS_EXPECTED, ""),
+    };
+    // One write contains all, because the API server removes the conditions that a field manager
     // leaves out.
-    let conditions: Vec<Condition> = [draining, stalled].into_iter().flatten().collect();
+    let conditions: Vec<Condition> = [draining, stalled, cordons].into_iter().flatten().collect();
     let is_changed = conditions.iter().any(|after| !before.contains(after));
     is_changed.then_some(conditions)
 }
@@ -90,7 +109,14 @@ mod tests {
         let none = BTreeMap::new();
         let fine = StalledNodes::default();
         let changed = |before: &[Condition], is_draining, blocked, second| {
-            changed_conditions(&config(before), is_draining, blocked, &fine, at(second))
+            changed_conditions(
+                &config(before),
+                is_draining,
+                blocked,
+                &fine,
+                None,
+                at(second),
+            )
         };
         assert_eq!(changed(&[], false, &none, 10), None);
         let started = changed(&[], true, &none, 10).unwrap();
@@ -126,9 +152,9 @@ mod tests {
             count: 1,
             ..StalledNodes::default()
         };
-        let both = changed_conditions(&config(&[]), true, &none, &stalled, at(1)).unwrap();
+        let both = changed_conditions(&config(&[]), true, &none, &stalled, None, at(1)).unwrap();
         assert_eq!(both.len(), 2);
-        let after = changed_conditions(&config(&both), false, &none, &fine, at(2)).unwrap();
+        let after = changed_conditions(&config(&both), false, &none, &fine, None, at(2)).unwrap();
         let statuses: Vec<&str> = after.iter().map(|one| one.status.as_str()).collect();
         assert_eq!(statuses, ["False", "False"]);
     }

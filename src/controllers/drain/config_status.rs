@@ -2,7 +2,7 @@
 
 use super::{
     DrainController,
-    conditions::{changed_conditions, has_blocked_drain},
+    conditions::{changed_conditions, describe_cordons, has_blocked_drain},
     key::BATCH_DELAY,
 };
 use crate::{
@@ -10,7 +10,10 @@ use crate::{
     base::time,
     controllers::ReconcileOutcome,
     k8s::call::CallError as Error,
-    rules::{drain::protocol, rollout::progress::tracker::RolloutTracker},
+    rules::{
+        drain::protocol,
+        rollout::{progress::tracker::RolloutTracker, terms::WaitReason},
+    },
 };
 
 impl DrainController {
@@ -48,7 +51,14 @@ impl DrainController {
                 .any(|state| protocol::is_draining_or_drained(state.drain_progress()))
         });
         let blocked = self.delays.read(RolloutTracker::blocked_drains);
-        let changed = changed_conditions(&config, is_draining, &blocked, &stalled, now);
+        let cordons = describe_cordons(
+            &self
+                .delays
+                .read(|it| it.drains_waiting_for(WaitReason::ForeignCordon)),
+            &self.caches.budget(|it| it.find_awaited_cordons()),
+        );
+        let cordons = cordons.as_deref();
+        let changed = changed_conditions(&config, is_draining, &blocked, &stalled, cordons, now);
         if let Some(conditions) = changed {
             self.writer.write_conditions(&config, &conditions).await?;
         }

@@ -35,6 +35,14 @@ impl DrainController {
         request: DrainRequest,
         ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
+        if request == DrainRequest::Reboot && self.forbids_reboot(name) {
+            // The request waits again, and no longer counts toward `maxUnavailable`.
+            self.writer.end_drain(name, node, state, None).await?;
+            return Ok(ReconcileOutcome::Done);
+        }
+        if self.stays_uncordoned(name, node, state).await? {
+            return Ok(ReconcileOutcome::Done);
+        }
         let mut waits = ReconcileOutcome::Done;
         if is_before_cordon(node, state) {
             let (hold, outcome) = self.find_hold(name, node, state, request).await?;
@@ -99,12 +107,16 @@ impl DrainController {
                 return Ok(ReconcileOutcome::Retry);
             }
         }
-        if request == DrainRequest::Reboot && self.has_only_one_node() {
+        let is_alone = request == DrainRequest::Reboot && self.has_only_one_node();
+        if !is_alone && !node.view().unschedulable {
+            self.writer.cordon(name, node).await?;
+        }
+        if self.stays_stopped(name, node, state).await? {
+            return Ok(ReconcileOutcome::Done);
+        }
+        if is_alone {
             let note = "the operator evicts no pods, because the cluster has no other node";
             return self.complete(name, state, note).await;
-        }
-        if !node.view().unschedulable {
-            self.writer.cordon(name, node).await?;
         }
         self.evict_pods(name, node, state, request).await
     }

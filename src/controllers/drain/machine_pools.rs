@@ -129,6 +129,20 @@ impl MachinePools {
         Ok(PoolPause::Paused)
     }
 
+    /// Returns true while the pool of a node has an update. A change of a pool then triggers a
+    /// reconcile of the node.
+    pub(super) async fn is_updating(&self, name: &str, node: &NodeSummary) -> Result<bool, Error> {
+        let Some(openshift) = self.openshift() else {
+            return Ok(false);
+        };
+        let Ok(pool) = self.pool_of(node).await? else {
+            return Ok(false);
+        };
+        openshift.waiting.lock().insert(name.into());
+        let pool = openshift.machine_pools.get("", &pool);
+        Ok(pool.is_some_and(|it| pause::step_before_drain(it.view()) == PauseStep::Wait))
+    }
+
     /// Resumes each pool that the operator paused, unless the config daemon of one of its nodes has
     /// a request.
     pub(crate) async fn resume(&self) -> Result<(), Error> {

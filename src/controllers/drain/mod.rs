@@ -26,6 +26,7 @@ mod draining;
 mod early_plugins;
 mod events;
 mod evictions;
+mod foreign_cordons;
 mod holds;
 mod key;
 mod machine_pools;
@@ -221,9 +222,10 @@ impl Controller for DrainController {
     async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
         match key {
             DrainKey::Node(name) => {
+                let counts_for = self.caches.follow_cordon(name, self.has_lost_vfs(name));
                 let outcome = self.reconcile_node(name).await;
                 let again = self.follow_restarts(name).await;
-                let outcome = outcome?.requeue_within(again);
+                let outcome = outcome?.requeue_within(again).requeue_within(counts_for);
                 Ok(outcome.requeue_within(self.follow_cause(name).await?))
             }
             DrainKey::Pool(name) => {

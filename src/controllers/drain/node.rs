@@ -65,7 +65,10 @@ impl DrainController {
             DrainStep::Idle if can_move(&node, state) => {
                 return self.continue_move(name, &node, state).await;
             }
-            DrainStep::Idle => self.rest(name, &node, state).await?,
+            DrainStep::Idle => {
+                self.rest(name, &node, state).await?;
+                return self.follow_reboots(name, &node, state).await;
+            }
             // After an uninstallation, nobody would remove the annotation of the Node.
             DrainStep::Initialize { .. } if self.has_deleted_owner(state) => self.stop(name),
             DrainStep::Initialize {

@@ -1,9 +1,86 @@
-//! Keeps nodes from beginning a change with which another node reboots in a loop.
+//! Stops a node that reboots in a loop, and keeps other nodes from beginning the same change.
 
+use std::time::Duration;
+
+use super::DrainController;
 use crate::{
-    controllers::shared::NodeTable,
-    rules::rollout::{stored::WrittenState, terms::NodePhase},
+    api::event_reason::Reason,
+    base::object::Cached,
+    controllers::{
+        ReconcileOutcome,
+        shared::{NodeTable, reboot_events::read_reboot_events},
+    },
+    k8s::call::CallError as Error,
+    rules::{
+        drain::{
+            DRAIN_COMPLETE,
+            reboot_stop::{RebootStop, STOPPED, StopStep},
+        },
+        model::{Cluster, NodeSummary},
+        rollout::{
+            stored::{NodeStateSummary, WrittenState},
+            terms::NodePhase,
+        },
+    },
 };
+
+/// The interval at which the controller lists the Events of a node in a loop. A boot takes longer.
+const EVENT_CHECK: Duration = Duration::from_secs(5);
+
+impl DrainController {
+    /// Takes `DrainComplete` back when a node in a loop begins its next reboot. Only an Event shows
+    /// this before the config daemon has started again.
+    pub(super) async fn follow_reboots(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<ReconcileOutcome, Error> {
+        if state.drain_progress() != Some(DRAIN_COMPLETE) || state.view().external {
+            return Ok(ReconcileOutcome::Done);
+        }
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        let judged = self.table.get(name).filter(|it| {
+            it.verdict.phase == NodePhase::RebootLoop && it.state.generation == state.generation
+        });
+        let Some(judged) = judged.filter(|_| !settings.disables_drain) else {
+            return Ok(ReconcileOutcome::Done);
+        };
+        let since = judged.verdict.since.max(state.drain_completed());
+        let events = read_reboot_events(&self.client, &self.namespace, name).await?;
+        let last = events.into_iter().filter_map(|(at, _)| at).max();
+        if last.is_none() || last < since {
+            return Ok(ReconcileOutcome::RequeueAfter(EVENT_CHECK));
+        }
+        let has_booted = !node.is_down && node.ready_changed_at > last;
+        let stop = RebootStop::new(node, has_booted, settings);
+        self.writer.reopen_drain(name, state, Some(stop)).await?;
+        let note = format!("the node reboots in a loop, so {STOPPED}");
+        self.events
+            .record_step(name, state, Reason::RebootsStopped, &note);
+        Ok(ReconcileOutcome::Done)
+    }
+
+    /// Returns true if the operator has stopped the reboots of a node, and nobody has acted since.
+    pub(super) async fn stays_stopped(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<bool, Error> {
+        let Some(stop) = state.reboot_stop() else {
+            return Ok(false);
+        };
+        let judged = self.table.get(name);
+        let is_looping = judged.is_none_or(|it| it.verdict.phase == NodePhase::RebootLoop);
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        let step = stop.next_step(node, is_looping, settings);
+        if let StopStep::Record(stop) = step {
+            self.writer.reopen_drain(name, state, Some(stop)).await?;
+        }
+        Ok(step != StopStep::Grant)
+    }
+}
 
 /// Returns another node that reboots in a loop with one of the policies or the RDMA mode of this
 /// one.

@@ -1,4 +1,4 @@
-//! Makes sure that a node has no ordinary pods when its config daemon reboots it.
+//! Takes `DrainComplete` back if a drain no longer protects the pods of its node.
 
 use super::DrainController;
 use crate::{
@@ -32,7 +32,8 @@ impl DrainController {
         self.caches.nodes.read(|nodes| nodes.len() == 1)
     }
 
-    /// Extends a drain that is not enough for a reboot. Returns true if the node state has changed.
+    /// Extends a drain that is not enough for a reboot, or reopens one whose node has lost our
+    /// cordon. Returns true if the node state has changed.
     pub(super) async fn extend_drain(
         &self,
         name: &str,
@@ -49,19 +50,23 @@ impl DrainController {
         {
             return Ok(false);
         }
-        let is_uncordoned = view.current == Some(DRAIN_COMPLETE)
-            && !node.is_cordoned()
-            && !self.has_only_one_node();
-        let note = match state.drain_request(Some(node)) {
-            Some(DRAIN_REQUIRED) if self.expects_reboot(node, state) => {
-                "the operator evicts all pods, because the new settings reboot the node"
-            }
-            Some(REBOOT_REQUIRED) if is_uncordoned => {
-                "the operator drains the node again, because it was uncordoned and can still reboot"
-            }
-            _ => return Ok(false),
+        let request = state.drain_request(Some(node));
+        let is_reboot = request == Some(REBOOT_REQUIRED);
+        let is_open = view.current == Some(DRAIN_COMPLETE)
+            && (is_reboot || has_drain_request(node.daemon_request()));
+        let note = if request == Some(DRAIN_REQUIRED) && self.expects_reboot(node, state) {
+            self.writer.drain_all_pods(name, state).await?;
+            "the operator evicts all pods, because the new settings reboot the node"
+        } else if is_open && !node.is_cordoned() && !self.has_only_one_node() {
+            self.writer.reopen_drain(name, state, None).await?;
+            "the operator drains the node again, because it was uncordoned before its config daemon \
+             had finished. To keep it uncordoned, first run: kubectl sriov rollout pause"
+        } else if is_open && is_reboot && self.forbids_reboot(name) {
+            self.writer.reopen_drain(name, state, None).await?;
+            "the operator takes the drain back, because the cordon is no longer its own"
+        } else {
+            return Ok(false);
         };
-        self.writer.drain_all_pods(name, state).await?;
         self.events
             .record_step(name, state, Reason::DrainStarted, note);
         Ok(true)

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{
     DrainController,
     cancellation::reported_node,
+    foreign_cordons::CordonEffect,
     key::{BATCH_DELAY, DrainKey},
     reboot_loops::find_looping_node,
 };
@@ -23,7 +24,7 @@ use crate::{
                 cause::describe_start, decide_request,
             },
             stored::NodeStateSummary,
-            terms::NodeWait,
+            terms::{NodeWait, WaitReason},
         },
     },
 };
@@ -58,11 +59,14 @@ impl DrainController {
     pub(super) async fn answer_request(
         &self,
         name: &str,
-        node: &NodeSummary,
+        node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
         ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
         self.records.with(name, |it| it.evictions = None);
+        if self.refuse_hand_over(name, node, state).await? {
+            return Ok(ReconcileOutcome::Done);
+        }
         let request = self.pending_request(name, node, state);
         let mut whole = None;
         if request.is_doubtful() && request.kind() == DrainRequest::Reboot {
@@ -80,7 +84,16 @@ impl DrainController {
             ..request
         };
         let (hold, until_change) = self.find_hold(name, node, state, request.kind()).await?;
+        let mut cordon = CordonEffect::default();
+        if hold.is_none() {
+            cordon = self
+                .find_cordon_effect(name, node, state, request.kind())
+                .await?;
+        }
+        let until_change = until_change.requeue_within(cordon.check_after);
         let obstacles = RequestObstacles {
+            cordon: cordon.wait,
+            needs_no_place: cordon.needs_no_place,
             given_up: self.given_up_limit(name, state),
             hold,
             is_comparing: self.awaits_comparison(name, state),
@@ -146,7 +159,13 @@ impl DrainController {
                             .record_cause(name, state, Reason::DrainBlocked, &note);
                     }
                     DrainDenial::Full { pool, .. } => {
-                        let wait = NodeWait::of_full_pool(pool.as_deref());
+                        let wait = NodeWait::of_full_pool(WaitReason::PoolFull, pool.as_deref());
+                        self.events.record_wait(name, state, &wait, &note);
+                    }
+                    DrainDenial::Cordoned { pool, .. } => {
+                        self.caches.postpone_pause(name);
+                        let wait =
+                            NodeWait::of_full_pool(WaitReason::PoolCordoned, pool.as_deref());
                         self.events.record_wait(name, state, &wait, &note);
                     }
                     _ => self.events.unblock(name),

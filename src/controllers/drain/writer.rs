@@ -14,7 +14,7 @@ use crate::{
         Condition, SriovNetworkNodeState, SriovOperatorConfig,
         annotations::{
             CORDONED_BY, CURRENT_STATE, DESIRED_STATE, DRAIN_CANCELED, DRAIN_DOUBT, DRAIN_GIVEN_UP,
-            DRAIN_LEFT_POOL, DRAIN_STARTED, RESTART_DUE, STATE,
+            DRAIN_LEFT_POOL, DRAIN_REOPENED, DRAIN_STARTED, REBOOTS_STOPPED, RESTART_DUE, STATE,
         },
     },
     base::{
@@ -36,7 +36,7 @@ use crate::{
     rules::{
         drain::{
             CordonAction, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, MachinePool, pause,
-            reboots::full_drain_annotations, restart_duty::RestartDuty,
+            reboot_stop::RebootStop, reboots::full_drain_annotations, restart_duty::RestartDuty,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -195,6 +195,24 @@ impl DrainWriter {
         self.patch_state(name, state, annotations).await
     }
 
+    /// Takes `DrainComplete` back from a config daemon that may already be changing the node. With
+    /// `stop`, the node stays in the drain until a person acts.
+    pub(crate) async fn reopen_drain(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+        stop: Option<RebootStop>,
+    ) -> Result<(), Error> {
+        let annotations = json!({
+            CURRENT_STATE: DRAINING,
+            // The time limit of the first evictions can have expired long ago.
+            DRAIN_STARTED: time_now(),
+            DRAIN_REOPENED: "true",
+            REBOOTS_STOPPED: stop.and_then(RebootStop::annotation),
+        });
+        self.patch_state(name, state, annotations).await
+    }
+
     /// Requests the current drain for the config daemon, so that the drain lasts until its success.
     pub(crate) async fn hand_over_drain(
         &self,
@@ -222,6 +240,8 @@ impl DrainWriter {
         let annotations = json!({
             CURRENT_STATE: DRAIN_COMPLETE,
             DRAIN_DOUBT: null,
+            DRAIN_REOPENED: null,
+            REBOOTS_STOPPED: null,
             RESTART_DUE: RestartDuty::new(time::now(), []).to_string(),
         });
         self.patch_state(name, state, annotations).await
@@ -271,7 +291,7 @@ impl DrainWriter {
     ) -> Result<(), Error> {
         let mut annotations = without_drain(node);
         // An incomplete drain has changed no VF, so it keeps the record of an earlier one.
-        if state.drain_progress() == Some(DRAIN_COMPLETE) {
+        if state.has_completed_drain() {
             annotations[RESTART_DUE] = duty.map(|it| it.to_string()).into();
         }
         self.patch_state(name, state, annotations).await
@@ -441,8 +461,13 @@ impl DrainWriter {
 
 /// Returns the annotations that end a drain.
 fn without_drain(node: &NodeSummary) -> Value {
-    let mut annotations =
-        json!({ CURRENT_STATE: IDLE, DRAIN_STARTED: null, DRAIN_LEFT_POOL: null });
+    let mut annotations = json!({
+        CURRENT_STATE: IDLE,
+        DRAIN_STARTED: null,
+        DRAIN_LEFT_POOL: null,
+        DRAIN_REOPENED: null,
+        REBOOTS_STOPPED: null,
+    });
     // The config daemon would wait without end for a request that only the operator has written.
     if node.daemon_request() == Some(IDLE) {
         annotations[DESIRED_STATE] = IDLE.into();

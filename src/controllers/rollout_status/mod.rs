@@ -251,7 +251,7 @@ impl RolloutStatusController {
             state: &state,
             verdict: &verdict,
             lost_pods: &pods.lost,
-            is_drain_blocked: drain_wait.is_some_and(|it| it.reason.needs_repair()),
+            is_drain_blocked: drain_wait.is_some_and(|it| it.reason.outlasts_limit()),
             now: time::now(),
             command: CommandFacts::default(),
         };

@@ -2,32 +2,23 @@
 //! about reboots.
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Event;
 use kube::Client;
 use serde_json::Value;
 
 use crate::{
-    base::{json_scan::decode_limited, object::Cached},
+    base::object::Cached,
     controllers::{
-        ControllerContext,
-        writes::calls::{NODE_STATE, ResourceRef},
+        ControllerContext, shared::reboot_events::read_reboot_events, writes::calls::ResourceRef,
     },
     k8s::{
         apply::Kind,
-        call::{CALL_TIMEOUT, CallError as Error, CallSlots, limit_time},
-        collection::Collection,
-        event_time::occurrences,
+        call::{CallError as Error, CallSlots},
     },
-    rules::{node::config_daemon::failures::REBOOT_EVENT, rollout::conditions::STATUS_MANAGER},
+    rules::rollout::conditions::STATUS_MANAGER,
 };
 
 /// The number of writes that run at the same time. The specs of node states are more urgent.
 const CONCURRENT_WRITES: usize = 2;
-
-/// The most Events that are read about one node, and the number in memory at the same time. A
-/// compromised node can create large ones.
-const MAX_EVENTS: usize = 40;
-const EVENTS_PER_PAGE: u32 = 4;
 
 /// Sends the requests of the controller.
 pub(super) struct RolloutStatusWriter {
@@ -51,21 +42,7 @@ impl RolloutStatusWriter {
         &self,
         node: &str,
     ) -> Result<Vec<(Option<Timestamp>, u32)>, Error> {
-        let selector = format!(
-            "involvedObject.kind={},involvedObject.name={node},reason={REBOOT_EVENT}",
-            NODE_STATE.kind
-        );
-        let events = Collection::of::<Event>(Some(&self.namespace)).with_fields(selector);
-        let mut found = Vec::new();
-        let events = events.only_first(MAX_EVENTS, EVENTS_PER_PAGE);
-        let listed = events.list(&self.client, |page| {
-            let events = page
-                .iter()
-                .filter_map(|event| decode_limited(&event.text).ok());
-            found.extend(events.map(|event: Event| occurrences(&event)));
-        });
-        limit_time(CALL_TIMEOUT, "list the Events of", node, listed).await?;
-        Ok(found)
+        read_reboot_events(&self.client, &self.namespace, node).await
     }
 
     /// Applies the status of an object, and returns the new version of the object.

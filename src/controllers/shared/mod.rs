@@ -7,6 +7,7 @@ mod kept_pause;
 mod new_leader;
 mod node_delays;
 pub(crate) mod node_table;
+pub(crate) mod reboot_events;
 pub(crate) mod template_wait;
 
 pub(crate) use self::{

@@ -20,6 +20,9 @@
 //! A pool can limit the time of a drain. If the operator gives up a drain, the node state returns
 //! from Draining to Idle, and `drain-given-up` says since when the node waits for the next attempt.
 //!
+//! `DrainComplete` returns to Draining, with `drain-reopened`, if somebody uncordons the node, or
+//! if the node reboots in a loop.
+//!
 //! The operator sets `cordoned-by` in the same write that cordons a node, so that it never
 //! uncordons a node that an administrator cordoned. `drain-started` marks the drains of this
 //! operator. The upstream operator uncordons every node that it drained, and this operator ends the
@@ -27,6 +30,7 @@
 
 pub(crate) mod budget;
 pub(crate) mod drained_pod;
+pub(crate) mod foreign_cordon;
 mod machine_pool;
 mod node;
 pub(crate) mod node_vfs;
@@ -34,6 +38,7 @@ pub(crate) mod pause;
 pub(crate) mod pods;
 pub(crate) mod protocol;
 pub(crate) mod queue;
+pub(crate) mod reboot_stop;
 pub(crate) mod reboots;
 pub(crate) mod replicas;
 pub(crate) mod restart_duty;

@@ -6,6 +6,7 @@
 
 pub(crate) mod allocation;
 mod annotation_reader;
+pub(crate) mod cordon;
 pub(crate) mod daemon_nodes;
 pub(crate) mod daemon_settings;
 pub(crate) mod drain_timeout;

@@ -9,14 +9,11 @@ use serde_json::Value;
 use super::{
     LabelList,
     allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
+    cordon::Cordon,
     operating_system::OperatingSystem,
-    taint::NodeTaint,
+    taint::{NodeTaint, TimedTaint},
 };
-use crate::base::{
-    fingerprint::{fingerprint, stable_hash},
-    quantity::ParsedQuantity,
-    text::shorten,
-};
+use crate::base::{fingerprint::stable_hash, quantity::ParsedQuantity, text::shorten};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub(crate) const CORDONED_BY_OPERATOR: &str = "sriov-operator";
@@ -39,7 +36,6 @@ type Devices = Box<[(Box<str>, u32)]>;
 /// The parts of a Node that are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "NodeBody")]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct NodeSummary {
     pub labels: LabelList,
     /// `spec.providerID`, empty if absent.
@@ -53,7 +49,7 @@ pub(crate) struct NodeSummary {
     pub(crate) ready_changed_at: Option<Timestamp>,
     /// The stable hash of the uid.
     pub(crate) identity: u32,
-    /// The fingerprint of the boot ID.
+    /// The stable hash of the boot ID.
     pub(crate) boot: Option<u64>,
     /// The allocatable devices, and those of the DRA driver. `None` if no kubelet has written the
     /// status.
@@ -61,7 +57,8 @@ pub(crate) struct NodeSummary {
     /// The first [`MAX_TAINTS`] taints.
     pub(crate) taints: Box<[NodeTaint]>,
     pub(crate) has_more_taints: bool,
-    unschedulable: bool,
+    /// `None` unless `spec.unschedulable` is true.
+    pub(crate) cordon: Option<Box<Cordon>>,
     /// Boxed to save memory, because most nodes without the config daemon have none of these
     /// annotations.
     annotations: Option<Box<NodeAnnotations>>,
@@ -80,6 +77,8 @@ struct NodeBody {
 #[derive(Deserialize)]
 struct NodeMetadata {
     uid: Option<String>,
+    #[serde(rename = "creationTimestamp")]
+    created: Option<Timestamp>,
     #[serde(default)]
     labels: LabelList,
     annotations: Option<AnnotationFields>,
@@ -125,7 +124,7 @@ struct NodeSpecFields {
     #[serde(rename = "providerID")]
     provider_id: Option<Box<str>>,
     unschedulable: Option<bool>,
-    taints: Option<Box<[NodeTaint]>>,
+    taints: Option<Vec<TimedTaint>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -159,6 +158,8 @@ impl From<NodeBody> for NodeSummary {
         let spec = body.spec;
         let status = body.status;
         let taints = spec.taints.unwrap_or_default();
+        let cordon = (spec.unschedulable == Some(true))
+            .then(|| Box::new(Cordon::new(metadata.created, &taints)));
         let ready = status
             .conditions
             .iter()
@@ -185,7 +186,9 @@ impl From<NodeBody> for NodeSummary {
             is_unreachable: ready.is_some_and(|ready| ready.status == "Unknown"),
             ready_changed_at: ready
                 .and_then(|ready| ready.last_transition_time.as_ref()?.parse().ok()),
-            boot: boot_id.filter(|id| !id.is_empty()).map(fingerprint),
+            boot: boot_id
+                .filter(|id| !id.is_empty())
+                .map(|id| stable_hash(&id).into()),
             devices: has_kubelet.then(|| {
                 devices(
                     status.allocatable.unwrap_or_default(),
@@ -193,8 +196,12 @@ impl From<NodeBody> for NodeSummary {
                 )
             }),
             has_more_taints: taints.len() > MAX_TAINTS,
-            taints: taints.into_iter().take(MAX_TAINTS).collect(),
-            unschedulable: spec.unschedulable.unwrap_or_default(),
+            taints: taints
+                .into_iter()
+                .take(MAX_TAINTS)
+                .map(|it| it.taint)
+                .collect(),
+            cordon,
             annotations: (annotations != NodeAnnotations::default()).then(|| Box::new(annotations)),
             allocation: (allocation != AllocationAnnotations::default())
                 .then(|| Box::new(allocation)),
@@ -290,7 +297,13 @@ impl NodeSummary {
 
     /// Returns true if the node is cordoned.
     pub(crate) fn is_cordoned(&self) -> bool {
-        self.unschedulable
+        self.cordon.is_some()
+    }
+
+    /// Returns the cordon of a person or of another program.
+    pub(crate) fn foreign_cordon(&self) -> Option<Cordon> {
+        let cordon = self.cordon.as_deref().copied();
+        cordon.filter(|_| !self.is_cordoned_by_operator())
     }
 
     /// Returns true if the operator has recorded that the cordon is its own.

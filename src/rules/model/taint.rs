@@ -17,6 +17,16 @@ pub(crate) struct NodeTaint {
     effect: Box<str>,
 }
 
+/// A taint with its time.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct TimedTaint {
+    #[serde(flatten)]
+    pub(super) taint: NodeTaint,
+    /// A text, because the API server accepts later times than the library for times.
+    pub(super) time_added: Option<String>,
+}
+
 impl NodeTaint {
     /// Returns the taint of a cordoned Node.
     pub(crate) fn of_cordon() -> Self {

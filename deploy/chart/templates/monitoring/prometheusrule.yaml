@@ -247,12 +247,12 @@ spec:
             description: Other nodes of its pool can wait for it. kubectl sriov explain node/{{ $name }} names the cause.
         - alert: SriovOperatorRolloutStopped
           # `make generate` writes the reasons. The others are a choice, or have a time limit.
-          expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy|ResourceInUse",{{ $here }}}[2m])) > 0
+          expr: max by (reason) (max_over_time(sriov_operator_held_nodes{reason=~"CanaryFailed|ObjectMissing|NoPolicy|ResourceInUse|ForeignCordon",{{ $here }}}[2m])) > 0
           for: 15m
           labels:
             severity: warning
             namespace: {{ .Release.Namespace | quote }}
           annotations:
             summary: The changes of {{ "{{ $value }}" }} of the nodes wait with the reason {{ "{{ $labels.reason }}" }}.
-            description: The nodes keep their settings until you act. kubectl sriov status names the failed canary or the missing object.
+            description: The nodes keep their settings until you act. kubectl sriov status names the failed canary, the missing object or the cordon.
 {{- end }}

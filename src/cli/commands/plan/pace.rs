@@ -2,14 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use serde::Serialize;
 
 use super::nodes::PlannedNode;
 use crate::{
-    base::text::ShortList,
+    base::{text::ShortList, time::span},
     cli::preview::state::ClusterState,
     rules::{
-        drain::{NodeResult, queue::drain_queues},
+        drain::{
+            NodeResult,
+            foreign_cordon::{describe_counted, describe_reboot_wait},
+            queue::drain_queues,
+        },
         model::drainer::Drainer,
         node::config_daemon::NodeEffect,
     },
@@ -81,6 +86,50 @@ pub(super) fn describe_failed_nodes(
         let names = blocking.join(", ");
         format!("in systemd mode, failed nodes count toward maxUnavailable: {names}")
     })
+}
+
+/// Names the foreign cordons for which the planned reboots and drains wait.
+pub(super) fn describe_cordons(
+    state: &ClusterState,
+    nodes: &[PlannedNode],
+    drains: &[PlannedDrains],
+    now: Timestamp,
+) -> Vec<String> {
+    let cordon = |name: &str| {
+        let is_adopted = state.node_state(name)?.has_adopted_drain();
+        let cordon = state.nodes.get(name)?.foreign_cordon()?;
+        (!is_adopted && !cordon.has_joined(now)).then_some(cordon)
+    };
+    let reboots = |node: &&PlannedNode| {
+        (node.effect == NodeEffect::Restart || node.possible_effect == Some(NodeEffect::Restart))
+            && find_lack_of_control(state, &node.name).is_none()
+            && cordon(&node.name).is_some()
+    };
+    let waiting = || nodes.iter().filter(reboots).map(|it| &it.name);
+    let names = waiting().collect::<ShortList>().join(", ");
+    let mut texts = Vec::from_iter(waiting().next().map(|it| describe_reboot_wait(&names, it)));
+
+    let timeout = state.settings.components.node_progress_timeout;
+    let counts = |name: &&str| {
+        cordon(name).is_some_and(|it| span(it.since(now), now) < timeout)
+            && state
+                .node_state(name)
+                .is_some_and(|it| it.written.has_settings())
+    };
+    let young = state.cluster.nodes().names().filter(counts).collect();
+    let mut counted = ShortList::default();
+    for queue in drain_queues(&state.pools(), state.cluster.nodes(), &young) {
+        let delays = |it: &PlannedDrains| {
+            it.unlimited.is_none()
+                && it.pool.as_deref() == queue.pool.as_deref()
+                && it.nodes.iter().any(|name| queue.nodes != [name])
+        };
+        if drains.iter().any(delays) {
+            counted.extend(queue.nodes);
+        }
+    }
+    texts.extend((!counted.is_empty()).then(|| describe_counted(&counted.join(", "))));
+    texts
 }
 
 /// Returns the pace of the drains and reboots that the config daemons request.

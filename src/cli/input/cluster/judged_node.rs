@@ -132,7 +132,7 @@ impl NodeWithVerdict {
             state: &self.state,
             verdict: &self.verdict,
             lost_pods: &LostPod::all(&self.state.conditions.verdict.problems),
-            is_drain_blocked: self.blocked_drain().is_some(),
+            is_drain_blocked: self.drain_wait.iter().any(|it| it.reason.outlasts_limit()),
             now: self.now,
             command,
         };

@@ -20,6 +20,7 @@ use super::{
     protections, replicas, unused_nics,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
+use crate::rules::rollout::terms::{NodeWait, WaitReason};
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovOperatorConfig,
@@ -116,6 +117,13 @@ pub(crate) struct StatusProblem {
     pub(crate) remedy: String,
 }
 
+/// Returns the warning and its remedy if drains wait for the cordons of others.
+fn cordon_warning(gathered: &StatusObjects) -> Option<(String, String)> {
+    let wait = gathered.config.read()?.as_ref()?.cordon_wait()?;
+    let command = NodeWait::new(WaitReason::PoolCordoned, "").next_command("", "");
+    Some((wait.message.clone(), command))
+}
+
 impl StatusReport {
     /// Returns the report without its problems and its verdict.
     pub(super) fn without_problems(gathered: &StatusObjects) -> Self {
@@ -171,6 +179,7 @@ impl StatusReport {
                 .into_iter()
                 .flatten()
                 .map(|it| (it.what, it.remedy))
+                .chain(cordon_warning(gathered))
                 .chain(unused_nics::warnings(gathered))
                 .chain(gathered.cleanup_jobs.iter().map(|job| {
                     let what = format!("{}. {}", job.problem(), CleanupJob::ADVICE);

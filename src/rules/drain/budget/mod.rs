@@ -4,6 +4,7 @@
 //! from all nodes. This takes less than a millisecond for ten thousand nodes, while a drain takes
 //! minutes.
 
+mod cordons;
 mod node_result;
 
 use std::{
@@ -14,6 +15,8 @@ use std::{
 
 use jiff::Timestamp;
 
+use self::cordons::CordonFacts;
+use super::foreign_cordon::describe_counted;
 use crate::{
     base::field_error::FieldError,
     rules::model::{
@@ -38,6 +41,12 @@ pub(crate) enum DrainDenial {
         /// Some of the draining nodes.
         draining: Vec<SharedName>,
     },
+    /// Like [`Self::Full`], but cordons of others count too.
+    Cordoned {
+        pool: Option<SharedName>,
+        /// Some of the nodes that are cordoned, or were so a moment ago.
+        nodes: Vec<SharedName>,
+    },
     /// `maxUnavailable` of the pool is 0.
     Never(SharedName),
     /// More than one pool selects the node.
@@ -51,7 +60,12 @@ pub(crate) enum DrainDenial {
 impl DrainDenial {
     /// Returns whether the node waits until a user changes a pool.
     pub(crate) fn is_lasting(&self) -> bool {
-        !matches!(self, Self::Full { .. } | Self::NoNode)
+        !self.is_full() && *self != Self::NoNode
+    }
+
+    /// Returns whether the node only waits for other nodes.
+    pub(crate) fn is_full(&self) -> bool {
+        matches!(self, Self::Full { .. } | Self::Cordoned { .. })
     }
 }
 
@@ -75,6 +89,7 @@ impl fmt::Display for DrainDenial {
                 }
                 Ok(())
             }
+            Self::Cordoned { nodes, .. } => f.write_str(&describe_counted(&nodes.join(", "))),
             Self::Never(pool) => write!(
                 f,
                 "spec.maxUnavailable of pool {pool} is 0, so that none of its nodes may drain"
@@ -121,6 +136,7 @@ struct DrainNode {
     /// The drain has ended, and the pods that have stayed on the node may not work yet.
     awaits_pods: bool,
     result: NodeResult,
+    cordon: CordonFacts,
 }
 
 impl DrainNode {
@@ -142,18 +158,23 @@ struct DrainGroup<'a> {
     /// The nodes without a drain that count because of their [`NodeResult`].
     awaited: Vec<&'a SharedName>,
     failed: usize,
+    /// The nodes whose cordons count, each with true if it counts for no other reason.
+    cordoned: Vec<(&'a SharedName, bool)>,
 }
 
 impl DrainGroup<'_> {
-    /// Returns the number of nodes that count for a request. If the requesting node lacks a success
-    /// itself, only drains count, so that failed nodes can be repaired in turn.
-    fn count_unavailable(&self, is_repair: bool) -> usize {
+    /// Returns the number of other nodes that count for the request of a node. If that node lacks a
+    /// success itself, no failed node counts, so that failed nodes can be repaired in turn.
+    fn count_unavailable(&self, name: &str, node: &DrainNode, is_repair: bool) -> usize {
         let without_drain = if is_repair {
             0
         } else {
             self.awaited.len() + self.failed
         };
-        self.draining.len() + without_drain
+        let cordons = self.cordons_against(name, node);
+        let count =
+            self.draining.len() + without_drain + cordons.filter(|(_, is_new)| *is_new).count();
+        count.saturating_sub(usize::from(node.is_unavailable()))
     }
 }
 
@@ -297,7 +318,7 @@ impl DrainBudget {
             return Ok(());
         }
         let name = Arc::clone(name);
-        let decision = self.decide(node, given_up);
+        let decision = self.decide(&name, node, given_up);
         if decision.is_ok() {
             self.waiting.remove(&name);
             self.change(&name, |node| node.is_granted = true);
@@ -311,7 +332,7 @@ impl DrainBudget {
     /// before the cordon.
     pub(crate) fn confirm(&self, name: &str) -> Result<(), DrainDenial> {
         let node = self.nodes.get(name).filter(|node| node.labels.is_some());
-        self.decide(node.ok_or(DrainDenial::NoNode)?, None)
+        self.decide(name, node.ok_or(DrainDenial::NoNode)?, None)
     }
 
     /// Records that the node does not need to drain now. Returns the nodes to reconcile.
@@ -355,7 +376,9 @@ impl DrainBudget {
         if node.labels.is_none() {
             self.waiting.remove(&name);
         }
-        if node.labels.is_some() || node.is_draining || node.result != NodeResult::Settled {
+        let has_state =
+            node.is_draining || node.result != NodeResult::Settled || node.has_settings();
+        if node.labels.is_some() || has_state {
             self.nodes.insert(name, node);
         }
     }
@@ -397,6 +420,10 @@ impl DrainBudget {
                     } else if self.lacks_success(node) {
                         group.awaited.push(name);
                     }
+                    if node.cordon.counts() {
+                        let is_counted = node.is_unavailable() || self.lacks_success(node);
+                        group.cordoned.push((name, !is_counted));
+                    }
                 }
             }
         }
@@ -404,7 +431,12 @@ impl DrainBudget {
     }
 
     /// Decides whether a node may drain beside the other nodes of its group.
-    fn decide(&self, node: &DrainNode, given_up: Option<Timestamp>) -> Result<(), DrainDenial> {
+    fn decide(
+        &self,
+        name: &str,
+        node: &DrainNode,
+        given_up: Option<Timestamp>,
+    ) -> Result<(), DrainDenial> {
         let groups = &*node.groups;
         let [index] = groups else {
             let pools = groups.iter().filter_map(|index| self.pools.get(*index));
@@ -424,9 +456,14 @@ impl DrainBudget {
             return Err(DrainDenial::NoNode);
         };
         let limit = drain_limit(self.pools.get(*index), group.size)?;
-        let own = usize::from(node.is_unavailable());
-        if group.count_unavailable(is_repair).saturating_sub(own) + ahead < limit {
+        if group.count_unavailable(name, node, is_repair) + ahead < limit {
             return Ok(());
+        }
+        let pool = self.pools.get(*index).map(|pool| Arc::clone(pool.name()));
+        let cordoned = group.cordons_against(name, node).take(LISTED_NAMES);
+        let nodes: Vec<SharedName> = cordoned.map(|(name, _)| Arc::clone(name)).collect();
+        if !nodes.is_empty() {
+            return Err(DrainDenial::Cordoned { pool, nodes });
         }
         let draining = group
             .draining
@@ -440,7 +477,7 @@ impl DrainBudget {
             _ => Arc::clone(name),
         };
         Err(DrainDenial::Full {
-            pool: self.pools.get(*index).map(|pool| Arc::clone(pool.name())),
+            pool,
             limit,
             draining: draining.map(describe).collect(),
         })
@@ -465,10 +502,10 @@ impl DrainBudget {
                 return None;
             };
             let chosen = chosen.get_mut(index)?;
-            let unavailable = groups
-                .get(index)?
-                .count_unavailable(self.lacks_success(node))
-                .saturating_sub(usize::from(node.is_unavailable()));
+            let unavailable =
+                groups
+                    .get(index)?
+                    .count_unavailable(name, node, self.lacks_success(node));
             (unavailable + *chosen < *limits.get(index)?).then(|| *chosen += 1)
         };
         let mut waiting: Vec<_> = self.waiting.iter().collect();

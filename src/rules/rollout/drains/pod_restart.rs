@@ -6,7 +6,7 @@
 
 use crate::rules::{
     drain::{
-        DRAIN_COMPLETE, IDLE, REBOOT_REQUIRED,
+        IDLE, REBOOT_REQUIRED,
         drained_pod::DrainedPod,
         protocol::{has_drain_request, is_draining_or_drained},
     },
@@ -47,7 +47,7 @@ impl SeenDrain {
             Self::Nothing => !has_returned(node, state),
             Self::Settled => false,
         };
-        is_due && view.current == Some(DRAIN_COMPLETE)
+        is_due && state.has_completed_drain()
     }
 
     /// Returns true if the config daemon may change the NICs now, and has asked for no reboot.
@@ -56,7 +56,7 @@ impl SeenDrain {
             boot: node.boot,
             is_reboot: false,
         };
-        self == unbooted && state.drain_progress() == Some(DRAIN_COMPLETE)
+        self == unbooted && state.has_completed_drain()
     }
 
     pub(crate) fn has_request(self) -> bool {
@@ -108,6 +108,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::rules::drain::DRAIN_COMPLETE;
     use crate::{
         api::annotations::{CURRENT_STATE, DESIRED_STATE, DRAIN_STARTED, STATE},
         rules::drain::{DRAIN_REQUIRED, DRAINING},

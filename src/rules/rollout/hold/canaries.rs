@@ -27,10 +27,11 @@ impl<'m, 'a> TrialPool<'m, 'a> {
         decisions: &mut RolloutDecisions<'a>,
     ) {
         // A correction goes to the failed canaries first. Among the other nodes, only a ready one
-        // can show if the change works.
+        // can show if the change works. A cordoned one has no pods, and cannot reboot.
         free.sort_by_key(|member| match (member.is_marked(), member.is_ready()) {
             (true, false) => 0,
             (true, true) => 1,
+            (false, _) if member.has_foreign_cordon => 4,
             (false, true) => 2,
             (false, false) => 3,
         });

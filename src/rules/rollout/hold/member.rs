@@ -58,6 +58,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) is_outside: bool,
     /// True if the Node is not ready.
     pub(crate) is_down: bool,
+    /// True if a person or another program has cordoned the Node.
+    pub(crate) has_foreign_cordon: bool,
     /// True if the cluster autoscaler is about to delete the Node.
     pub(crate) is_leaving: bool,
 }

@@ -13,8 +13,10 @@ use crate::{
     api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
     rules::{
         drain::{
-            DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, IDLE, NodeResult, REBOOT_REQUIRED, StateView,
+            DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, NodeResult, REBOOT_REQUIRED,
+            StateView,
             protocol::{has_drain_request, is_draining_or_drained},
+            reboot_stop::RebootStop,
             reboots::is_partial_drain,
             restart_duty::RestartDuty,
         },
@@ -270,6 +272,33 @@ impl NodeStateSummary {
         self.drain.started_at
     }
 
+    /// Returns true if the operator has taken `DrainComplete` back, and has not granted it again.
+    pub(crate) fn is_reopened(&self) -> bool {
+        self.drain.is_reopened && self.drain_progress() == Some(DRAINING)
+    }
+
+    /// Returns true if the config daemon may have begun its change. It reads `DrainComplete` only
+    /// before an attempt.
+    pub(crate) fn has_completed_drain(&self) -> bool {
+        self.drain_progress() == Some(DRAIN_COMPLETE) || self.is_reopened()
+    }
+
+    /// Returns the record of a node whose reboots the operator has stopped.
+    pub(crate) fn reboot_stop(&self) -> Option<RebootStop> {
+        let stop = self.drain.reboot_stop.as_deref().copied();
+        stop.filter(|_| self.is_reopened())
+    }
+
+    /// Returns the time when the operator last completed a drain whose restarts are open.
+    pub(crate) fn drain_completed(&self) -> Option<Timestamp> {
+        Some(self.drain.restart_duty.as_ref()?.at)
+    }
+
+    /// Returns true if the upstream operator or an external drainer has begun the present drain.
+    pub(crate) fn has_adopted_drain(&self) -> bool {
+        is_draining_or_drained(self.drain_progress()) && !self.drain.started
+    }
+
     /// Returns the time when the operator gave up the last drain of the node.
     pub(crate) fn drain_given_up(&self) -> Option<Timestamp> {
         self.drain.given_up_at
@@ -334,6 +363,19 @@ impl NodeStateSummary {
             .collect()
     }
 
+    /// Returns true if the spec has the old name of a NIC that the operator follows.
+    pub(crate) fn has_old_name(&self) -> bool {
+        let nics = &self.written.nics;
+        let is_outdated = |address: &str| {
+            let mut reported = self.nics.iter().filter(|nic| *nic.pci_address == *address);
+            reported.any(|nic| nics.contains(nic) && !nics.has_same(nic))
+        };
+        self.details
+            .renames
+            .iter()
+            .any(|it| is_outdated(&it.address))
+    }
+
     /// Returns the result of the last change, or `None` if the earlier result still applies. A
     /// drain that ends before its completion has changed nothing.
     pub(crate) fn result(&self) -> Option<NodeResult> {
@@ -345,9 +387,7 @@ impl NodeStateSummary {
             DaemonReport::Applied | DaemonReport::Differing(_) | DaemonReport::Missing => {
                 Some(NodeResult::Settled)
             }
-            _ if self.is_in_progress && self.drain_progress() == Some(DRAIN_COMPLETE) => {
-                Some(NodeResult::Awaited)
-            }
+            _ if self.is_in_progress && self.has_completed_drain() => Some(NodeResult::Awaited),
             _ => None,
         }
     }

@@ -12,7 +12,10 @@ use crate::{
     },
     rules::{
         drain::protocol::has_drain_request,
-        rollout::{drains::drain_request::UNREACHABLE, terms::DrainPhase},
+        rollout::{
+            drains::drain_request::UNREACHABLE,
+            terms::{DrainPhase, WaitReason},
+        },
     },
 };
 
@@ -35,6 +38,10 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         Evidence::new(&object, &field, annotation(key).unwrap_or("missing"))
     };
     let mut evidence = vec![show(DESIRED_STATE), show(CURRENT_STATE)];
+    // The failure of the node names the way out.
+    if judged.state.reboot_stop().is_some() {
+        return None;
+    }
     let mut text = if annotation(EXTERNAL_DRAINER) == Some("true") {
         evidence.push(show(EXTERNAL_DRAINER));
         "The node waits until another controller drains it"
@@ -56,11 +63,19 @@ fn explain_drain(facts: &NodeFacts) -> Option<Explanation> {
         it.reason.as_deref() == Some("DrainWaiting") && judged.state.drain_started().is_none()
     });
     let stored = judged.drain_wait.as_ref();
+    // The config has the present names of the cordoned nodes.
+    let cordons = stored
+        .filter(|it| it.reason == WaitReason::PoolCordoned)
+        .and_then(|_| facts.config.read()?.as_ref()?.cordon_wait());
     let cause = match (
         judged.blocked_drain(),
         waiting.and_then(|it| it.message.as_deref()),
     ) {
         (Some(cause), _) => Some(("status.conditions[DrainDegraded]", cause)),
+        (None, _) if let Some(wait) = cordons => Some((
+            "the condition WaitingForCordons of the config",
+            &*wait.message,
+        )),
         (None, Some(note)) => Some(("the Event DrainWaiting", note)),
         (None, None) => stored.map(|it| ("status.conditions[DrainProgressing]", &*it.text)),
     };
@@ -95,13 +110,21 @@ fn explain_cordon(facts: &NodeFacts) -> Option<Explanation> {
     }
     let is_cordoned_by_operator = node.annotations().contains_key(CORDONED_BY);
     let (text, next) = match judged.verdict.drain {
-        DrainPhase::Drained => (
+        DrainPhase::Drained if is_cordoned_by_operator || judged.state.has_adopted_drain() => (
             "The node is drained, and stays cordoned until its config daemon has finished. Other \
              nodes of its pool can wait for it.",
             facts.show_daemon_log(),
         ),
         DrainPhase::Draining => return None,
         _ if is_cordoned_by_operator => return None,
+        // The wait of the drain has the cordon with both ways out.
+        _ if judged
+            .drain_wait
+            .iter()
+            .any(|it| it.reason == WaitReason::ForeignCordon) =>
+        {
+            return None;
+        }
         _ => (
             "The node is cordoned, but not by the operator. So the operator does not uncordon it.",
             format!("kubectl uncordon {}", facts.name),

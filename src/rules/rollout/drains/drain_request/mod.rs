@@ -88,15 +88,22 @@ pub(crate) struct RequestObstacles {
     pub(crate) has_unread_spec: bool,
     /// A node that reboots in a loop with the same settings.
     pub(crate) looping_node: Option<Box<str>>,
+    /// The wait of a reboot for the end of a foreign cordon.
+    pub(crate) cordon: Option<NodeWait>,
+    /// True if somebody else has cordoned the node, and the drain would neither evict a pod nor
+    /// reboot the node. Such a drain takes nothing from the pool.
+    pub(crate) needs_no_place: bool,
 }
 
 /// Decides about a request. `find_place` checks `maxUnavailable`. It is called only if nothing else
 /// delays the drain, so that a node which waits for another reason does not count toward it.
 pub(crate) fn decide_request(
     request: &PendingRequest<'_>,
-    obstacles: RequestObstacles,
+    mut obstacles: RequestObstacles,
     find_place: impl FnOnce() -> Result<(), DrainDenial>,
 ) -> RequestDecision {
+    let (cordon, needs_no_place) = (obstacles.cordon.take(), obstacles.needs_no_place);
+    let is_obstacle = |denial: &DrainDenial| !(needs_no_place && denial.is_full());
     let wait = if request.is_uninstalled {
         let text = "the drain waits, because the SriovOperatorConfig is deleted";
         RequestWait::Held(NodeWait::new(WaitReason::Uninstalled, text))
@@ -113,9 +120,15 @@ pub(crate) fn decide_request(
         wait
     } else if request.node.is_unreachable {
         RequestWait::Held(NodeWait::new(WaitReason::NodeUnreachable, UNREACHABLE))
-    } else if let Err(denial) = find_place() {
+    } else if let Some(cordon) = cordon {
+        // The other program can wait for VFs, and its own reboot may have been enough for them.
+        if cordon.reason == WaitReason::ForeignCordon && request.is_older_than_boot() {
+            return RequestDecision::Cancel;
+        }
+        RequestWait::Held(cordon)
+    } else if let Some(denial) = find_place().err().filter(is_obstacle) {
         // The other drains can wait for pods that need the VFs of this node.
-        if matches!(denial, DrainDenial::Full { .. }) && request.is_for_lost_vfs() {
+        if denial.is_full() && request.is_for_lost_vfs() {
             return RequestDecision::Cancel;
         }
         RequestWait::Pool(denial)
@@ -184,6 +197,13 @@ impl PendingRequest<'_> {
             && self.can_cancel()
     }
 
+    /// Returns true if the node is back from a boot, and no new config daemon has asked again.
+    fn is_older_than_boot(&self) -> bool {
+        (self.has_booted || self.has_lost_vfs && !self.state.has_canceled_generation())
+            && !self.node.is_down
+            && self.can_cancel()
+    }
+
     /// Returns true if the config daemon only waits for this operator, and a new one would ask
     /// again.
     fn can_cancel(&self) -> bool {
@@ -224,6 +244,7 @@ pub(crate) fn has_any_request(node: &NodeSummary, state: &NodeStateSummary) -> b
 /// MachineConfigPool, the cordon can be that of the pool's update.
 pub(crate) fn is_before_cordon(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     state.view().started_by_operator
+        && !state.is_reopened()
         && !node.is_cordoned_by_operator()
         && (!node.is_cordoned() || state.drain_started().is_none())
 }

@@ -38,6 +38,7 @@ impl NodeVerdict {
                 .zip(self.offers.as_ref())
                 .is_some_and(|(policy, offers)| has_offered_policy(offers, &policy, node, state)),
             is_down: node.is_down,
+            has_foreign_cordon: node.foreign_cordon().is_some(),
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),
             has_failed_in_systemd_mode: cluster.daemon_settings().uses_systemd

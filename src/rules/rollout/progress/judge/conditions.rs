@@ -53,8 +53,9 @@ impl NodeVerdict {
             .conditions
             .verdict
             .drain_wait()
-            .filter(|it| it.reason == WaitReason::PoolFull && self.drain == DrainPhase::Requested)
-            .map(|it| NodeWait::of_full_pool(it.object.as_deref()));
+            .filter(|it| matches!(it.reason, WaitReason::PoolFull | WaitReason::PoolCordoned))
+            .filter(|_| self.drain == DrainPhase::Requested)
+            .map(|it| NodeWait::of_full_pool(it.reason, it.object.as_deref()));
         let drain_wait = drain_wait.or(queued.as_ref());
         let mut wanted = self.wanted_conditions(name, hold, drain_wait);
         wanted.extend(impairment.condition);

@@ -9,6 +9,7 @@ use crate::{
     api::annotations::CANARY_SINCE,
     base::{text::ShortList, time::span},
     rules::{
+        drain::reboot_stop::STOPPED,
         model::{NodeSummary, allocation::AllocationMode},
         rollout::{
             stored::NodeStateSummary,
@@ -145,6 +146,9 @@ impl NodeVerdict {
         self.text = match self.phase {
             NodePhase::Reading => with(": ", differences),
             NodePhase::Failing if self.report.error().is_none() => with(": ", differences),
+            NodePhase::RebootLoop if state.reboot_stop().is_some() => {
+                format!("{text}, so {STOPPED}: {}", details.reboot_causes.remedy()).into()
+            }
             NodePhase::RebootLoop => with(": ", Some(&details.reboot_causes.remedy())),
             NodePhase::DrainLoop => {
                 // Prefer the differences in the report, because a new leader does not know the

@@ -227,9 +227,16 @@ impl RolloutTracker {
     pub(crate) fn count_held(&self, reason: WaitReason) -> usize {
         self.nodes
             .values()
-            .filter_map(NodeRolloutFacts::shown_hold)
-            .filter(|hold| hold.reason.as_str() == reason.as_str())
+            .flat_map(|node| node.shown_hold().into_iter().chain(&node.drain_wait))
+            .filter(|wait| wait.reason.label() == reason.label())
             .count()
+    }
+
+    /// Returns the nodes whose drain has this wait.
+    pub(crate) fn drains_waiting_for(&self, reason: WaitReason) -> Vec<Box<str>> {
+        let waits = |node: &NodeRolloutFacts| node.drain_wait.iter().any(|it| it.reason == reason);
+        let nodes = self.nodes.iter().filter(|(_, node)| waits(node));
+        nodes.map(|(name, _)| name.clone()).collect()
     }
 
     /// Returns why nodes cannot drain, by node.

@@ -25,7 +25,6 @@ pub(crate) struct WaitRow {
     pub(crate) reason: &'static str,
     pub(crate) ending: Ending,
     /// True if the wait raises the alert `SriovOperatorRolloutStopped`.
-    #[cfg_attr(not(test), expect(dead_code, reason = "`make generate` reads it"))]
     pub(crate) alerts: bool,
     /// The next command, with the placeholders `{kubectl}`, `{node}` and `{object}`.
     next: &'static str,
@@ -96,6 +95,12 @@ waits! {
 
     /// The pool has reached `maxUnavailable`.
     PoolFull: "", Itself, false, STATUS;
+    /// The pool has reached `maxUnavailable` together with the cordons of others.
+    PoolCordoned: "", Itself, false, "kubectl get nodes --field-selector spec.unschedulable=true";
+    /// The node needs a reboot, and somebody else has cordoned it.
+    ForeignCordon: "", Person, true, "kubectl uncordon {node}";
+    /// The same while the MachineConfigPool of the node is being updated.
+    MachinePoolUpdate: "", Itself, false, "kubectl get machineconfigpools";
     /// The pool of the node or a label for it is missing.
     PoolMissing: "", Person, false, "{kubectl} get sriovnetworkpoolconfigs";
     /// No kubelet would stop the evicted pods, so the drain would block its pool.
@@ -118,6 +123,26 @@ impl WaitReason {
     pub(crate) fn documented() -> impl Iterator<Item = Self> {
         let groups = Self::ALL.chunk_by(|a, b| a.as_str() == b.as_str());
         groups.map(|rows| rows[0]).filter(|it| !it.is_of_drain())
+    }
+
+    /// Returns the waits that the metric of held nodes counts, each with its label.
+    pub(crate) fn counted() -> impl Iterator<Item = Self> {
+        let of_drains = Self::ALL.iter().copied();
+        Self::documented().chain(of_drains.filter(|it| it.is_of_drain() && it.row().alerts))
+    }
+
+    /// Returns the label in the metric of held nodes.
+    pub(crate) fn label(self) -> &'static str {
+        if self.is_of_drain() {
+            self.row().name
+        } else {
+            self.as_str()
+        }
+    }
+
+    /// Returns true if a drain would also wait with a higher `maxUnavailable`.
+    pub(crate) fn outlasts_limit(self) -> bool {
+        self.needs_repair() || matches!(self, Self::ForeignCordon | Self::MachinePoolUpdate)
     }
 
     /// Returns true if a node that loses its VFs during this wait becomes `Degraded`.
@@ -180,13 +205,17 @@ impl NodeWait {
         Self::new(WaitReason::InvalidPolicy, text).about(Some(name))
     }
 
-    /// The text names no other node, because each drain would then change all waiting nodes.
-    pub(crate) fn of_full_pool(pool: Option<&str>) -> Self {
-        let text = match pool {
+    /// Creates the wait of a node for its turn. `reason` is `PoolFull` or `PoolCordoned`. The text
+    /// names no other node, because each drain would then change all waiting nodes.
+    pub(crate) fn of_full_pool(reason: WaitReason, pool: Option<&str>) -> Self {
+        let mut text = match pool {
             Some(pool) => format!("pool {pool} has reached its drain limit"),
             None => "the nodes without a pool have reached their drain limit".to_owned(),
         };
-        Self::new(WaitReason::PoolFull, text).about(pool)
+        if reason == WaitReason::PoolCordoned {
+            text.push_str(", because the cordons of people and other programs count too");
+        }
+        Self::new(reason, text).about(pool)
     }
 
     /// Reads a stored wait, without its text. The node can write it, so its object is checked.

@@ -46,8 +46,8 @@ fn health_of(reason: WaitReason) -> &'static str {
 #[test]
 fn other_programs_have_the_table_of_waits() {
     let reasons = |is_wanted: fn(WaitReason) -> bool| {
-        let wanted = WaitReason::documented().filter(|it| is_wanted(*it));
-        wanted.map(WaitReason::as_str).collect::<Vec<_>>()
+        let wanted = WaitReason::counted().filter(|it| is_wanted(*it));
+        wanted.map(WaitReason::label).collect::<Vec<_>>()
     };
     let rows =
         WaitReason::documented().map(|it| format!("  {} = \"{}\",\n", it.as_str(), health_of(it)));
@@ -96,7 +96,7 @@ fn other_programs_cannot_tell_the_rows_of_one_reason_apart() {
     for reason in WaitReason::ALL {
         let row = reason.row();
         let Some(first) = WaitReason::parse(row.reason).map(WaitReason::row) else {
-            assert!(reason.is_of_drain() && !row.alerts, "{reason:?}");
+            assert!(reason.is_of_drain(), "{reason:?}");
             continue;
         };
         assert_eq!(
