@@ -17,12 +17,12 @@ use crate::{
         annotations::{FORMER_RESOURCES, STATE},
         event_reason::Reason,
     },
-    base::time,
+    base::{object::Cached, time},
     controllers::writes::drift::WriteCause,
     k8s::{apply::RepairReason, call::found, object::ObjectKey},
     rules::{
         drain::{IDLE, protocol::has_drain_request},
-        node_state::{NodePlan, ResourceNames, hash_spec},
+        node_state::{NodePlan, ResourceNames, hash_spec, known_nics::rename_nics},
         rollout::{
             change::{next::NextChange, plugin_map::PluginEdit},
             progress::tracker::{ChangeRelease, RolloutEvent},
@@ -193,6 +193,9 @@ impl PolicyController {
         }
         let owner = Some(selected.owner.clone());
         if let Some(state) = state {
+            if state.has_old_name() && self.rename_kept_nics(target, state, origin).await? {
+                return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
+            }
             let written = WrittenState {
                 owner,
                 keep_until: None,
@@ -234,6 +237,49 @@ impl PolicyController {
         self.write_label(name, is_enabled, state).await?;
         self.restart_plugin(name, &selected.owner).await?;
         Ok(ReconcileOutcome::Done)
+    }
+
+    /// Changes only the names in a spec that the node keeps, because the config daemon fails for a
+    /// name that no NIC has. Returns true if the node state has changed.
+    async fn rename_kept_nics(
+        &self,
+        target: NodeTarget<'_>,
+        state: &Cached<NodeStateSummary>,
+        origin: &SpecOrigin,
+    ) -> Result<bool, NodeWriteError> {
+        let (name, selected) = (target.name, &target.snapshot.selected);
+        let stored = self.writer.read_spec(name).await?;
+        let Some(mut spec) = stored.filter(|it| hash_spec(it) == state.written.spec_hash) else {
+            return Ok(false);
+        };
+        if !rename_nics(&mut spec, &state.details.renames) {
+            return Ok(false);
+        }
+        let config = self.plugin.get(name);
+        let resources = selected.resources_of(&spec);
+        if let Some(edit) = PluginEdit::of_resources(name, &resources, config.as_deref(), false)
+            && self.plugin.find_lack_of_room(&edit).is_none()
+        {
+            self.plugin.edit(edit, &selected.owner).await?;
+        }
+        let written = WrittenState {
+            canary: state.written.canary,
+            ..WrittenState::new(&spec, hash_spec(&spec), Some(selected.owner.clone()))
+        };
+        let mut origin = origin.clone();
+        origin.rename(&spec);
+        let write = Some(self.spec_write(target, &spec));
+        let written = self
+            .writer
+            .change_state(name, state, write, written, &origin);
+        let Some(written) = written.await? else {
+            return Ok(false);
+        };
+        // Otherwise, the return of the old name would look like a change by somebody else.
+        self.drift.forget(&name.into());
+        self.states
+            .record(&ObjectKey::new(&self.namespace, name), written);
+        Ok(true)
     }
 
     /// Writes the label and the drain annotation of a new Node together, which saves the controller

@@ -22,7 +22,7 @@ use crate::{
         network::StoredNad,
         rollout::{
             change::{
-                in_use::{ResourceUse, User, find_wait},
+                in_use::{Orphan, ResourceUse, User, find_wait},
                 waits::AbsenceTimers,
             },
             terms::NodeWait,
@@ -52,7 +52,7 @@ struct Known {
 }
 
 struct OrphanedNode {
-    resources: Vec<String>,
+    resources: Vec<Orphan>,
     has_begun: bool,
     timers: AbsenceTimers,
 }
@@ -87,7 +87,7 @@ impl ResourceUsers {
     pub(super) fn find_wait(
         &self,
         node: &str,
-        resources: Vec<String>,
+        resources: Vec<Orphan>,
         was_waiting: bool,
     ) -> Option<(NodeWait, Option<Instant>)> {
         if resources.is_empty() {
@@ -101,18 +101,19 @@ impl ResourceUsers {
         let known = &mut *self.known.lock();
         if resources
             .iter()
-            .any(|it| known.networks.contains_key(&**it))
+            .any(|it| known.networks.contains_key(&*it.resource))
         {
             known.watched.insert(node.into());
             known.pods.get_or_insert_with(|| self.watch_pods());
         } else {
             known.end_watch(node);
         }
-        let find_use = |resource: &String| {
+        let find_use = |orphan: &Orphan| {
+            let resource = &orphan.resource;
             let network = known.networks.get(&**resource).and_then(BTreeSet::first);
             let find_pod = |pods: &VfUsers| pods.find(node, resource).map(str::to_owned);
             ResourceUse {
-                resource: resource.clone(),
+                orphan: orphan.clone(),
                 network: User::new(knows_networks.then(|| network.cloned())),
                 pod: User::new(known.pods.as_ref().and_then(|pods| pods.read(find_pod))),
             }
@@ -189,7 +190,11 @@ impl Known {
         }
         let nodes = self.nodes.iter();
         nodes
-            .filter(|(_, node)| node.resources.iter().any(|it| changed.contains(&&**it)))
+            .filter(|(_, node)| {
+                node.resources
+                    .iter()
+                    .any(|it| changed.contains(&&*it.resource))
+            })
             .map(|(name, _)| name.clone())
             .collect()
     }

@@ -15,7 +15,7 @@ use crate::{
         render::CONFIG_DAEMON,
         rollout::{
             change::{
-                in_use::orphaned_resources,
+                in_use::{Orphan, orphaned_resources},
                 waits::{Absence, CurrentObjects},
             },
             hold::{policy_hold::find_node_hold, rollout_settings},
@@ -33,7 +33,7 @@ pub(super) struct NodeSnapshot {
     pub(super) installation: Option<u32>,
     pub(super) absences: Vec<Absence>,
     /// The resources of the node that have lost their last policy.
-    pub(super) orphans: Vec<String>,
+    pub(super) orphans: Vec<Orphan>,
     /// True if a policy that has VFs on the node cannot be applied.
     pub(super) has_policy_hold: bool,
 }

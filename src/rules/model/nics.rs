@@ -7,7 +7,7 @@ use crate::rules::model::nic_selector::Nic;
 /// The most NICs of a node that count, and the most alternative names of a NIC. The config daemon
 /// of a compromised node could otherwise report so many that comparing them with the policies takes
 /// minutes.
-pub(super) const MAX_NICS: usize = 256;
+pub(crate) const MAX_NICS: usize = 256;
 const MAX_ALT_NAMES: usize = 16;
 /// The longest name or address of a NIC. Linux allows 127 bytes. Messages to users contain these
 /// texts.

@@ -15,7 +15,10 @@ use super::{
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_policy::NicSelector, node_state::Interface},
     base::{fingerprint::fingerprint, text::non_empty},
-    rules::model::{ParsedPolicy, nic_selector::Nic},
+    rules::model::{
+        ParsedPolicy,
+        nic_selector::{Nic, NicQuery},
+    },
 };
 
 /// The NICs in the spec of a node state, as far as a report must confirm them. Fingerprints need
@@ -29,12 +32,27 @@ pub(crate) struct ExpectedNic {
     pci_address: u64,
     name: Option<Box<str>>,
     wants_vfs: bool,
+    is_switchdev: bool,
     external_vfs: i64,
     /// The fingerprints of its resources.
     resources: Box<[u64]>,
 }
 
 impl ExpectedNic {
+    fn new(interface: &Interface) -> Self {
+        Self {
+            pci_address: fingerprint(interface.pci_address.as_str()),
+            name: non_empty(interface.name.as_ref()).map(Box::from),
+            wants_vfs: interface.num_vfs > Some(0),
+            is_switchdev: interface.e_switch_mode.as_deref() == Some("switchdev"),
+            external_vfs: external_vfs(interface),
+            resources: interface
+                .groups()
+                .filter_map(|group| group.resource_name.as_deref().map(fingerprint))
+                .collect(),
+        }
+    }
+
     pub(crate) fn label(&self) -> &str {
         self.name.as_deref().unwrap_or("without a name")
     }
@@ -81,21 +99,8 @@ impl ExpectedNic {
 
 impl ConfiguredNics {
     pub(crate) fn new(spec: &SriovNetworkNodeStateSpec) -> Self {
-        let nics = spec
-            .interfaces
-            .iter()
-            .flatten()
-            .map(|interface| ExpectedNic {
-                pci_address: fingerprint(interface.pci_address.as_str()),
-                name: non_empty(interface.name.as_ref()).map(Box::from),
-                wants_vfs: interface.num_vfs > Some(0),
-                external_vfs: external_vfs(interface),
-                resources: interface
-                    .groups()
-                    .filter_map(|group| group.resource_name.as_deref().map(fingerprint))
-                    .collect(),
-            });
-        Self(nics.collect())
+        let nics = spec.interfaces.iter().flatten();
+        Self(nics.map(ExpectedNic::new).collect())
     }
 
     /// Returns the NIC at this position of the spec.
@@ -137,6 +142,18 @@ impl ConfiguredNics {
     pub(crate) fn contains(&self, nic: &Nic) -> bool {
         let address = fingerprint(&*nic.pci_address);
         self.0.iter().any(|it| it.pci_address == address)
+    }
+
+    /// Returns true if the spec has the PCI address and the name of this NIC.
+    pub(crate) fn has_same(&self, nic: &Nic) -> bool {
+        self.0.iter().any(|it| it.is_same(nic))
+    }
+
+    /// Returns true if the spec has this PCI address without switchdev.
+    pub(super) fn is_legacy(&self, address: &str) -> bool {
+        let address = fingerprint(address);
+        let mut nics = self.0.iter();
+        nics.any(|it| it.pci_address == address && !it.is_switchdev)
     }
 
     /// Returns true if the spec gives a NIC at least one VF.
@@ -219,6 +236,7 @@ impl<'a> IncompleteReport<'a> {
                 // If two NICs have exchanged their names, the config daemon would configure one by
                 // address and the other by name.
                 None if has_moved(&interface, view.nics) => {}
+                None if is_given_up(&interface, stored, view) => {}
                 None => kept.push(interface),
             }
         }
@@ -278,6 +296,32 @@ fn external_vfs(interface: &Interface) -> i64 {
     }
 }
 
+/// Returns true if a user has taken a missing NIC out of all its policies, and the node has all NICs
+/// that they ask for. The first part alone is no proof, because a policy can list an alternative
+/// name.
+fn is_given_up(
+    interface: &Interface,
+    stored: &SriovNetworkNodeStateSpec,
+    view: &NodePlanInput<'_>,
+) -> bool {
+    let missing = ExpectedNic::new(interface);
+    let mut own = view.policies.iter().filter(|it| has_group(interface, it));
+    own.all(|policy| {
+        let query = policy.nics();
+        let matched = || view.nics.iter().filter(|nic| query.is_match(nic));
+        let before = stored.interfaces.iter().flatten();
+        let is_replaced = matched().count() >= before.filter(|it| has_group(it, policy)).count();
+        let is_found = |(name, entry)| matched().any(|nic| NicQuery::is_name_of(name, entry, nic));
+        missing.is_omitted_by(&policy.spec().nic_selector)
+            && (is_replaced || query.names().all(is_found))
+    })
+}
+
+fn has_group(interface: &Interface, policy: &ParsedPolicy) -> bool {
+    let mut groups = interface.groups();
+    groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
+}
+
 /// Returns true if the report shows the name of a NIC at another address.
 fn has_moved(interface: &Interface, reported: &[Nic]) -> bool {
     let name = non_empty(interface.name.as_ref());
@@ -289,12 +333,8 @@ fn has_moved(interface: &Interface, reported: &[Nic]) -> bool {
 
 /// Returns true if a NIC has another name, and one of its policies no longer selects it.
 fn is_lost_by_rename(interface: &Interface, nic: &Nic, policies: &[&ParsedPolicy]) -> bool {
-    let has_group = |policy: &ParsedPolicy| {
-        let mut groups = interface.groups();
-        groups.any(|group| group.policy_name.as_deref() == Some(policy.name()))
-    };
     non_empty(interface.name.as_ref()).is_some_and(|name| name != &*nic.name)
         && policies
             .iter()
-            .any(|policy| has_group(policy) && !policy.nics().is_match(nic))
+            .any(|policy| has_group(interface, policy) && !policy.nics().is_match(nic))
 }

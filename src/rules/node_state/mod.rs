@@ -33,6 +33,7 @@
 //!   stop the device plugin is left out.
 //! - The same holds for a single NIC that a report lacks, until the report has been stable for some
 //!   minutes (`incomplete_report`).
+//! - A renamed NIC keeps its old name as an alternative name (`known_nics`).
 //! - A policy that may wait for nodes is not applied to a node on which admission would have denied
 //!   it (`misfit`).
 //! - An invalid policy is not applied. `policy_hold` holds the nodes that would lose its virtual
@@ -42,6 +43,7 @@ mod bridges;
 mod comparison;
 mod desired_state;
 mod incomplete_report;
+pub(crate) mod known_nics;
 mod merge;
 pub(crate) mod misfit;
 mod nic_reports;

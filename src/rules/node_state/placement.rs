@@ -57,7 +57,7 @@ pub(crate) struct SelectedNode {
     nic_ids: NicIds,
     bridges: bool,
     rdma_mode: Option<Box<str>>,
-    settings: DaemonSettings,
+    pub(crate) settings: DaemonSettings,
     resource_prefix: Box<str>,
 }
 

@@ -20,6 +20,7 @@ use crate::{
         model::{Cluster, NodeSummary},
         node_state::{
             hash_spec,
+            known_nics::KnownNics,
             placement::{DaemonPlacement, find_placement},
         },
     },
@@ -75,7 +76,10 @@ fn write_state(case: &Value, nics: &[Value], stored_state: Option<&Value>) -> (V
         wait: None,
         in_use: None,
     };
-    let origin = compared.new_origin(Some(1), &[], true).annotation();
+    // The released origins have no models of NICs, which are no hashes.
+    let mut origin = compared.new_origin(Some(1), &[], true);
+    origin.nics = KnownNics::default();
+    let origin = origin.annotation();
     let mut state = node_state(NAMESPACE, "a", &json!(spec), &status);
     state["metadata"]["annotations"] = json!({SPEC_ORIGIN: origin});
     (state, cluster)

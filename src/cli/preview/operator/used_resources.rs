@@ -9,7 +9,7 @@ use crate::{
         model::vf_users::VfUsers,
         network::NetworkRef,
         rollout::{
-            change::in_use::{ResourceUse, User, orphaned_resources},
+            change::in_use::{Orphan, ResourceUse, User, orphaned_resources},
             terms::{NodeWait, WaitReason},
         },
     },
@@ -54,9 +54,9 @@ impl<'a> UsedResources<'a> {
                 return None;
             };
             Some(format!(
-                "no policy provides the resource {}. While a network names it, each node on which \
+                "{}. While a network names it, each node on which \
                  a pod uses it keeps its settings. The plan assumes that {assumption}",
-                it.resource
+                it.orphan
             ))
         })
     }
@@ -65,17 +65,18 @@ impl<'a> UsedResources<'a> {
         let state = self.state;
         let stored = state.node_state(node).into_iter();
         let orphans = stored.flat_map(|it| orphaned_resources(node, it, &state.cluster));
-        let find_use = |resource: String| {
+        let find_use = |orphan: Orphan| {
+            let resource = &orphan.resource;
             let network = self
                 .networks
                 .get_or_init(|| self.find_networks())
-                .get(&*resource);
+                .get(&**resource);
             let knows_network = network.is_some() || state.unread_definitions.is_none();
-            let find_pod = |pods: &VfUsers| pods.find(node, &resource).map(str::to_owned);
+            let find_pod = |pods: &VfUsers| pods.find(node, resource).map(str::to_owned);
             ResourceUse {
                 network: User::new(knows_network.then(|| network.cloned())),
                 pod: User::new(state.vf_users.as_deref().map(find_pod)),
-                resource,
+                orphan,
             }
         };
         orphans.map(find_use).collect()

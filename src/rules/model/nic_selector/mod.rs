@@ -31,6 +31,9 @@ pub struct Nic {
     /// The name of the network device. It can be empty.
     pub name: Box<str>,
     pub(crate) alt_names: Box<[Box<str>]>,
+    /// True if one of the alternative names is an old name, which the operator has added.
+    #[serde(skip)]
+    pub(crate) is_renamed: bool,
     /// The PCI address, which is unique on a node.
     pub(crate) pci_address: Box<str>,
     pub vendor: Box<str>,
@@ -65,6 +68,7 @@ impl Nic {
         Self {
             name: text(&report.name),
             alt_names: alt_names.map(|name| name.as_str().into()).collect(),
+            is_renamed: false,
             pci_address: report.pci_address.as_str().into(),
             vendor: text(&report.vendor),
             device_id: text(&report.device_id),

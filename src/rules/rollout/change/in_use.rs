@@ -1,47 +1,98 @@
-//! A resource in use outlasts its last policy, as a volume claim outlasts its deletion. A node keeps
-//! its settings while a network names such a resource, and a pod on the node requests it.
+//! A resource in use outlasts its last policy, as a volume claim outlasts its deletion. It also
+//! outlasts the label by which its policy selects a node. A node keeps its settings while a network
+//! names such a resource, and a pod on the node requests it.
 
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 use super::waits::{Absence, REPLACED_WITHIN};
 use crate::rules::{
-    model::Cluster,
+    model::{Cluster, LabelList, ParsedPolicy},
     node::device_plugin::{rdma_error, rejection},
     node_state::refusal::refused_policies,
-    rollout::{stored::NodeStateSummary, terms::WaitReason},
+    rollout::{
+        stored::NodeStateSummary,
+        terms::{WaitReason, origin::SpecOrigin},
+    },
 };
 
-/// Returns the resources of a node, with their prefix, that have lost their last policy. An edit of
+/// A resource that a node would lose without a decision about its pods.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Orphan {
+    /// The name with its prefix.
+    pub(crate) resource: String,
+    /// The key of the label that the node has lost. `None` if no policy provides the resource.
+    pub(crate) lost_label: Option<String>,
+}
+
+/// Returns the resources of a node that have lost their last policy, or the label for it. An edit of
 /// a policy that still selects NICs is a decision, and leaves no such resource.
 pub(crate) fn orphaned_resources(
     node: &str,
     state: &NodeStateSummary,
     cluster: &Cluster,
-) -> Vec<String> {
+) -> Vec<Orphan> {
     let known = cluster.nodes().get(node);
+    let selects =
+        |policy: &ParsedPolicy| known.is_some_and(|it| it.has_labels(policy.node_selector()));
     let is_gone = |name: &str| match cluster.policy(name) {
-        Some(policy) => {
-            !known.is_some_and(|node| node.has_labels(policy.node_selector()))
-                && !cluster.has_nic_for(name)
-        }
+        Some(policy) => !selects(policy) && !cluster.has_nic_for(name),
         None => !cluster.has_policy(name),
     };
-    if !state.origin.versions.policies().any(is_gone) {
+    let used = || state.origin.versions.policies();
+    let lost_labels: Vec<(&str, &str)> = used()
+        .filter_map(|name| {
+            let policy = cluster.policy(name)?;
+            let key = find_lost_label(policy, known?.labels(), &state.origin)?;
+            Some((&*policy.spec().resource_name, key))
+        })
+        .collect();
+    let has_gone_policy = used().any(is_gone);
+    if !has_gone_policy && lost_labels.is_empty() {
         return Vec::new();
     }
     let prefix = &cluster.installation().resource_prefix;
     // A successor with a typo provides nothing. Without the webhook, it is stored.
     let refused = refused_policies(cluster, node, &state.nics);
-    let works = |name: &str| {
-        let spec = cluster.policy(name).map(|it| it.spec());
-        spec.is_some_and(|it| rejection(it, prefix).or_else(|| rdma_error(it)).is_none())
-            && refused.iter().all(|it| *it.policy != *name)
+    let works = |policy: &ParsedPolicy| {
+        let spec = policy.spec();
+        rejection(spec, prefix)
+            .or_else(|| rdma_error(spec))
+            .is_none()
+            && refused.iter().all(|it| *it.policy != *policy.name())
+    };
+    let find_orphan = |resource: &str| {
+        let providers = cluster
+            .providers(resource)
+            .filter_map(|it| cluster.policy(it));
+        let mut providers = providers.filter(|it| works(it));
+        let lost_label = lost_labels.iter().find(|(lost, _)| *lost == resource);
+        let is_orphan = match lost_label {
+            // The other nodes do not matter, so that the return of their labels drains no node.
+            Some(_) => !providers
+                .any(|it| selects(it) && state.nics.iter().any(|nic| it.nics().is_match(nic))),
+            None => has_gone_policy && providers.next().is_none(),
+        };
+        is_orphan.then(|| Orphan {
+            resource: format!("{prefix}/{resource}"),
+            lost_label: lost_label.map(|(_, key)| (*key).to_owned()),
+        })
     };
     let resources = state.written.resources.iter();
-    resources
-        .filter(|resource| !cluster.providers(resource).any(works))
-        .map(|resource| format!("{prefix}/{resource}"))
-        .collect()
+    resources.filter_map(find_orphan).collect()
+}
+
+/// Returns a key of the selector that the node has lost, if the policy would otherwise select it.
+fn find_lost_label<'a>(
+    policy: &'a ParsedPolicy,
+    labels: &LabelList,
+    origin: &SpecOrigin,
+) -> Option<&'a str> {
+    let selector = policy.node_selector();
+    let lost = selector.keys().find(|key| labels.get(key).is_none())?;
+    let had = |(key, value): (&String, &String)| {
+        labels.get(key).or_else(|| origin.former_label(key)) == Some(value)
+    };
+    selector.iter().all(had).then_some(lost)
 }
 
 /// The result of the search for a network or a pod.
@@ -62,7 +113,7 @@ impl User {
 /// The users of an orphaned resource on one node.
 #[derive(Clone, Debug)]
 pub(crate) struct ResourceUse {
-    pub(crate) resource: String,
+    pub(crate) orphan: Orphan,
     pub(crate) network: User,
     pub(crate) pod: User,
 }
@@ -73,9 +124,13 @@ impl ResourceUse {
         let (User::Found(network), User::Found(pod)) = (&self.network, &self.pod) else {
             return None;
         };
+        let ways_out = if self.orphan.lost_label.is_some() {
+            "label the node again, give the label another value or drain the node"
+        } else {
+            "restore the policy, delete the network or scale the workload down"
+        };
         let text = format!(
-            "the pod {pod} and the network {network} use it; the change waits until you \
-             restore the policy, delete the network or scale the workload down"
+            "the pod {pod} and the network {network} use it; the change waits until you {ways_out}"
         );
         Some(self.absence(&text, None))
     }
@@ -92,9 +147,21 @@ impl ResourceUse {
     }
 
     fn absence(&self, cause: &str, limit: Option<Duration>) -> Absence {
-        let resource = &self.resource;
-        let text = format!("no policy provides the resource {resource}, but {cause}");
+        let text = format!("{}, but {cause}", self.orphan);
         Absence::new(WaitReason::ResourceInUse, text, limit)
+    }
+}
+
+impl fmt::Display for Orphan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let resource = &self.resource;
+        match &self.lost_label {
+            Some(key) => write!(
+                f,
+                "the node has lost the label {key} for the resource {resource}"
+            ),
+            None => write!(f, "no policy provides the resource {resource}"),
+        }
     }
 }
 
@@ -146,7 +213,10 @@ mod tests {
             (vec![], None, None),
         ] {
             let of_users = |(network, pod)| ResourceUse {
-                resource: "a.io/fast".to_owned(),
+                orphan: Orphan {
+                    resource: "a.io/fast".to_owned(),
+                    lost_label: None,
+                },
                 network,
                 pod,
             };

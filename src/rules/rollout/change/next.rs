@@ -11,7 +11,9 @@ use crate::{
         node::config_daemon::{
             NodeEffect, ReportedNode, RolloutView, adds_reboot, predict_changes,
         },
-        node_state::{ConfiguredNics, ResourceNames, hash_spec, placement::SelectedNode},
+        node_state::{
+            ConfiguredNics, ResourceNames, hash_spec, known_nics::NicFacts, placement::SelectedNode,
+        },
         rollout::{
             change::moves::{can_begin, is_unused, is_used},
             hold::{PendingChange, is_drain_needed},
@@ -183,8 +185,32 @@ impl ComparedNode<'_> {
         }
         if let Some(stored) = self.stored {
             self.update_shrunk(&mut origin, &stored.written.resources, &stored.written.nics);
+            self.update_nics(&mut origin, &stored.written.nics, false);
+            // The end of the wait for a label must not look like the edit of a selector.
+            let labels = &stored.origin.selected_by.labels;
+            if self.wait.is_none() {
+                origin.lost_labels.extend(labels.clone());
+            }
+            origin
+                .lost_labels
+                .retain(|key, _| self.node.labels.get(key).is_none());
         }
         self.with_selection(origin, installation, pools)
+    }
+
+    fn update_nics(&self, origin: &mut SpecOrigin, configured: &ConfiguredNics, is_final: bool) {
+        let Some(stored) = self.stored else {
+            return;
+        };
+        let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
+        origin.nics.update(&NicFacts {
+            reported: &stored.nics,
+            renames: &stored.details.renames,
+            configured,
+            policies: &policies,
+            uses_systemd: self.selected.settings.uses_systemd,
+            follows_policies: is_final && self.selected.invalid_policies.is_empty(),
+        });
     }
 
     /// Returns the origin to store with the desired spec. `is_complete` is false if that spec keeps
@@ -196,6 +222,12 @@ impl ComparedNode<'_> {
         is_complete: bool,
     ) -> SpecOrigin {
         let mut origin = self.stored_origin();
+        origin.lost_labels.clear();
+        self.update_nics(
+            &mut origin,
+            &ConfiguredNics::new(self.spec),
+            self.wait.is_none(),
+        );
         if self.has_new_spec() {
             let next = ResourceNames::new(self.spec);
             let nics = ConfiguredNics::new(self.spec);

@@ -49,7 +49,7 @@ impl TimedWait {
                 end: WaitEnd::At(end),
             });
         }
-        if !state.will_lose_nic() {
+        if !state.will_lose_nic() || state.has_old_name() {
             return None;
         }
         let renamed = state.written.nics.renamed(&state.nics);

@@ -9,7 +9,7 @@
 //! | a policy or pool is missing with a CRD | until the CRD returns |
 //! | a policy or pool is missing after a new config or CRD | as for a label, if any policy exists |
 //! | no policy exists after a new config or CRD | until one does, or the node state is deleted |
-//! | a resource in use has lost its last policy | while it is in use (`in_use`) |
+//! | a resource in use has lost its last policy, or its label | while it is in use (`in_use`) |
 //! | the config is missing | until it returns (`node_state::placement`) |
 //! | a report lacks a NIC | until the report is stable (`node_state::nic_reports`) |
 //! | the config daemon has left the node | until it returns (`controllers::policies::stale`) |

@@ -32,6 +32,7 @@ const PROBLEMS: &[NodeCheck] = &[
 /// The checks that only advise, so that the operator stores nothing.
 const WARNINGS: &[NodeCheck] = &[
     (TIMED_WAIT, warnings::find_timed_wait),
+    ("RenamedNic", warnings::find_renamed_nics),
     ("UnlistedNic", warnings::find_unlisted_nics),
     (DELETED, warnings::find_deleted_node),
 ];

@@ -43,6 +43,31 @@ pub(crate) fn announce(node: &str, wait: TimedWait, now: Timestamp) -> Finding {
     }
 }
 
+/// Finds the NICs that a policy selects only by an old name.
+pub(super) fn find_renamed_nics(it: &CheckedNode<'_>) -> Vec<Finding> {
+    const REMEDY: &str = "add the new name to pfNames of the policy, because a new server with \
+        that name would get no VFs";
+    let renames = it.state.details.renames.iter();
+    let findings = renames.filter(|it| it.is_unlisted).map(|rename| {
+        let fact = format!("{} is now {}", rename.old, rename.new);
+        Finding {
+            severity: Severity::Warning,
+            headline: "NICs keep their VFs under a new name:".into(),
+            subject: format!("{} ({fact})", it.name),
+            text: format!("The NIC {fact}, and keeps its VFs. Now {REMEDY}."),
+            evidence: (
+                STATE,
+                "status.interfaces[*].name".into(),
+                rename.new.to_string(),
+            ),
+            remedy: Some(REMEDY.into()),
+            inspect: Some(format!("kubectl sriov nics {}", it.name)),
+            ..Finding::default()
+        }
+    });
+    findings.collect()
+}
+
 /// Finds the NICs that have VFs of a policy, but have left the list of supported NICs. They work
 /// until their config daemon restarts, which can be weeks later.
 pub(super) fn find_unlisted_nics(it: &CheckedNode<'_>) -> Vec<Finding> {

@@ -45,13 +45,18 @@ impl NodeStateSummary {
         let owner = metadata.owner(spec.has_settings());
         let mut status: ReportedStatus = decode_part(status_text)?;
         let (report, mut details) = status.compare(&spec, status_text);
-        let ignored_nics = retain_usable(&mut status.interfaces);
+        let mut ignored_nics = retain_usable(&mut status.interfaces);
         details.host = status.host(&spec, status_text);
         let origin = metadata
             .annotations
             .get(SPEC_ORIGIN)
             .and_then(|text| SpecOrigin::parse(text))
             .unwrap_or_else(|| SpecOrigin::of_spec(&spec));
+        details.renames = origin.nics.add_old_names(&spec, &mut status.interfaces);
+        if !details.renames.is_empty() {
+            // The node can write the old names too.
+            ignored_nics += retain_usable(&mut status.interfaces);
+        }
         Ok(Self {
             origin: Arc::new(origin),
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),

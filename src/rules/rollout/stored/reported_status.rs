@@ -20,6 +20,7 @@ use crate::{
             PendingReboot, RebootCauses, ReportedNode, VFIO, VHOST, all_differences,
             first_difference, guid::nics_without_guids, link::nics_without_link,
         },
+        node_state::known_nics::Rename,
         rollout::{conditions::ConditionKind, terms::DaemonReport},
     },
 };
@@ -43,6 +44,8 @@ pub(crate) struct NodeDetails {
     pub(crate) reboot_causes: RebootCauses,
     pub(crate) pending_reboot: PendingReboot,
     pub(crate) host: HostReport,
+    /// The old names that are alternative names of the NICs.
+    pub(crate) renames: Box<[Rename]>,
     /// `None` if the node reports no VF that a process can have open.
     pub(crate) vfio: Option<VfioResources>,
 }

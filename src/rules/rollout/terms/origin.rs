@@ -9,9 +9,12 @@ use super::{shrunk::ShrunkResources, versions::Versions};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::fingerprint::stable_hash_of,
-    rules::model::{
-        LabelList, ParsedPolicy,
-        pool::{Pool, selecting_pools},
+    rules::{
+        model::{
+            LabelList, ParsedPolicy,
+            pool::{Pool, selecting_pools},
+        },
+        node_state::known_nics::KnownNics,
     },
 };
 
@@ -35,6 +38,11 @@ pub(crate) struct SpecOrigin {
     pub(crate) former_resources: Box<str>,
     #[serde(skip_serializing_if = "ShrunkResources::is_empty")]
     pub(crate) shrunk: ShrunkResources,
+    #[serde(skip_serializing_if = "KnownNics::is_empty")]
+    pub(crate) nics: KnownNics,
+    /// The labels that have left `selected_by` with their keys, while the node keeps its spec.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) lost_labels: BTreeMap<Box<str>, Box<str>>,
 }
 
 /// The objects that select a node, and the labels by which they do it.
@@ -89,6 +97,17 @@ impl SpecOrigin {
             self.spec = hash(spec, &versions);
             self.versions = versions;
         }
+    }
+
+    /// Records that the stored spec has got the new names of its NICs.
+    pub(crate) fn rename(&mut self, spec: &SriovNetworkNodeStateSpec) {
+        self.spec = self.spec.and(hash(spec, &self.versions));
+    }
+
+    /// Returns the value that a label had before the node lost its key.
+    pub(crate) fn former_label(&self, key: &str) -> Option<&str> {
+        let stored = self.selected_by.labels.get(key);
+        stored.or(self.lost_labels.get(key)).map(AsRef::as_ref)
     }
 
     /// Records a new spec. `is_applied` is true if the node has applied the stored one.

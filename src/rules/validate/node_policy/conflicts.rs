@@ -117,7 +117,9 @@ impl<'a> Conflicts<'a> {
                 if self.has_too_many_overlaps() {
                     return;
                 }
-                if selector.has_same_name(earlier.entry, later.entry) {
+                // A policy lists the old and the new name of a renamed NIC with the same VFs.
+                let has_both_names = place.nic.is_renamed && earlier.range == later.range;
+                if has_both_names || selector.has_same_name(earlier.entry, later.entry) {
                     continue;
                 }
                 let entries = (later.entry, earlier.entry);

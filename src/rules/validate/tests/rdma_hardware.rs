@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::support::{TestObject, cluster_of, rules};
+use super::support::{TestObject, assert_denied, cluster_of, rules};
 use crate::{
+    api::annotations::SPEC_ORIGIN,
     rules::{
         model::{Cluster, daemon_settings::DaemonSettings, supported_nics::NicIds},
         rollout::stored::NodeStateSummary,
@@ -92,7 +93,7 @@ fn a_network_must_fit_the_rdma_mode_and_the_link_type() {
 }
 
 #[test]
-fn a_new_link_type_of_ports_with_a_link_is_the_first_warning() {
+fn a_new_link_type_of_ports_with_a_link_needs_their_names_and_is_the_first_warning() {
     let status = json!({"syncStatus": "Succeeded", "interfaces": [
         port("ibp1s0", 1, "IB", "200000 Mb/s"),
         port("uplink0", 2, "ETH", "100000 Mb/s"),
@@ -101,7 +102,13 @@ fn a_new_link_type_of_ports_with_a_link_is_the_first_warning() {
         port("down", 5, "ETH", ""),
     ]});
     let cluster = servers(30, &json!({}), &status);
-    let found = warnings(&policy(&json!({"linkType": "ib"})), &cluster);
+    let by_vendor = policy(&json!({"linkType": "ib"})).validation(&cluster, &rules());
+    let denial = ["spec.linkType", "uplink0, uplink1 on 30 nodes", "pfNames"];
+    assert_denied(&by_vendor, &denial);
+
+    let selector = json!({"pfNames": ["ibp1s0", "uplink0", "uplink1"]});
+    let named = policy(&json!({"linkType": "ib", "nicSelector": selector}));
+    let found = warnings(&named, &cluster);
     assert!(
         found[0].starts_with("spec.linkType: is no filter"),
         "{found:?}"
@@ -121,6 +128,29 @@ fn a_new_link_type_of_ports_with_a_link_is_the_first_warning() {
         let found = warnings(&policy(&harmless), &cluster);
         assert!(!found.concat().contains("no filter"), "{found:?}");
     }
+}
+
+#[test]
+fn a_policy_can_list_the_old_name_of_a_renamed_nic_alone_or_with_the_new_one() {
+    let status = json!({"interfaces": [port("ens1np0", 1, "ETH", "")]});
+    let mut state = node_state(NAMESPACE, "gpu-0", &json!({}), &status);
+    let nic = json!({"address": "0000:01:00.0", "model": "15b3:101b", "oldNames": ["ens1"]});
+    state["metadata"]["annotations"] = json!({SPEC_ORIGIN: json!({"nics": [nic]}).to_string()});
+    let mut cluster = servers(1, &json!({}), &status);
+    let listing = |names: Value| policy(&json!({"nicSelector": {"pfNames": names}}));
+    assert_denied(
+        &listing(json!(["ens1"])).validation(&cluster, &rules()),
+        &["ens1"],
+    );
+    assert_eq!(cluster.insert_object(&state, NAMESPACE), []);
+    for names in [json!(["ens1"]), json!(["ens1", "ens1np0"])] {
+        warnings(&listing(names), &cluster);
+    }
+    let overlapping = listing(json!(["ens1#0-3", "ens1np0#2-5"]));
+    assert_denied(
+        &overlapping.validation(&cluster, &rules()),
+        &["names the same NIC"],
+    );
 }
 
 #[test]

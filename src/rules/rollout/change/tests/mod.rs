@@ -463,9 +463,16 @@ fn a_resource_is_orphaned_if_each_of_its_policies_is_deleted_or_selects_no_node(
     let orphans = |change: fn(&mut TestNode)| {
         let mut test = TestNode::new();
         change(&mut test);
-        orphaned_resources("a", test.stored.as_ref().unwrap(), &test.cluster).join(",")
+        let orphans = orphaned_resources("a", test.stored.as_ref().unwrap(), &test.cluster);
+        let names: Vec<_> = orphans.into_iter().map(|it| it.resource).collect();
+        names.join(",")
     };
-    let accidents: [fn(&mut TestNode); 8] = [
+    let accidents: [fn(&mut TestNode); 9] = [
+        |test| {
+            test.cluster.insert_node("b", [("nic", "yes")], "");
+            test.cluster.insert_state("b", object(status()));
+            test.label(&json!({"nic": null}));
+        },
         |test| rename(test, &json!({"numVfs": 800})),
         |test| rename(test, &json!({"isRdma": true, "deviceType": "vfio-pci"})),
         |test| test.cluster.remove_policy("fast"),
