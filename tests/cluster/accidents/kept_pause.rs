@@ -77,6 +77,30 @@ async fn the_next_config_gets_a_pause_that_has_held_a_node() -> Result<()> {
 }
 
 #[tokio::test]
+async fn resume_ends_a_kept_pause_before_the_operator_has_started() -> Result<()> {
+    let mut scene = Scene::installed().await?;
+    let admin = &scene.admin().clone();
+    configure_nodes(&mut scene, &json!({})).await?;
+    run(&scene, &["rollout", "pause"]).await?;
+    let change = json!({ "spec": { "numVfs": 8 } });
+    admin.merge(POLICY, "fast", &change).await?;
+    nodes_progress(admin, "Paused").await?;
+    scene.operator.stop().await?;
+    run(&scene, &["cleanup"]).await?;
+    scene.configure(&json!({})).await?;
+    let printed = run(&scene, &["rollout", "resume"]).await?;
+    ensure!(printed.contains("resumed"), "{printed}");
+    scene.operator.start()?;
+    eventually(PATIENCE, "the new specs", async || {
+        for state in admin.list(NODE_STATE).await? {
+            ensure!(state["spec"]["interfaces"][0]["numVfs"] == 8, "{state}");
+        }
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
 async fn a_pause_that_holds_no_node_ends_with_its_config() -> Result<()> {
     let mut scene = Scene::installed().await?;
     let admin = &scene.admin().clone();

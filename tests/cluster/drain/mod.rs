@@ -12,6 +12,7 @@ mod lost_vfs;
 mod moves;
 mod needless;
 pub(crate) mod openshift;
+mod other_programs;
 mod pod_restarts;
 mod protocol;
 mod reboots;

@@ -203,18 +203,13 @@ async fn only_the_cordon_of_the_operator_is_removed() -> Result<()> {
         set_drain_request(admin, node, DRAIN).await?;
         wait_for_drain_state(admin, node, COMPLETE, UNSCHEDULABLE).await?;
     }
-    // If another user removes and sets the cordon again, the cordon belongs to that user.
+    // A drained node gets its cordon back, and that cordon is the operator's.
     admin.merge(NODE, "managed", &cordon(false)).await?;
-    eventually(PATIENCE, "the record to be removed", async || {
-        let node = admin.must_get(NODE, "managed").await?;
-        ensure!(annotation(&node, CORDONED_BY).is_empty(), "{node}");
-        Ok(())
-    })
-    .await?;
-    admin.merge(NODE, "managed", &cordon(true)).await?;
-    for node in ["unmanaged", "managed"] {
+    has_event(admin, "managed", "Normal", "DrainStarted", "uncordoned").await?;
+    wait_for_drain_state(admin, "managed", COMPLETE, UNSCHEDULABLE).await?;
+    for (node, cordoned) in [("unmanaged", UNSCHEDULABLE), ("managed", SCHEDULABLE)] {
         set_drain_request(admin, node, IDLE).await?;
-        wait_for_drain_state(admin, node, IDLE, UNSCHEDULABLE).await?;
+        wait_for_drain_state(admin, node, IDLE, cordoned).await?;
     }
     // If a node state is deleted, the operator removes its cordon.
     admin.delete(NODE_STATE, "deselected").await?;

@@ -9,11 +9,15 @@ use serde::Serialize;
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, SriovNetworkNodeState, SriovOperatorConfig,
-        annotations::EXTERNAL_DRAINER,
+        annotations::{CURRENT_STATE, DESIRED_STATE, EXTERNAL_DRAINER},
     },
+    base::text::ShortList,
     cli::input::cluster::{ConnectedCluster, FactReader},
     k8s::collection::Collection,
-    rules::model::{drainer::Drainer, pool::Pool},
+    rules::{
+        drain::protocol::{has_drain_request, is_draining_or_drained},
+        model::{drainer::Drainer, pool::Pool},
+    },
 };
 
 const MACHINE_CONFIG_GROUP: &str = "machineconfiguration.openshift.io";
@@ -45,7 +49,14 @@ impl PauseCoverage {
         };
         let mut with_state = BTreeSet::new();
         let mut is_external = false;
+        let mut requesting = BTreeSet::new();
         let add_state = |state: PartialObjectMeta| {
+            let annotation = |key: &str| state.annotations().get(key).map(String::as_str);
+            if has_drain_request(annotation(DESIRED_STATE))
+                && !is_draining_or_drained(annotation(CURRENT_STATE))
+            {
+                requesting.insert(state.name_any());
+            }
             is_external |= state
                 .annotations()
                 .get(EXTERNAL_DRAINER)
@@ -86,9 +97,17 @@ impl PauseCoverage {
             let is_mistake = count == 0 && !with_state.is_empty();
             (Some(count), pool.filter(|_| is_mistake).map(describe_empty))
         };
+        let waiting: ShortList = selected.intersection(&requesting).collect();
+        let waiting = (drainer == Drainer::Operator && !waiting.is_empty()).then(|| {
+            format!(
+                "these nodes already wait for a drain: {}. If one of them reboots, it has no VFs \
+                 until you resume",
+                waiting.join(", ")
+            )
+        });
         Self {
             nodes,
-            warnings: Vec::from_iter(warning),
+            warnings: warning.into_iter().chain(waiting).collect(),
             notes,
         }
     }

@@ -3,6 +3,7 @@
 mod coverage;
 mod pause;
 mod status;
+mod target;
 
 use std::process::ExitCode;
 

@@ -3,6 +3,7 @@
 use std::{fmt::Debug, process::ExitCode};
 
 use anyhow::{Context, Result, bail};
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Resource, ResourceExt,
     api::{Patch, PatchParams},
@@ -28,7 +29,10 @@ use crate::{
         output::{self, ReportFormat, print_warning},
     },
     k8s::call::{CallError, call},
-    rules::model::pool::Pool,
+    rules::{
+        model::pool::Pool,
+        rollout::hold::{KEPT_PAUSE, TRIALS},
+    },
     settings::dns_subdomain,
 };
 
@@ -83,8 +87,10 @@ impl PauseArgs {
             let changed = annotate(cluster, &pool, paused).await?;
             (format!("pool/{name}"), Pool::new(name, &pool.spec), changed)
         } else {
+            // The record comes first, because the operator can turn it into a pause meanwhile.
+            let was_kept = !paused && end_kept_pause(cluster).await?;
             let config: SriovOperatorConfig = read(cluster, DEFAULT_CONFIG_NAME).await?;
-            let changed = annotate(cluster, &config, paused).await?;
+            let changed = annotate(cluster, &config, paused).await? || was_kept;
             (format!("config/{DEFAULT_CONFIG_NAME}"), None, changed)
         };
         let mut report = PauseReport {
@@ -142,6 +148,28 @@ where
     let namespace = &cluster.namespace;
     let object = FactReader::new(cluster).get_own(name).await.required()?;
     object.with_context(|| format!("there is no {kind} {name} in namespace {namespace}"))
+}
+
+/// Removes the pause that a deleted config has left for the present one. Returns false if there is
+/// none, or if the user may not read it.
+async fn end_kept_pause(cluster: &ConnectedCluster) -> Result<bool> {
+    let trials = FactReader::new(cluster).get_own::<ConfigMap>(TRIALS).await;
+    let data = trials.required().unwrap_or_default().and_then(|it| it.data);
+    if !data.is_some_and(|data| data.contains_key(KEPT_PAUSE)) {
+        return Ok(false);
+    }
+    // Without a config, the command fails, and must change nothing.
+    read::<SriovOperatorConfig>(cluster, DEFAULT_CONFIG_NAME).await?;
+    let api: Api<ConfigMap> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
+    let patch = Patch::Merge(json!({"data": {KEPT_PAUSE: null}}));
+    let params = PatchParams::default();
+    call(
+        "write",
+        format!("ConfigMap {TRIALS}"),
+        api.patch(TRIALS, &params, &patch),
+    )
+    .await?;
+    Ok(true)
 }
 
 /// Sets or removes the annotation. Returns false if it has the wanted value already.

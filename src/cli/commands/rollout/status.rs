@@ -11,6 +11,7 @@ use k8s_openapi::api::{
 use kube::ResourceExt as _;
 use tokio::time::Instant;
 
+use super::target::Target;
 use crate::{
     api::{
         DEFAULT_CONFIG_NAME, OPERATOR_LABEL, OPERATOR_NAME, SriovNetworkNodePolicy,
@@ -34,13 +35,13 @@ use crate::{
     },
     k8s::collection::Collection,
     rules::render::{CONFIG_DAEMON, DEVICE_PLUGIN},
-    settings::{dns_subdomain, duration},
+    settings::duration,
 };
 
 /// The time after which a step that is neither a drain nor a hold gets its whole message.
 const LONG_STEP: Duration = Duration::from_secs(60);
-/// The argument that names no policy. The config is a part of each rollout.
-const CONFIG: &str = "config/default";
+/// The interval at which a rollout that waits is searched for failed nodes outside its policies.
+const NODE_CHECK: Duration = Duration::from_secs(30);
 /// Exit code if the rollout has not ended.
 const NOT_ENDED: u8 = 3;
 
@@ -58,13 +59,14 @@ const NOT_ENDED: u8 = 3;
 #[command(after_help = "Examples:
   kubectl sriov rollout status
   kubectl sriov rollout status fast --timeout 30m
+  kubectl sriov rollout status node/worker-2
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
-    /// Policies to wait for. By default, the command waits for all policies, pools and nodes. To
-    /// wait only for the operator, the config daemons and the device plugins, write config/default
-    /// instead of a policy.
-    #[arg(value_name = "POLICY", value_parser = policy_name)]
-    policies: Vec<String>,
+    /// Policies to wait for, or node/NAME or pool/NAME to wait only for these nodes. By default, the
+    /// command waits for all policies, pools and nodes. To wait only for the operator, the config
+    /// daemons and the device plugins, write config/default.
+    #[arg(value_name = "NAME", value_parser = Target::parse)]
+    targets: Vec<Target>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.
     #[arg(short, long, value_name = "BOOL", action = ArgAction::Set, default_value_t = true)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
@@ -83,7 +85,7 @@ impl RolloutStatusCommand {
         let cluster = self.cluster.connect().await?;
         misplaced::warn(&cluster).await;
         let polling = Polling::start(self.timeout);
-        let mut report = self.read(&cluster).await?;
+        let mut report = self.read(&cluster, true).await?;
         if self.watch {
             report = self.wait(&cluster, polling, report).await?;
         }
@@ -109,6 +111,7 @@ impl RolloutStatusCommand {
         let mut draining = NodesByName::new();
         let mut step = Vec::new();
         let mut step_began = Instant::now();
+        let mut searched_at = Instant::now();
         loop {
             match report.final_after() {
                 Some(time) if lasted >= time => return Ok(report),
@@ -128,7 +131,12 @@ impl RolloutStatusCommand {
                 return Ok(report);
             }
             let read_at = Instant::now();
-            match self.read(cluster).await {
+            let searches =
+                report.state == RolloutPhase::Failed || searched_at.elapsed() >= NODE_CHECK;
+            if searches {
+                searched_at = read_at;
+            }
+            match self.read(cluster, searches).await {
                 Ok(next) => {
                     if next.state != report.state {
                         since = Instant::now();
@@ -145,8 +153,8 @@ impl RolloutStatusCommand {
     }
 
     /// Reads the nodes only if they can change the result, so that a long rollout needs few small
-    /// requests for each report.
-    async fn read(&self, cluster: &ConnectedCluster) -> Result<RolloutReport> {
+    /// requests for each report. With `searches`, a rollout that waits is searched for failed nodes.
+    async fn read(&self, cluster: &ConnectedCluster, searches: bool) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
         let reader = FactReader::new(cluster);
         let config = reader
@@ -163,36 +171,42 @@ impl RolloutStatusCommand {
             .await
             .required()?;
 
-        for name in self.policies.iter().filter(|name| *name != CONFIG) {
+        let named: Vec<&str> = self.targets.iter().filter_map(Target::policy).collect();
+        for name in &named {
             ensure!(
                 policies.iter().any(|it| it.name_any() == *name),
                 "there is no SriovNetworkNodePolicy {name} in namespace {namespace}"
             );
         }
         let pools = reader.list_own::<SriovNetworkPoolConfig>().await;
-        let mut report = if self.policies.is_empty() {
-            RolloutReport::new(Some(&config), &policies, &pools.required()?)
+        let has_only_nodes = !self.targets.is_empty() && self.targets.iter().all(Target::has_nodes);
+        let mut report;
+        if self.targets.is_empty() {
+            report = RolloutReport::new(Some(&config), &policies, &pools.required()?);
+            let needs_all = report.depends_on_nodes(&config);
+            if needs_all || searches && report.state == RolloutPhase::Waiting {
+                add_nodes(&mut report, &reader, needs_all).await?;
+            }
         } else {
+            let has_pool = self.targets.iter().any(|it| matches!(it, Target::Pool(_)));
+            let pools = if has_pool {
+                pools.required()?
+            } else {
+                if_permitted(pools)?
+            };
             let named = policies
                 .iter()
-                .filter(|it| self.policies.contains(&it.name_any()));
-            RolloutReport::new(Some(&config), named, &[]).with_pauses_of(&if_permitted(pools)?)
-        };
-        if self.policies.is_empty() && report.depends_on_nodes(&config) {
-            let nodes = read_nodes(&reader).await?;
-            let add = |_: &_, state: ListedNodeState| {
-                if let Some(node) = nodes.get(state.name()) {
-                    report.add_node(node, &state, time::now());
-                }
-            };
-            let states = cluster.collection::<SriovNetworkNodeState>();
-            reader.scan(&states, |_| true, add).await.required()?;
-            // A malformed node can be the one that has failed.
-            if let Some(reason) = reader.unreadable().pop() {
-                bail!(reason);
+                .filter(|it| named.contains(&&*it.name_any()));
+            let awaited_config = Some(&config).filter(|_| !has_only_nodes);
+            report = RolloutReport::new(awaited_config, named, &[]).with_pauses_of(&pools);
+            report.add_pause_of(&config);
+            for target in &self.targets {
+                target
+                    .add_nodes(&mut report, &reader, &policies, &pools)
+                    .await?;
             }
         }
-        if report.prepare_for_updates() {
+        if !has_only_nodes && report.prepare_for_updates() {
             match add_updates(&mut report, &reader).await {
                 // The permissions for the DaemonSets and the pods are optional.
                 Err(error) if !is_temporary(&error) => {
@@ -209,7 +223,28 @@ impl RolloutStatusCommand {
     }
 }
 
-async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
+/// Adds the unfinished nodes, or without `needs_all` only the failed ones.
+async fn add_nodes(
+    report: &mut RolloutReport,
+    reader: &FactReader<'_>,
+    needs_all: bool,
+) -> Result<()> {
+    let nodes = read_nodes(reader).await?;
+    let add = |_: &_, state: ListedNodeState| match nodes.get(state.name()) {
+        Some(node) if needs_all => report.add_node(node, &state, time::now()),
+        Some(node) => report.add_failed_node(node, &state, time::now()),
+        None => {}
+    };
+    let states = reader.cluster.collection::<SriovNetworkNodeState>();
+    reader.scan(&states, |_| true, add).await.required()?;
+    // A malformed node can be the one that has failed.
+    if let Some(reason) = reader.unreadable().pop() {
+        bail!(reason);
+    }
+    Ok(())
+}
+
+pub(super) async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
     let mut nodes = NodesByName::new();
     let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
     let all = Collection::of::<Node>(None);
@@ -288,14 +323,6 @@ fn is_temporary(error: &ReadError) -> bool {
     error.cause == UnreadableCause::Temporary
 }
 
-/// Parses `NAME`, or `policy/NAME` or [`CONFIG`] as the report prints them.
-fn policy_name(text: &str) -> Result<String> {
-    if text == CONFIG {
-        return Ok(text.to_owned());
-    }
-    dns_subdomain(text.strip_prefix("policy/").unwrap_or(text)).map_err(anyhow::Error::msg)
-}
-
 /// Returns the report of `rollout status --watch=false`.
 #[cfg(test)]
 pub(crate) async fn current_report(cluster: &ConnectedCluster) -> Result<RolloutReport> {
@@ -303,6 +330,6 @@ pub(crate) async fn current_report(cluster: &ConnectedCluster) -> Result<Rollout
     let matches =
         RolloutStatusCommand::augment_args(Command::new("status")).get_matches_from(["status"]);
     RolloutStatusCommand::from_arg_matches(&matches)?
-        .read(cluster)
+        .read(cluster, true)
         .await
 }

@@ -4,6 +4,7 @@
 //! generation. No condition covers a node that a policy has left, so the node states are the last
 //! step.
 
+mod chosen_nodes;
 mod screen;
 mod steps;
 #[cfg(test)]
@@ -47,6 +48,7 @@ use crate::{
 
 /// The most nodes that a report names.
 const MAX_NODES: usize = 10;
+const NOT_RECONCILED: &str = "the operator has not reconciled the latest change yet";
 /// The reason of a failure that Kubernetes retries, so that it can pass by itself.
 pub(crate) const POD_CANNOT_START: &str = "PodCannotStart";
 
@@ -99,6 +101,9 @@ pub(crate) struct RolloutReport {
     /// True if a pod runs again after its crashes, so that its failure can still end.
     #[serde(skip)]
     may_recover: bool,
+    /// True if a policy of a chosen node is not ready, so that its change can still reach the node.
+    #[serde(skip)]
+    may_get_change: bool,
     /// The pools that were added.
     #[serde(skip)]
     pools: Vec<Pool>,
@@ -142,6 +147,8 @@ impl RolloutReport {
         let seconds = match self.state {
             RolloutPhase::Waiting => return None,
             RolloutPhase::Failed if self.may_recover => return None,
+            // The operator waits up to 5 seconds for further edits before it writes a spec.
+            RolloutPhase::Complete if self.may_get_change => 8,
             // A new label of a node changes no generation, so the operator needs a moment.
             RolloutPhase::Complete => 2,
             // The kubelet repeats a failed pull after 10 seconds, and again after 20.
@@ -185,14 +192,18 @@ impl RolloutReport {
     }
 
     fn add_unreconciled(&mut self, object: String) {
-        let message = "the operator has not reconciled the latest change yet";
-        self.add(object, RolloutPhase::Waiting, "NotReconciled", message);
+        self.add(
+            object,
+            RolloutPhase::Waiting,
+            "NotReconciled",
+            NOT_RECONCILED,
+        );
     }
 
     fn add_config(&mut self, config: &SriovOperatorConfig) {
         let object = || format!("config/{}", config.name_any());
         let causes = Cause::read_all(config.conditions());
-        self.is_paused = rollout_settings(Some(config)).is_paused;
+        self.add_pause_of(config);
         match config.current(READY) {
             None => self.add_unreconciled(object()),
             Some(ready) if ready.status == "True" => {}
@@ -226,14 +237,34 @@ impl RolloutReport {
         }
     }
 
-    /// Adds the cause of blocked drains to a rollout that waits.
+    /// Adds the causes of blocked and waiting drains to a rollout that waits.
     pub(crate) fn add_blocked_drains(&mut self, config: &SriovOperatorConfig) {
-        if let Some(blocked) = config.condition(DRAINING)
-            && blocked.reason == DRAIN_BLOCKED
-            && self.state == RolloutPhase::Waiting
-        {
-            let object = format!("config/{}", config.name_any());
-            self.add(object, self.state, &blocked.reason, &blocked.message);
+        let draining = config.condition(DRAINING);
+        let blocked = draining.filter(|it| it.reason == DRAIN_BLOCKED);
+        for cause in blocked.into_iter().chain(config.cordon_wait()) {
+            if self.state == RolloutPhase::Waiting {
+                let object = format!("config/{}", config.name_any());
+                self.add(object, self.state, &cause.reason, &cause.message);
+            }
+        }
+    }
+
+    /// Adds the pause of the config without its progress, so that the hint can name the pause.
+    pub(crate) fn add_pause_of(&mut self, config: &SriovOperatorConfig) {
+        self.is_paused = rollout_settings(Some(config)).is_paused;
+    }
+
+    /// Adds a node only if it has failed.
+    pub(crate) fn add_failed_node(
+        &mut self,
+        node: &NodeSummary,
+        listed: &ListedNodeState,
+        now: Timestamp,
+    ) {
+        let stored = listed.summary.as_ref();
+        let phase = stored.and_then(|it| it.conditions.verdict.phase);
+        if phase.is_some_and(NodePhase::is_failure) {
+            self.add_node(node, listed, now);
         }
     }
 
@@ -335,9 +366,12 @@ impl RolloutReport {
         let state = &listed.object;
         let found =
             find_unfinished(&read, state, &self.selectors).or_else(|| self.find_unmoved(&read));
-        let Some((phase, reason, message)) = found else {
-            return;
-        };
+        if let Some((phase, reason, message)) = found {
+            self.list_node(&state.name_any(), phase, &reason, &message);
+        }
+    }
+
+    fn list_node(&mut self, name: &str, phase: RolloutPhase, reason: &str, message: &str) {
         if self.listed_nodes < MAX_NODES {
             self.listed_nodes += 1;
         } else {
@@ -352,9 +386,9 @@ impl RolloutReport {
             };
             self.objects.remove(index);
         }
-        let object = format!("node/{}", state.name_any());
-        let message = shorten(&message, 4 * MAX_LINE);
-        self.add(object, phase, &shorten(&reason, MAX_LINE), &message);
+        let object = format!("node/{name}");
+        let message = shorten(message, 4 * MAX_LINE);
+        self.add(object, phase, &shorten(reason, MAX_LINE), &message);
     }
 
     /// Describes a node that lacks the mode of its pool. No condition shows this at once, because

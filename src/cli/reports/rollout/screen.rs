@@ -30,7 +30,7 @@ impl Report for RolloutReport {
         objects.sort_by_key(|object| Reverse(object.state));
         RolloutScreen {
             result: match self.state {
-                RolloutPhase::Complete if objects.is_empty() => {
+                RolloutPhase::Complete if objects.is_empty() && self.selectors.is_empty() => {
                     ColoredText::good("The rollout is complete, and there is no policy.")
                 }
                 RolloutPhase::Complete => ColoredText::good("The rollout is complete."),
