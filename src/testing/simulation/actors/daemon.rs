@@ -130,13 +130,17 @@ impl ConfigDaemon {
             // With other plugins, the config daemon makes another kind of attempt.
             if truth.work.has_firmware_plugin != self.has_firmware_plugin {
                 truth.work.has_firmware_plugin = self.has_firmware_plugin;
-                truth.work.setbacks = 0;
+                (truth.work.setbacks, truth.work.own_boots) = (0, 0);
             }
             truth.work.is_open = true;
         });
         self.report("InProgress", state["status"]["lastSyncError"].clone());
         self.wants_iommu |= needs_iommu(spec);
         self.run_host_tools().await;
+        // The kernel arguments precede the request, so that any boot applies them.
+        if self.wants_iommu && self.server.truth().fault != Some(ServerFault::IgnoresBootSettings) {
+            self.server.change(|truth| truth.boots_with_iommu = true);
+        }
         let mut needed = needed_request(&self.server, spec, self.has_firmware_plugin);
         if self.uses_systemd {
             self.write_boot_service(spec);
@@ -288,7 +292,8 @@ impl ConfigDaemon {
                 .ok();
             self.unblock_plugin();
         }
-        let is_drained = self.state().annotation(CURRENT_STATE) == DRAIN_COMPLETE;
+        let is_drained = self.state().annotation(CURRENT_STATE) == DRAIN_COMPLETE
+            || self.server.truth().is_uncordoned_early;
         if is_drained && self.server.truth().drain_use == DrainUse::Unfinished {
             self.server
                 .change(|truth| truth.drain_use = DrainUse::Configured);
@@ -346,7 +351,7 @@ impl ConfigDaemon {
                 nic.reset();
                 let fails = truth.fault == Some(ServerFault::Fails)
                     || truth.fault == Some(ServerFault::FailsForOldName)
-                        && entry["name"] != nic.name;
+                        && entry["name"] != nic.present_name();
                 let has_succeeded = entry.is_null() || !fails && nic.configure(entry);
                 if keeps_open_vf && has_succeeded {
                     nic.users = users;
@@ -382,6 +387,7 @@ impl ConfigDaemon {
         self.note("reboots the node");
         self.server.change(|truth| {
             truth.drain_use = DrainUse::Rebooted;
+            truth.work.own_boots += 1;
             if truth.fault == Some(ServerFault::IgnoresBootSettings) {
                 return truth.record_setback();
             }

@@ -44,7 +44,7 @@ pub(crate) fn install(world: &World) {
     }
     let nics = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "supported-nic-ids" },
-        "data": { "Intel_i40e_25G_SFP28": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },
+        "data": { "Intel_i40e_X710": "8086 1572 154c", "Intel_i40e_25G_SFP28": "8086 158b 154c", "Nvidia_mlx5_ConnectX-5": "15b3 1017 1018" },
     });
     world.api.put_as("helm", CONFIG_MAPS, nics);
     write_intent(world, &world.intent(), &world.intent());

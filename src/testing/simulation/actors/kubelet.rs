@@ -91,6 +91,7 @@ impl Kubelet {
             return;
         }
         self.sync_labels(&node);
+        self.sync_taint(&node);
         self.sync_daemon_sets(&node, &pods);
         if self.server.truth().is_down() {
             return;
@@ -159,6 +160,15 @@ impl Kubelet {
                 .api
                 .writer("labeler")
                 .merge(NODES, node.name(), &patch);
+        }
+    }
+
+    fn sync_taint(&self, node: &Value) {
+        if node.is_cordoned() == node["spec"]["taints"].is_null() {
+            let taint = json!({ "key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule", "timeAdded": now_text() });
+            let patch = json!({ "spec": { "taints": node.is_cordoned().then_some([taint]) } });
+            let writer = self.world.api.writer("node-controller");
+            writer.merge(NODES, node.name(), &patch);
         }
     }
 

@@ -16,7 +16,12 @@ const DEFAULT_MTU: u64 = 1500;
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Nic {
     bus: usize,
+    /// The name by which the administrator means this NIC.
     pub(crate) name: String,
+    /// The name that a new kernel has given it.
+    pub(crate) kernel_name: Option<String>,
+    /// Another card is in the slot.
+    pub(crate) is_other_model: bool,
     pub(crate) vendor: &'static str,
     /// The firmware of a Mellanox NIC gets the second value at the next boot.
     pub(crate) total_vfs: u64,
@@ -60,6 +65,8 @@ impl Nic {
         Self {
             bus,
             name,
+            kernel_name: None,
+            is_other_model: false,
             vendor,
             total_vfs,
             next_total_vfs: total_vfs,
@@ -76,6 +83,10 @@ impl Nic {
 
     pub(crate) fn is_mellanox(&self) -> bool {
         self.vendor == MELLANOX
+    }
+
+    pub(crate) fn present_name(&self) -> &str {
+        self.kernel_name.as_ref().unwrap_or(&self.name)
     }
 
     pub(crate) fn address(&self) -> String {
@@ -115,12 +126,14 @@ impl Nic {
     pub(crate) fn report(&self) -> Value {
         let (device, driver, vf_device, vf_driver) = if self.is_mellanox() {
             ("1017", "mlx5_core", "1018", "mlx5_core")
+        } else if self.is_other_model {
+            ("1572", "i40e", "154c", "iavf")
         } else {
             ("158b", "i40e", "154c", "iavf")
         };
         let name = match self.glitch {
             Some(NicGlitch::OtherName) => format!("eth{}", self.bus),
-            _ => self.name.clone(),
+            _ => self.present_name().to_owned(),
         };
         let mut report = json!({
             "name": name, "pciAddress": self.address(), "vendor": self.vendor, "deviceID": device, "driver": driver,

@@ -28,6 +28,7 @@ pub(crate) fn begin(world: &Rc<World>) -> bool {
     for server in world.members() {
         server.change(|truth| truth.work.setbacks = 0);
         spawn_local(restart_daemon(Rc::clone(world), Rc::clone(server)));
+        spawn_local(reboot_stopped(Rc::clone(world), Rc::clone(server)));
         spawn_local(give_up_canary(Rc::clone(world), Rc::clone(server)));
         spawn_local(start_again(Rc::clone(world), Rc::clone(server)));
         spawn_local(accept_loss(Rc::clone(world), Rc::clone(server)));
@@ -55,6 +56,26 @@ async fn restart_daemon(world: Rc<World>, server: Rc<Server>) {
     for pod in world.pods_on(&server.name) {
         if pod.label("app") == CONFIG_DAEMON {
             world.api.writer("kubectl").delete(PODS, &key(&pod), None);
+        }
+    }
+}
+
+/// Reboots a repaired server whose condition says that the operator has stopped its reboots.
+async fn reboot_stopped(world: Rc<World>, server: Rc<Server>) {
+    let is_asked = || {
+        let state = world.state(&server);
+        let message = state.condition("Degraded")["message"].text();
+        message.contains("when you reboot the node") && server.truth().has_daemon_since.is_some()
+    };
+    loop {
+        server.wait_until(is_asked).await;
+        sleep(GRACE * 2).await;
+        if is_asked() {
+            world
+                .journal
+                .step("administrator", "reboots a stopped node");
+            server.cut_power();
+            world.stay_active_for(server.pace.boot);
         }
     }
 }

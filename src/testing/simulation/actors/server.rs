@@ -136,6 +136,8 @@ pub(crate) struct ServerTruth {
     pub(crate) was_drained_alone: bool,
     /// Somebody else has uncordoned the Node after the evictions of its current drain.
     pub(crate) is_uncordoned_early: bool,
+    /// The beginning of a cordon that a person or another program has set.
+    pub(crate) foreign_cordon_since: Option<Instant>,
     /// The number of times that the config daemon has requested a drain.
     pub(crate) drain_requests: u32,
     pub(crate) drain_use: DrainUse,
@@ -186,6 +188,8 @@ pub(crate) struct SpecWork {
     pub(crate) skips_drain: bool,
     /// The number of reboots that have interrupted the work.
     pub(crate) boots: u32,
+    /// The number of reboots that the config daemon has begun since somebody else began one.
+    pub(crate) own_boots: u32,
     pub(crate) attempts: u32,
     pub(crate) requests: u32,
     /// The number of attempts that a fault has defeated.
@@ -269,6 +273,7 @@ impl Server {
         self.change(|truth| {
             truth.record_trouble();
             truth.is_failing |= truth.is_down();
+            truth.work.own_boots = 0;
         });
         self.reboot();
     }

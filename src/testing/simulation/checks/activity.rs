@@ -12,12 +12,15 @@ use crate::testing::{
         actors::server::Server,
         intent::NodeGroup,
         objects::{
-            ALLOCATION_MOVE, CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE,
+            ALLOCATION_MOVE, CANARY_SINCE, CORDONED_BY, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE,
             DRAIN_COMPLETE, NODES, ObjectFields, is_workload,
         },
         world::World,
     },
 };
+
+/// A cordon within this time after the registration of a Node belongs to its provisioning.
+const JOINING: Duration = Duration::from_secs(122);
 
 /// The writes of a seed, as far as the checks have seen them.
 #[derive(Default)]
@@ -40,6 +43,8 @@ pub(crate) struct NodeActivity {
     pub(crate) registered_at: Option<Instant>,
     /// The write that has cordoned the Node came from the operator.
     pub(crate) has_our_cordon: bool,
+    /// A person has handed the cordon over to the operator.
+    pub(crate) is_handed_over: bool,
     /// The current drain has cordoned the Node, evicted a pod, or ended its evictions.
     pub(crate) has_drain_acted: bool,
     /// The group in which the current drain began, if the operator must have known it.
@@ -134,9 +139,24 @@ impl NodeActivity {
     }
 
     fn record_drain(&mut self, world: &World, server: &Server, change: &ObjectChange) {
+        let hands_over = !is_by_operator(change)
+            && change.after.has_annotation(CORDONED_BY)
+            && !change.before.has_annotation(CORDONED_BY);
+        self.is_handed_over = self.node.is_cordoned() && (self.is_handed_over || hands_over);
         self.has_our_cordon =
             self.node.is_cordoned() && (self.has_our_cordon || is_cordon_by_operator(change));
         let is_complete = |state: &Value| state.annotation(CURRENT_STATE) == DRAIN_COMPLETE;
+        // Provisioning can wait for the VFs of a node that has joined cordoned. A cordon after the
+        // end of a drain can come too late for the config daemon.
+        let begins_foreign = change.after.is_cordoned()
+            && !change.before.is_cordoned()
+            && !is_by_operator(change)
+            && !is_within(self.registered_at, JOINING)
+            && !is_complete(&self.state);
+        let ends_foreign = !self.node.is_cordoned() || self.is_handed_over;
+        if begins_foreign || ends_foreign && server.truth().foreign_cordon_since.is_some() {
+            server.change(|truth| truth.foreign_cordon_since = begins_foreign.then(Instant::now));
+        }
         self.has_drain_acted |=
             self.has_our_cordon || is_eviction(change) || is_complete(&self.state);
         if change.after.is_in_drain()
@@ -153,8 +173,8 @@ impl NodeActivity {
             && !change.after.is_null()
             && !change.after.is_cordoned()
             && !is_by_operator(change);
-        let is_early =
-            is_complete(&self.state) && (is_foreign_uncordon || server.truth().is_uncordoned_early);
+        let is_early = is_complete(&self.state) && is_foreign_uncordon
+            || self.state.is_in_drain() && server.truth().is_uncordoned_early;
         server.change(|truth| truth.is_uncordoned_early = is_early);
         if !self.has_our_cordon && !self.state.is_in_drain() {
             self.has_drain_acted = false;

@@ -1,13 +1,22 @@
 //! The checks of the beginning of a drain: the limit of its pool, and the holds.
 
+use std::time::Duration;
+
 use super::{
     Check,
     activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
-    holds,
+    delays::GRACE,
+    holds, specs,
 };
 use crate::testing::{
     fake_api::ObjectChange,
-    simulation::{intent::Intent, journal::describe, objects::ObjectFields, world::World},
+    simulation::{
+        actors::kubelet::requested_resource,
+        intent::Intent,
+        journal::describe,
+        objects::{DESIRED_STATE, ObjectFields, REBOOT_REQUIRED, is_workload},
+        world::World,
+    },
 };
 
 pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectChange) {
@@ -19,7 +28,33 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     let server = world.server(name).unwrap();
     let seen = &activity.nodes[name];
     let intents = world.possible_intents();
-    if !seen.is_unavailable() && intents.iter().all(|it| is_full(it, activity, name)) {
+    let pods = world.pods_on(name);
+    let takes_nothing = seen.node.is_cordoned()
+        && change.after.annotation(DESIRED_STATE) != REBOOT_REQUIRED
+        && !pods
+            .iter()
+            .any(|it| is_workload(it) && requested_resource(it).is_some());
+    let is_full = |counts: &dyn Fn(&str) -> bool| {
+        let is_counted = |other: &str| activity.nodes[other].is_unavailable() || counts(other);
+        intents
+            .iter()
+            .all(|it| is_full(it, activity, name, &is_counted))
+    };
+    let has_lost_vfs = server
+        .truth()
+        .nics
+        .iter()
+        .any(|it| it.had_vfs && it.num_vfs() == 0);
+    if is_cordon_by_operator(change)
+        && !seen.has_drain_acted
+        && !has_lost_vfs
+        && !is_full(&|_| false)
+        && is_full(&|other| has_young_cordon(world, other))
+    {
+        let rule = "a drain begins while the cordons of others fill its pool";
+        world.journal.fail(Check::Budget, rule, describe(change));
+    }
+    if !seen.is_unavailable() && !takes_nothing && is_full(&|_| false) {
         world.journal.fail(
             Check::Budget,
             "a drain exceeds maxUnavailable",
@@ -39,13 +74,27 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     }
 }
 
+/// Returns true if the operator must know that somebody else works on a node with VFs.
+fn has_young_cordon(world: &World, name: &str) -> bool {
+    let server = world.server(name).unwrap();
+    let young = GRACE..Duration::from_mins(29);
+    let since = server.truth().foreign_cordon_since;
+    since.is_some_and(|at| young.contains(&at.elapsed()))
+        && !specs::settings(&world.state(server)["spec"]).is_empty()
+}
+
 /// Returns true if the group of a node allows no further drain. A node also counts in the group in
 /// which its drain began.
-fn is_full(intent: &Intent, activity: &Activity, name: &str) -> bool {
+fn is_full(
+    intent: &Intent,
+    activity: &Activity,
+    name: &str,
+    is_counted: &dyn Fn(&str) -> bool,
+) -> bool {
     let group = intent.group_of(name);
     let unavailable = activity.nodes.iter().filter(|(other, it)| {
         let is_member = intent.group_of(other) == group || it.drain_group == Some(group);
-        *other != name && is_member && it.is_unavailable()
+        *other != name && is_member && is_counted(other)
     });
     unavailable.count() >= intent.max_unavailable(name)
 }

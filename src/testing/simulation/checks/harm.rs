@@ -58,7 +58,9 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
         check_accident(world, server, "an accident evicts a pod");
     }
     let uncordons = change.before.is_cordoned() && !change.after.is_cordoned();
-    if uncordons && is_by_operator(change) && !activity.nodes[&server.name].has_our_cordon {
+    let seen = activity.nodes.get(&server.name);
+    let is_ours = seen.is_some_and(|it| it.has_our_cordon || it.is_handed_over);
+    if uncordons && is_by_operator(change) && !is_ours {
         world.journal.fail(
             Check::Cordons,
             "the operator lifts the cordon of somebody else",
@@ -94,7 +96,19 @@ pub(crate) fn check_reboot(world: &World, server: &Server) {
     let truth = server.truth();
     // Config daemon 1.5 keeps waiting for a drain that it requested before drains were turned off.
     let are_drains_off = truth.work.skips_drain || world.intent().disables_drain;
-    if are_drains_off || truth.was_drained_alone {
+    if are_drains_off {
+        return;
+    }
+    // The operator can need one more reboot for each late watch or lost Event.
+    if truth.work.own_boots > 5 {
+        let rule = "a node reboots without end";
+        world.journal.fail(Check::Settling, rule, &server.name);
+    }
+    if truth.foreign_cordon_since.is_some() {
+        let rule = "a node reboots under the cordon of somebody else";
+        world.journal.fail(Check::Cordons, rule, &server.name);
+    }
+    if truth.was_drained_alone {
         return;
     }
     for pod in world.pods_on(&server.name) {

@@ -109,6 +109,7 @@ pub(super) fn check_new_spec(
     if is_held(world, &server.name, false)
         && !is_in_drain
         && !is_restoration
+        && !has_only_new_names(change)
         && !specs::can_miss_labels(world, &change.before)
     {
         world.journal.fail(
@@ -117,6 +118,19 @@ pub(super) fn check_new_spec(
             describe(change),
         );
     }
+}
+
+/// Returns true if a spec keeps all settings, and gets the names that the NICs have in the report.
+fn has_only_new_names(change: &ObjectChange) -> bool {
+    let mut renamed = change.before["spec"].clone();
+    for entry in renamed["interfaces"].as_array_mut().into_iter().flatten() {
+        let address = entry["pciAddress"].text();
+        let reported = &interface(&change.after["status"], address)["name"];
+        if interface(&change.after["spec"], address)["name"] == *reported {
+            entry["name"] = reported.clone();
+        }
+    }
+    renamed == change.after["spec"]
 }
 
 /// Returns true if the last success of a server has shown the NICs of its spec. The operator must

@@ -18,8 +18,10 @@ pub(super) fn check_write(world: &World, write: &ObjectChange) {
     for (number, settings) in specs::settings(&write.before["spec"]) {
         let resource = settings.full_resource();
         let mut policies = intent.policies.values();
-        let is_orphaned = !intent.policies.contains_key(&number)
-            && policies.all(|it| it.settings.resource != settings.resource);
+        let server = world.server(&write.path.name).unwrap();
+        let is_orphaned = !server.truth().lost_labels.is_empty()
+            || !intent.policies.contains_key(&number)
+                && policies.all(|it| it.settings.resource != settings.resource);
         if !is_orphaned || kept.iter().any(|(_, it)| it.resource == settings.resource) {
             continue;
         }
@@ -32,7 +34,7 @@ pub(super) fn check_write(world: &World, write: &ObjectChange) {
             pod["spec"]["containers"][0]["resources"]["requests"][&resource].is_string()
         });
         if let Some(pod) = user.filter(|_| has_network) {
-            let rule = "a node loses a resource in use with its last policy";
+            let rule = "a node loses a resource in use with its last policy or its label";
             world.journal.fail(Check::Pods, rule, pod.name());
         }
     }

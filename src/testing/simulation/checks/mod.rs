@@ -27,7 +27,8 @@ pub(super) mod writes;
 /// A promise of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Check {
-    /// No pool has more nodes in a drain than it allows. See `drains`.
+    /// No pool has more nodes in a drain than it allows, also together with young cordons of others.
+    /// See `drains`.
     Budget,
     /// A hold keeps its promises, and only the canaries get an unproven change. See `holds`,
     /// `drains`, `trials`.
@@ -56,7 +57,8 @@ pub(crate) enum Check {
     /// and the DRA driver never run together. A resource in use outlasts its last policy. See
     /// `harm`, `in_use`.
     Pods,
-    /// A cordon that somebody else set before ours stays. See `harm`.
+    /// A cordon that somebody else set before ours stays, and its node does not reboot. A drained
+    /// node has a cordon. See `harm`, `settled`.
     Cordons,
     /// When the operator cordons a node, a new config daemon would request that drain too. See
     /// `causes`.

@@ -15,9 +15,13 @@ use crate::{
     testing::{
         fake_api::ObjectChange,
         simulation::{
+            actors::kubelet::requested_resource,
             actors::server::Server,
             intent::NodeGroup,
-            objects::{CURRENT_STATE, DRAIN_COMPLETE, ObjectFields, RESOURCE_PREFIX, is_workload},
+            objects::{
+                CURRENT_STATE, DESIRED_STATE, DRAIN_COMPLETE, ObjectFields, REBOOT_REQUIRED,
+                RESOURCE_PREFIX, is_workload,
+            },
             world::World,
         },
     },
@@ -113,12 +117,23 @@ impl Harm {
     }
 }
 
+/// Returns true if the administrator has cordoned a node, and its drain takes nothing from the pool.
+fn is_parked(world: &World, server: &Server) -> bool {
+    let pods = world.pods_on(&server.name);
+    world.intent().cordoned.contains(&server.name)
+        && world.state(server).annotation(DESIRED_STATE) != REBOOT_REQUIRED
+        && !pods
+            .iter()
+            .any(|it| is_workload(it) && requested_resource(it).is_some())
+}
+
 fn check_pace(world: &World, plan: &Value) {
     for row in plan["drains"].items() {
         let servers = row["nodes"].items().iter();
         let busy = servers
             .filter_map(|name| world.server(name.text()))
-            .filter(|it| it.truth().is_down() || world.state(it).is_in_drain());
+            .filter(|it| it.truth().is_down() || world.state(it).is_in_drain())
+            .filter(|it| !is_parked(world, it));
         if busy.count() as u64 > row["atOnce"].number() {
             let rule = "more nodes change at once than the plan says";
             world.journal.fail(Check::Plans, rule, row);
@@ -214,6 +229,7 @@ fn is_held(world: &World, node: &str) -> bool {
     intent.is_held(node, true, time::now())
         || intent.max_unavailable(node) == 0
         || can_wait_for_blocked_canary
+        || settled::waits_for_uncordon(world, world.server(node).unwrap())
 }
 
 /// Returns the item of a list that has this field, or null.

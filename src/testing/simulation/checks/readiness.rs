@@ -86,7 +86,8 @@ pub(super) fn unmet_policies(world: &World, activity: &Activity, server: &Server
         .filter_map(|nic| {
             let (number, wanted) = intent.wanted(&server.name, nic)?;
             let reported = interface(&state["status"], &nic.address());
-            let is_unmet = reported["name"] == *nic.name && lacks_visibly(nic, wanted, &state);
+            let is_unmet =
+                reported["name"] == nic.present_name() && lacks_visibly(nic, wanted, &state);
             is_unmet.then(|| policy_name(number))
         })
         .collect()

@@ -17,7 +17,10 @@ use crate::testing::simulation::{
     actors::{machine_pool, server::Server},
     intent::{Intent, NodeGroup, policy_name},
     journal::describe,
-    objects::{DAEMON_LABEL, DESIRED_STATE, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES},
+    objects::{
+        CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE, DRAIN_COMPLETE, IDLE,
+        NODE_REQUEST, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES,
+    },
     world::World,
 };
 
@@ -81,6 +84,7 @@ pub(crate) fn check_outcome(world: &World, activity: &Activity) {
                 facts,
             );
         } else if !(needs_person(world, activity, server)
+            || waits_for_uncordon(world, server)
             || waits_for_others && has_obstacle(world, activity, server))
         {
             world.journal.fail(
@@ -187,8 +191,35 @@ fn has_obstacle(world: &World, activity: &Activity, server: &Server) -> bool {
             || [group, other_group].contains(&NodeGroup::SeveralPools)
             || seen.is_unavailable() && has_been_in(world, other, group)
             || machine_pool::has_pending_update(world);
-        is_related && needs_person(world, activity, other)
+        // A parked node delays the others only as their canary.
+        let is_parked_canary =
+            waits_for_uncordon(world, other) && world.state(other).has_annotation(CANARY_SINCE);
+        is_related && (needs_person(world, activity, other) || is_parked_canary)
     })
+}
+
+/// Returns true if the reboot of a node waits for the administrator's cordon, and a condition says
+/// so.
+pub(super) fn waits_for_uncordon(world: &World, server: &Server) -> bool {
+    let state = world.state(server);
+    let message = state.condition("DrainProgressing")["message"].text();
+    world.intent().cordoned.contains(&server.name) && message.contains("kubectl uncordon")
+}
+
+/// Checks in a calm cluster that no config daemon may change a node on which pods can start.
+pub(crate) fn check_drained_nodes(world: &World) {
+    for server in world.members() {
+        let (node, state) = (world.node(server), world.state(server));
+        if state.annotation(CURRENT_STATE) == DRAIN_COMPLETE
+            && ![IDLE, ""].contains(&node.annotation(NODE_REQUEST))
+            && !node.is_cordoned()
+            && !server.truth().was_drained_alone
+            && !world.intent().disables_drain
+        {
+            let rule = "a drained node stays without a cordon";
+            world.journal.fail(Check::Cordons, rule, &server.name);
+        }
+    }
 }
 
 fn has_been_in(world: &World, server: &Server, group: NodeGroup) -> bool {

@@ -45,7 +45,7 @@ impl SpecChecks {
             self.outdated_reports.insert(name.clone(), now);
         }
         let status = &change.after["status"];
-        let is_wrong = |nic: &Nic| interface(status, &nic.address())["name"] != *nic.name;
+        let is_wrong = |nic: &Nic| interface(status, &nic.address())["name"] != nic.present_name();
         let is_wrong =
             status["syncStatus"] != "InProgress" && server.truth().nics.iter().any(is_wrong);
         match self.wrong_reports.get_mut(name) {
@@ -144,7 +144,9 @@ pub(super) fn reported_nics(world: &World, server: &Server) -> Vec<Nic> {
         let report = interface(&state["status"], &nic.address());
         if !report.is_null() {
             nic.total_vfs = report["totalvfs"].number();
-            report["name"].text().clone_into(&mut nic.name);
+            if report["name"] != nic.present_name() {
+                report["name"].text().clone_into(&mut nic.name);
+            }
         }
     }
     nics
@@ -157,7 +159,7 @@ pub(crate) fn is_for_other_hardware(server: &Server, part: &Value) -> bool {
         truth
             .nics
             .iter()
-            .any(|nic| entry["pciAddress"] == nic.address() && entry["name"] == *nic.name)
+            .any(|nic| entry["pciAddress"] == nic.address() && entry["name"] == nic.present_name())
     };
     truth.rebuilt_at.is_some() && !part["interfaces"].items().iter().all(exists)
 }

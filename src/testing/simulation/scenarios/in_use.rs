@@ -15,7 +15,7 @@ use super::{
 };
 use crate::testing::simulation::{
     actors::{administrator::act, kubelet::key, server::Server},
-    objects::{NETWORK_RESOURCE, NETWORKS, ObjectFields, PODS, RESOURCE_PREFIX},
+    objects::{FEATURE_LABEL, NETWORK_RESOURCE, NETWORKS, ObjectFields, PODS, RESOURCE_PREFIX},
     world::World,
 };
 
@@ -148,6 +148,29 @@ fn a_waiting_node_gets_its_vfs_back_after_a_reboot() {
             sleep(minutes(10)).await;
             assert_eq!(server.truth().offered.values().sum::<u64>(), 4);
             delete_network(world, server).await;
+        },
+    );
+}
+
+#[test]
+fn a_node_without_its_label_keeps_the_vfs_of_its_pods_whatever_other_nodes_do() {
+    run(
+        |_| {},
+        async |world, server| {
+            create_network(world);
+            for each in world.members() {
+                each.change(|truth| truth.lost_labels = &[FEATURE_LABEL]);
+            }
+            sleep(minutes(5)).await;
+            world.servers[1].change(|truth| truth.lost_labels = &[]);
+            world.operator.stop();
+            assert_stays(world, "the VFs", || wanted_vfs(world, server) == 4).await;
+            let state = world.state(server);
+            let message = state.condition("Progressing")["message"].text();
+            assert!(message.contains(FEATURE_LABEL) && message.contains("drain the node"));
+            server.change(|truth| truth.lost_labels = &[]);
+            sleep(minutes(1)).await;
+            assert!(is_rolled_out(world));
         },
     );
 }

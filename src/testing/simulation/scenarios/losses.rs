@@ -21,9 +21,13 @@ use crate::testing::simulation::{
     world::World,
 };
 
+/// Puts a card of another model into the first slot, unless `name` is that of the first card.
 fn rename_nic(server: &Server, name: &str) {
     server.cut_power();
-    server.change(|truth| name.clone_into(&mut truth.nics[0].name));
+    server.change(|truth| {
+        name.clone_into(&mut truth.nics[0].name);
+        truth.nics[0].is_other_model = name != "ens1";
+    });
 }
 
 fn has_loss(world: &World, server: &Server) -> bool {
@@ -31,7 +35,7 @@ fn has_loss(world: &World, server: &Server) -> bool {
     state.reason("Degraded") == "ResourceNotOffered" && state.reason("Phase") == "OfferLost"
 }
 
-/// Starts two nodes. An upgrade of the first host renames the NIC that the policy selects.
+/// Starts two nodes. The first host gets another card, whose name the policy lacks.
 async fn lose_nic() -> Rc<World> {
     let world = ready_cluster(2, |_| {}).await;
     let server = &world.servers[0];

@@ -13,8 +13,11 @@ use crate::testing::{
     commands::Commands,
     simulation::{
         actors::{
-            administrator::act, faults::disturb, installation::prepare_for_commands,
-            other_drainer::drain_and_reboot, server::Server,
+            administrator::act,
+            faults::disturb,
+            installation::prepare_for_commands,
+            other_drainer::Drainer,
+            server::{Server, ServerFault},
         },
         intent::{Intent, NicSettings},
         objects::{CONFIG_DAEMON, NAMESPACE, ObjectFields},
@@ -35,7 +38,7 @@ async fn block_pool(world: &World, change: impl FnOnce(&mut NicSettings)) -> &Rc
     idle[0]
 }
 
-fn offered(server: &Server) -> u64 {
+pub(super) fn offered(server: &Server) -> u64 {
     server.truth().offered.values().sum()
 }
 
@@ -53,7 +56,7 @@ async fn assert_shown(world: &World, server: &Server, text: &str) {
 fn a_rebooted_node_gets_the_vfs_for_which_the_drain_of_another_node_waits() {
     run(protect_all, async |world, _| {
         let waiting = block_pool(world, |it| it.num_vfs = 8).await;
-        drain_and_reboot(world, waiting).await;
+        Drainer::Kured.take(world, waiting).await;
         wait_for(world, "the VFs", || offered(waiting) == 8).await;
         act(world, "the evicted replica runs again", |_, it| {
             it.protected.clear();
@@ -74,7 +77,7 @@ fn a_boot_allows_another_cancellation_for_the_same_spec() {
             if has_new_leader {
                 world.operator.stop();
             }
-            drain_and_reboot(world, waiting).await;
+            Drainer::Kured.take(world, waiting).await;
             wait_for(world, "the VFs", || offered(waiting) == 8).await;
         });
     }
@@ -88,7 +91,7 @@ fn a_pause_and_a_limit_of_zero_hold_a_node_that_has_lost_its_vfs() {
         run(protect_all, async |world, _| {
             let waiting = block_pool(world, |it| it.num_vfs = 8).await;
             act(world, "hold the rollout", |_, it| hold(it));
-            drain_and_reboot(world, waiting).await;
+            Drainer::Kured.take(world, waiting).await;
             assert_stays(world, "the hold", || offered(waiting) == 0).await;
         });
     }
@@ -97,8 +100,14 @@ fn a_pause_and_a_limit_of_zero_hold_a_node_that_has_lost_its_vfs() {
 #[test]
 fn the_commands_advise_a_higher_limit_if_a_node_without_vfs_needs_its_reboot() {
     run(protect_all, async |world, _| {
+        // Otherwise, the boot of the other program would be enough.
+        for server in world.members() {
+            disturb(world, server, None, |truth, is_on| {
+                truth.fault = is_on.then_some(ServerFault::IgnoresBootSettings);
+            });
+        }
         let waiting = block_pool(world, |it| it.is_vfio = true).await;
-        drain_and_reboot(world, waiting).await;
+        Drainer::Kured.take(world, waiting).await;
         sleep(minutes(3)).await;
         assert_shown(world, waiting, "raise spec.maxUnavailable").await;
     });

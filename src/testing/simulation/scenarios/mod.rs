@@ -1,6 +1,7 @@
 //! Scripted tests, with exact limits. `script` has what they share, and each other file has the
 //! tests of one subject.
 
+mod foreign_cordons;
 mod in_use;
 mod incidents;
 mod kept_pause;
@@ -9,8 +10,10 @@ mod losses;
 mod maintenance;
 mod overtaking;
 mod pools;
+mod reboot_loops;
 mod reboots;
 mod recordings;
+mod renames;
 mod restarts;
 mod reverts;
 mod script;

@@ -1,6 +1,6 @@
 //! The course of one seed: the first rollout, the disturbances, the repair, mistakes with their
 //! reverts, a rollout beside another drainer, a hold with a late watch, planned changes, a slip,
-//! and the reset of a NIC. The cluster settles after each part except the first.
+//! and the rename and the reset of a NIC. The cluster settles after each part except the first.
 
 use std::{cell::RefCell, future::ready, rc::Rc, time::Duration};
 
@@ -14,7 +14,7 @@ use tokio::{
 use super::{
     cluster, late_watches,
     mistakes::{self, MISTAKES},
-    planned_changes, resets,
+    planned_changes, renames, resets,
     situations::SituationSearch,
     slips,
 };
@@ -94,6 +94,7 @@ pub(crate) fn run(seed: u64, detail: Detail) -> SeedResult {
         }
         planned_changes::plan_and_perform(&world).await;
         slips::make_random(&world).await;
+        renames::rename_nic(&world).await;
         resets::disturb_nic(&world, &activity).await;
         world.journal.take()
     })
@@ -264,6 +265,7 @@ async fn check_while_calm(world: Rc<World>, activity: Rc<RefCell<Activity>>) {
         let is_calm = activity.borrow().is_calm(&world, GRACE);
         if is_calm && !was_calm {
             settled::check_blocked_drains(&world);
+            settled::check_drained_nodes(&world);
         }
         was_calm = is_calm;
     }

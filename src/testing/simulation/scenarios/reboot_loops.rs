@@ -1,0 +1,64 @@
+//! Scripts in which a host cannot get a kernel argument.
+
+use std::rc::Rc;
+
+use tokio::time::sleep;
+
+use super::{
+    incidents::{edit, run},
+    script::{LONG, has_message, is_idle, is_rolled_out, minutes, wait_for},
+};
+use crate::testing::simulation::{
+    actors::{
+        faults::disturb,
+        server::{Server, ServerFault},
+    },
+    world::World,
+};
+
+async fn assert_stops_after(world: &World, server: &Server, reboots: u32) {
+    sleep(LONG).await;
+    assert_eq!(server.truth().work.own_boots, reboots);
+    assert!(has_message(
+        &world.state(server),
+        "Degraded",
+        "has stopped the reboots"
+    ));
+    assert!(!is_idle(world, server) && is_idle(world, &world.servers[1]));
+}
+
+async fn begin_loop(world: &Rc<World>, server: &Rc<Server>) {
+    disturb(world, server, None, |truth, is_on| {
+        truth.fault = is_on.then_some(ServerFault::IgnoresBootSettings);
+    });
+    edit(world, |it| it.is_vfio = true);
+    assert_stops_after(world, server, 3).await;
+}
+
+#[test]
+fn a_node_stops_after_three_reboots_and_each_boot_by_a_person_grants_one_more() {
+    run(
+        |_| {},
+        async |world, server| {
+            begin_loop(world, server).await;
+            world.operator.stop();
+            assert_stops_after(world, server, 3).await;
+            server.cut_power();
+            assert_stops_after(world, server, 1).await;
+        },
+    );
+}
+
+#[test]
+fn a_stopped_node_works_again_after_a_revert() {
+    run(
+        |_| {},
+        async |world, server| {
+            begin_loop(world, server).await;
+            edit(world, |it| it.is_vfio = false);
+            sleep(minutes(1)).await;
+            wait_for(world, "the rollout", || is_rolled_out(world)).await;
+            assert!(server.truth().work.own_boots <= 1 && is_idle(world, server));
+        },
+    );
+}

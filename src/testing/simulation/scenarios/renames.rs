@@ -1,0 +1,114 @@
+//! Scripts in which a new kernel renames a NIC, or a card moves to another slot.
+
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::{
+    incidents::edit,
+    maintenance::offered,
+    script::{
+        ADMIN, LONG, POLICY, assert_no_harm, commands, is_rolled_out, minutes, ready_cluster,
+        wait_for, wanted_vfs,
+    },
+};
+use crate::testing::simulation::{
+    actors::{
+        administrator::act,
+        server::{Server, ServerFault},
+    },
+    objects::{CONFIG_MAPS, ObjectFields, POLICIES},
+    seeds::{cluster::in_virtual_time, renames::boot_with_name},
+    world::World,
+};
+
+/// Boots with a name, and asserts that the VFs are back at once, and stay.
+async fn assert_follows(world: &World, server: &Server, name: Option<&str>) {
+    let began = Instant::now();
+    boot_with_name(server, name);
+    wait_for(world, "the boot", || offered(server) == 0).await;
+    wait_for(world, "the VFs", || offered(server) == 4).await;
+    assert!(began.elapsed() < server.pace.boot + minutes(2));
+    world.operator.stop();
+    sleep(LONG).await;
+    let name = name.unwrap_or("ens1");
+    assert_eq!(world.state(server)["spec"]["interfaces"][0]["name"], name);
+    let plugins = world.api.read(CONFIG_MAPS, "device-plugin-config").unwrap();
+    let config = plugins["data"][&server.name].text();
+    let by_name = format!("\"pfNames\":[\"{name}\"]");
+    assert!(
+        config.contains(&by_name) || !config.contains("pfNames"),
+        "{config}"
+    );
+    assert_eq!((wanted_vfs(world, server), offered(server)), (4, 4));
+    assert_eq!(server.truth().drain_requests, 0);
+}
+
+#[test]
+fn a_nic_keeps_its_vfs_through_each_rename_also_while_a_change_is_held() {
+    for is_held in [false, true] {
+        in_virtual_time(async {
+            let world = &ready_cluster(1, |_| {}).await;
+            let server = &world.servers[0];
+            server.change(|truth| truth.fault = Some(ServerFault::FailsForOldName));
+            if is_held {
+                act(world, "pause", |_, it| it.holds.is_paused = true);
+                sleep(minutes(1)).await;
+                edit(world, |it| it.num_vfs = 8);
+            }
+            for name in [Some("ens1np0"), Some("enp1s0"), None] {
+                assert_follows(world, server, name).await;
+            }
+            assert_no_harm(world);
+        });
+    }
+}
+
+#[test]
+fn the_commands_advise_the_new_name_until_the_policy_lists_it() {
+    in_virtual_time(async {
+        let world = &ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        assert_follows(world, server, Some("ens1np0")).await;
+        let status = commands(world).status().await;
+        assert!(
+            status["warnings"]
+                .to_string()
+                .contains("ens1 is now ens1np0"),
+            "{status:#}"
+        );
+        assert!(is_rolled_out(world));
+        let plan = commands(world).plan(&[], Vec::new()).await.unwrap();
+        assert_eq!(plan["nodes"], json!([]), "{plan:#}");
+
+        let generation = world.state(server).generation();
+        // The second edit is a revert.
+        for (names, advises) in [(json!(["ens1", "ens1np0"]), false), (json!(["ens1"]), true)] {
+            let patch = json!({ "spec": { "nicSelector": { "pfNames": names } } });
+            world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
+            sleep(LONG).await;
+            let status = commands(world).status().await;
+            assert_eq!(status["warnings"].to_string().contains("ens1np0"), advises);
+            assert_eq!(world.state(server).generation(), generation);
+        }
+    });
+}
+
+#[test]
+fn the_wait_for_a_missing_nic_ends_when_the_policy_names_its_successor() {
+    in_virtual_time(async {
+        let world = &ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        server.cut_power();
+        server.change(|truth| {
+            truth.nics[0].move_to_other_slot();
+            "ens7".clone_into(&mut truth.nics[0].name);
+        });
+        let has_report = || world.state(server)["status"].to_string().contains("ens7");
+        let reported = wait_for(world, "the report", has_report).await;
+        act(world, "correct the policy", |_, intent| {
+            intent.policies.get_mut(&0).unwrap().nic = Some("ens7");
+        });
+        wait_for(world, "the rollout", || is_rolled_out(world)).await;
+        assert!(reported.elapsed() < minutes(2) && offered(server) == 4);
+    });
+}
