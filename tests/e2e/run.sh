@@ -368,6 +368,40 @@ else
   skip 'change to cert-manager' 'the cluster has no cert-manager'
 fi
 
+# Another program drains each node while a change is pending. No budget protects the pods.
+begin 'upgrade the nodes during a change'
+# The time for which a cordon counts must cover the work on one node.
+change_value operator.extraEnv.NODE_PROGRESS_TIMEOUT=10m
+is_ready
+advertise_vfs 12 >/dev/null
+mapfile -t nodes < <(kubectl get nodes -o name)
+sed "s|NODE_IMAGE|$node_image|; s|NODE_COUNT|${#nodes[@]}|" "$here/spread.yaml" | kubectl apply -f -
+spread() { kubectl -n sriov-e2e get deployment spread -o 'jsonpath={.status.availableReplicas}'; }
+is_calm() {
+  [[ -z $(kubectl get nodes -o 'jsonpath={.items[*].spec.unschedulable}') && $(spread) == "${#nodes[@]}" ]] &&
+    kubectl -n "$namespace" rollout status deployment/sriov-network-operator --timeout 1s
+}
+eventually is_calm
+kubectl -n sriov-e2e get deployment spread --watch -o 'jsonpath={.status.availableReplicas}{"\n"}' >"$work/available" &
+watcher=$!
+for node in "${nodes[@]}"; do
+  eventually is_calm
+  kubectl drain "$node" --ignore-daemonsets --delete-emptydir-data --timeout "${patience}s"
+  kubectl -n "$namespace" patch sriovnetworknodepolicy example --type merge --patch '{"spec": {"numVfs": 12}}'
+  sleep 15
+  kubectl uncordon "$node"
+done
+eventually have_vfs 12
+eventually is_calm
+kill "$watcher"
+while read -r available; do
+  ((${available:-0} >= ${#nodes[@]} - 1)) || { echo "only ${available:-0} pods were available" >&2; exit 1; }
+done <"$work/available"
+kubectl -n sriov-e2e delete deployment spread
+change_value operator.extraEnv.NODE_PROGRESS_TIMEOUT=20s
+is_ready
+finish
+
 # The nodes drain one after the other, and one pod is always available.
 begin 'drain the nodes'
 advertise_vfs >/dev/null
