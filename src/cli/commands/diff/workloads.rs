@@ -5,9 +5,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{cluster::DiffCluster, report::DiffReport};
-use crate::api::webhook_entries::main_entry;
 use crate::{
-    api::pool_config::LabelSelector,
+    api::{pool_config::LabelSelector, webhook_entries::main_entry},
     base::text::ShortList,
     cli::{
         input::cluster::FactReader,

@@ -13,9 +13,8 @@ use kube::ResourceExt;
 use serde_json::Value;
 
 use super::{injectors, permissions};
-use crate::api::webhook_entries::main_entry;
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig},
+    api::{DEFAULT_CONFIG_NAME, GROUP, SriovOperatorConfig, webhook_entries::main_entry},
     certs::published::WebhookConfiguration,
     cli::{
         input::cluster::{

@@ -20,7 +20,6 @@ use super::{
     protections, replicas, unused_nics,
     webhooks::{self, WebhookAccess, WebhookStatus},
 };
-use crate::rules::rollout::terms::{NodeWait, WaitReason};
 use crate::{
     api::{
         SriovNetworkNodePolicy, SriovOperatorConfig,
@@ -36,7 +35,12 @@ use crate::{
     k8s::lease::ObservedLease,
     rules::{
         model::ParsedPolicy,
-        rollout::{checks::Severity, conditions::ConditionKind, hold::rollout_settings},
+        rollout::{
+            checks::Severity,
+            conditions::ConditionKind,
+            hold::rollout_settings,
+            terms::{NodeWait, WaitReason},
+        },
     },
 };
 

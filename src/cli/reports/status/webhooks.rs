@@ -14,9 +14,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{components::is_enabled, gather::StatusObjects};
-use crate::api::webhook_entries::main_entry;
 use crate::{
-    api::OPERATOR_LABEL,
+    api::{OPERATOR_LABEL, webhook_entries::main_entry},
     certs::{bundle::Bundle, published::WebhookConfiguration},
     cli::input::cluster::{Readable, readable::find},
     rules::{

@@ -13,9 +13,10 @@ use super::{
 use crate::testing::{
     commands::Commands,
     simulation::{
-        actors::{installation, machine_pool, server::Server},
+        actors::{installation, kubelet::requested_resource, machine_pool, server::Server},
         objects::{
-            CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields, POLICIES, POOLS, STATES,
+            CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields, POLICIES, POOLS,
+            RESOURCE_PREFIX, STATES, interface,
         },
         world::World,
     },
@@ -278,6 +279,20 @@ fn compare_node(world: &World, server: &Server, status: &Value, rollout: &Value)
         .collect()
 }
 
+/// Returns true if a pod keeps a VF that the spec has given to another resource.
+fn has_moved_vf(world: &World, server: &Server) -> bool {
+    let state = world.state(server);
+    world.pods_on(&server.name).iter().any(|pod| {
+        let truth = server.truth();
+        let mut used = truth.nics.iter().filter(|it| it.users.contains(pod.name()));
+        used.any(|nic| {
+            let group = &interface(&state["spec"], &nic.address())["vfGroups"][0];
+            let resource = format!("{RESOURCE_PREFIX}/{}", group["resourceName"].text());
+            requested_resource(pod) != Some(&resource)
+        })
+    })
+}
+
 fn compare_explanation(world: &World, server: &Server, report: &Value) -> Vec<Violation> {
     let state = world.state(server);
     // A reason counts only as a whole JSON value, and not as a part of a message.
@@ -297,7 +312,7 @@ fn compare_explanation(world: &World, server: &Server, report: &Value) -> Vec<Vi
             "explain misses the problem of a condition",
         ),
         (
-            has_problems && is_configured && is_all_well(world),
+            has_problems && is_configured && is_all_well(world) && !has_moved_vf(world, server),
             "explain finds a problem of a healthy and Ready node",
         ),
     ];

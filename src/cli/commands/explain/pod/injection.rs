@@ -8,8 +8,8 @@ use super::{
     facts::PodFacts,
     requests::{count, needed_by, running_devices},
 };
-use crate::api::webhook_entries::is_main_entry;
 use crate::{
+    api::webhook_entries::is_main_entry,
     certs::published::WebhookConfiguration,
     cli::commands::explain::explanation::{Evidence, Explanation},
     rules::{model::vf_use::requested_devices, render::Component},
