@@ -35,7 +35,7 @@ async fn a_node_that_has_joined_cordoned_waits_for_its_turn_only_while_it_has_po
         paused.err
     );
     rollout(&scene, &["resume"]).await?;
-    admin.delete(POD, "user").await?;
+    admin.delete(POD, "default/user").await?;
     // Without a pod to evict, the cordoned node does not wait for its turn.
     wait_for_drain_state(admin, "a", COMPLETE, UNSCHEDULABLE).await?;
     scene.was_allowed_everything()
