@@ -47,8 +47,10 @@ impl DrainController {
         if is_before_cordon(node, state) {
             let (hold, outcome) = self.find_hold(name, node, state, request).await?;
             let pending = self.pending_request(name, node, state);
+            let cordon = self.find_cordon_effect(name, node, state, request).await?;
             let obstacles = RequestObstacles {
                 hold,
+                needs_no_place: cordon.needs_no_place,
                 ..RequestObstacles::default()
             };
             let confirm = || self.caches.budget(|budget| budget.confirm(name));

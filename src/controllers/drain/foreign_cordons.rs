@@ -49,11 +49,13 @@ impl DrainController {
         if node.foreign_cordon().is_none() {
             return Ok(effect);
         }
+        let is_updating = self.machine_pools.is_updating(name, node).await?;
         if request == DrainRequest::Drain && !self.expects_reboot(node, state) {
-            effect.needs_no_place = !self.read_vf_pods(name, node, state).await?.can_evict;
+            effect.needs_no_place =
+                !is_updating && !self.read_vf_pods(name, node, state).await?.can_evict;
             effect.check_after = (!effect.needs_no_place).then_some(POD_CHECK);
         } else if self.forbids_reboot(name) {
-            effect.wait = Some(if self.machine_pools.is_updating(name, node).await? {
+            effect.wait = Some(if is_updating {
                 NodeWait::new(WaitReason::MachinePoolUpdate, POOL_UPDATE)
             } else {
                 NodeWait::new(WaitReason::ForeignCordon, describe_reboot_wait(name, name))

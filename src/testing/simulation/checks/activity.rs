@@ -41,6 +41,8 @@ pub(crate) struct NodeActivity {
 
     pub(crate) lost_daemon_label_at: Option<Instant>,
     pub(crate) registered_at: Option<Instant>,
+    /// The last time that somebody else has uncordoned the Node.
+    pub(crate) uncordoned_at: Option<Instant>,
     /// The write that has cordoned the Node came from the operator.
     pub(crate) has_our_cordon: bool,
     /// A person has handed the cordon over to the operator.
@@ -173,6 +175,9 @@ impl NodeActivity {
             && !change.after.is_null()
             && !change.after.is_cordoned()
             && !is_by_operator(change);
+        if is_foreign_uncordon {
+            self.uncordoned_at = Some(Instant::now());
+        }
         let is_early = is_complete(&self.state) && is_foreign_uncordon
             || self.state.is_in_drain() && server.truth().is_uncordoned_early;
         server.change(|truth| truth.is_uncordoned_early = is_early);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     Check,
-    activity::{Activity, is_cordon_by_operator, is_eviction, node_of},
+    activity::{Activity, is_cordon_by_operator, is_eviction, is_within, node_of},
     delays::GRACE,
     holds, specs,
 };
@@ -29,7 +29,9 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     let seen = &activity.nodes[name];
     let intents = world.possible_intents();
     let pods = world.pods_on(name);
-    let takes_nothing = seen.node.is_cordoned()
+    // A late watch can still show a cordon that has ended.
+    let takes_nothing = (seen.node.is_cordoned()
+        || is_granted && is_within(seen.uncordoned_at, GRACE))
         && change.after.annotation(DESIRED_STATE) != REBOOT_REQUIRED
         && !pods
             .iter()

@@ -147,6 +147,10 @@ fn an_upgrade_during_a_change_of_firmware_leaves_at_most_one_node_without_vfs() 
                 assert_stays(world, "two nodes with VFs", || !has_outage()).await;
             };
             tokio::join!(upgrade, change);
+            let has_handed_over = world
+                .journal
+                .has_counted("phase: a person hands a cordon over");
+            assert_eq!(has_handed_over, drainer == Drainer::Script);
             wait_for(world, "the rollout", || is_rolled_out(world)).await;
             assert_no_harm(world);
         });

@@ -50,7 +50,7 @@ pub(crate) const SITUATIONS: [Situation; 21] = [
         |it| it.is_canary() && it.state.reason("Phase") == "Offering" && it.outlasts_trial(),
     ),
     (
-        59,
+        7_300_089,
         "a node drains with the cordon of the administrator",
         |it| {
             it.intent.cordoned.contains(&it.server.name)
