@@ -20,31 +20,20 @@ pub(crate) struct ListedNodeState {
     pub(crate) summary: Option<NodeStateSummary>,
     /// Has only the name, the generation, the spec, and the status without its NICs.
     pub(crate) object: SriovNetworkNodeState,
-    /// The report of the config daemon for each NIC of the spec, without its VFs.
-    reported_nics: Vec<Option<Nic>>,
 }
 
 impl From<SriovNetworkNodeState> for ListedNodeState {
     fn from(mut object: SriovNetworkNodeState) -> Self {
         let summary = NodeStateSummary::of(&object).ok();
-        let reported = object.status.as_mut().and_then(|it| it.interfaces.take());
-        let find_report = |wanted: &Interface| {
-            let mut nics = reported.iter().flatten();
-            nics.find(|nic| nic.pci_address == wanted.pci_address)
-                .map(Nic::of_report)
-        };
-        let wanted = object.spec.interfaces.iter().flatten();
-        let reported_nics = wanted.map(find_report).collect();
+        if let Some(status) = &mut object.status {
+            status.interfaces = None;
+        }
         object.metadata = ObjectMeta {
             name: object.metadata.name,
             generation: object.metadata.generation,
             ..ObjectMeta::default()
         };
-        Self {
-            summary,
-            object,
-            reported_nics,
-        }
+        Self { summary, object }
     }
 }
 
@@ -74,7 +63,13 @@ impl ListedNodeState {
     /// report the NIC.
     pub(crate) fn nics(&self) -> impl Iterator<Item = (&Interface, Option<&Nic>)> {
         let wanted = self.object.spec.interfaces.iter().flatten();
-        wanted.zip(self.reported_nics.iter().map(Option::as_ref))
+        wanted.map(|wanted| {
+            let mut reported = self.summary.iter().flat_map(|it| it.nics.iter());
+            (
+                wanted,
+                reported.find(|nic| *nic.pci_address == *wanted.pci_address),
+            )
+        })
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
     vf_range::{NicEntry, PfName, VfClaim, VfClaims, VfRange},
 };
 use crate::{
-    api::{node_policy::NicSelector, node_state::InterfaceStatus},
+    api::node_policy::NicSelector,
     base::{field_error::FieldError, text::non_empty},
 };
 
@@ -60,27 +60,6 @@ fn net_filter<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<NetFilter
 }
 
 impl Nic {
-    /// Returns the NIC of a report that is decoded already.
-    pub(crate) fn of_report(report: &InterfaceStatus) -> Self {
-        let text = |text: &Option<String>| text.as_deref().unwrap_or_default().into();
-        let alt_names = report.alt_names.iter().flatten();
-        let net_filter = report.net_filter.as_deref().and_then(NetFilter::parse);
-        Self {
-            name: text(&report.name),
-            alt_names: alt_names.map(|name| name.as_str().into()).collect(),
-            is_renamed: false,
-            pci_address: report.pci_address.as_str().into(),
-            vendor: text(&report.vendor),
-            device_id: text(&report.device_id),
-            total_vfs: report.total_vfs.unwrap_or_default(),
-            num_vfs: report.num_vfs.unwrap_or_default(),
-            mtu: report.mtu.unwrap_or_default(),
-            link_type: text(&report.link_type),
-            e_switch_mode: text(&report.e_switch_mode),
-            net_filter: net_filter.map(Box::new),
-        }
-    }
-
     /// Returns the name for messages: the name of the network device, or the PCI address if the
     /// device has no name.
     pub fn label(&self) -> &str {

@@ -76,7 +76,13 @@ fn the_commands_advise_the_new_name_until_the_policy_lists_it() {
                 .contains("ens1 is now ens1np0"),
             "{status:#}"
         );
-        assert!(is_rolled_out(world));
+        assert_eq!(status["verdict"], "Healthy", "{status:#}");
+        let explained = commands(world).explain_node("n0").await;
+        assert_eq!(explained["hasProblems"], false, "{explained:#}");
+        assert!(
+            explained.to_string().contains("come from the policy p0"),
+            "{explained:#}"
+        );
         let plan = commands(world).plan(&[], Vec::new()).await.unwrap();
         assert_eq!(plan["nodes"], json!([]), "{plan:#}");
 
