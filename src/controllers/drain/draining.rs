@@ -35,13 +35,23 @@ impl DrainController {
         request: DrainRequest,
         ticket: ListTicket,
     ) -> Result<ReconcileOutcome, Error> {
-        if request == DrainRequest::Reboot && self.forbids_reboot(name) {
+        if request == DrainRequest::Reboot && self.forbids_reboot(name)
+            || self.is_parked_and_off(name, node, state)
+        {
             // The request waits again, and no longer counts toward `maxUnavailable`.
             self.writer.end_drain(name, node, state, None).await?;
             return Ok(ReconcileOutcome::Done);
         }
+        let is_alone = request == DrainRequest::Reboot && self.has_only_one_node();
         if self.stays_uncordoned(name, node, state).await? {
+            return self.suspend_time_limit(name, state).await;
+        }
+        if state.reboot_stop().is_some() && !is_alone && !node.is_cordoned() {
+            self.writer.cordon(name, node).await?;
             return Ok(ReconcileOutcome::Done);
+        }
+        if let Some(outcome) = self.follow_stop(name, node, state).await? {
+            return Ok(outcome);
         }
         let mut waits = ReconcileOutcome::Done;
         if is_before_cordon(node, state) {
@@ -109,16 +119,12 @@ impl DrainController {
                 return Ok(ReconcileOutcome::Retry);
             }
         }
-        let is_alone = request == DrainRequest::Reboot && self.has_only_one_node();
-        if !is_alone && !node.view().unschedulable {
-            self.writer.cordon(name, node).await?;
-        }
-        if self.stays_stopped(name, node, state).await? {
-            return Ok(ReconcileOutcome::Done);
-        }
         if is_alone {
             let note = "the operator evicts no pods, because the cluster has no other node";
             return self.complete(name, state, note).await;
+        }
+        if !node.view().unschedulable {
+            self.writer.cordon(name, node).await?;
         }
         self.evict_pods(name, node, state, request).await
     }

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::DrainController;
+use super::{DrainController, machine_pools::PoolPause};
 use crate::{
     api::event_reason::Reason,
     base::{object::Cached, time},
     k8s::call::CallError as Error,
     rules::{
-        drain::{CordonAction, DrainRequest, foreign_cordon::describe_reboot_wait},
+        drain::{CordonAction, DRAIN_REQUIRED, DrainRequest, foreign_cordon::describe_reboot_wait},
         model::NodeSummary,
         rollout::{
             stored::NodeStateSummary,
@@ -38,6 +38,20 @@ impl DrainController {
         self.caches.budget(|budget| budget.forbids_reboot(name))
     }
 
+    /// Returns true if somebody has switched a node off under their cordon, as for a repair. Its
+    /// drain would stop the pool until the node is back.
+    pub(super) fn is_parked_and_off(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+        state: &NodeStateSummary,
+    ) -> bool {
+        node.is_unreachable
+            && node.allocation().step.is_none()
+            && state.drain_request(Some(node)) == Some(DRAIN_REQUIRED)
+            && self.caches.budget(|budget| budget.has_foreign_cordon(name))
+    }
+
     pub(super) async fn find_cordon_effect(
         &self,
         name: &str,
@@ -49,16 +63,16 @@ impl DrainController {
         if node.foreign_cordon().is_none() {
             return Ok(effect);
         }
-        let is_updating = self.machine_pools.is_updating(name, node).await?;
+        let update = self.machine_pools.find_update(name, node).await?;
         if request == DrainRequest::Drain && !self.expects_reboot(node, state) {
             effect.needs_no_place =
-                !is_updating && !self.read_vf_pods(name, node, state).await?.can_evict;
+                update.is_none() && !self.read_vf_pods(name, node, state).await?.can_evict;
             effect.check_after = (!effect.needs_no_place).then_some(POD_CHECK);
         } else if self.forbids_reboot(name) {
-            effect.wait = Some(if is_updating {
-                NodeWait::new(WaitReason::MachinePoolUpdate, POOL_UPDATE)
-            } else {
-                NodeWait::new(WaitReason::ForeignCordon, describe_reboot_wait(name, name))
+            effect.wait = Some(match update {
+                None => NodeWait::new(WaitReason::ForeignCordon, describe_reboot_wait(name, name)),
+                Some(PoolPause::Blocked(note)) => NodeWait::new(WaitReason::DrainBlocked, note),
+                Some(_) => NodeWait::new(WaitReason::MachinePoolUpdate, POOL_UPDATE),
             });
         }
         Ok(effect)
@@ -77,7 +91,7 @@ impl DrainController {
         }
         // Without a cordon, the annotation would make the next foreign one look like ours.
         if node.is_cordoned() {
-            if !self.machine_pools.is_updating(name, node).await? {
+            if self.machine_pools.find_update(name, node).await?.is_none() {
                 return Ok(false);
             }
             let note = "the operator takes no cordon over while the MachineConfigPool of the node \

@@ -110,37 +110,29 @@ impl MachinePools {
             // The update does not end while a node of the pool is cordoned, so a wait after the
             // cordon would be a deadlock.
             PauseStep::Wait if node.is_cordoned_by_operator() => {}
-            PauseStep::Wait if live.view().paused => {
-                return Ok(PoolPause::Blocked(format!(
-                    "MachineConfigPool {pool} is paused and has a pending update; set its spec.paused to false"
-                )));
-            }
-            PauseStep::Wait => {
-                let view = live.view();
-                let name = |configuration: Option<&str>| configuration.unwrap_or("none").to_owned();
-                return Ok(PoolPause::Updating(format!(
-                    "the nodes of MachineConfigPool {pool} are being updated from MachineConfig {} to {}",
-                    name(view.reached),
-                    name(view.target),
-                )));
-            }
+            PauseStep::Wait => return Ok(describe_update(&pool, &live)),
         }
         openshift.waiting.lock().remove(name);
         Ok(PoolPause::Paused)
     }
 
-    /// Returns true while the pool of a node has an update. A change of a pool then triggers a
-    /// reconcile of the node.
-    pub(super) async fn is_updating(&self, name: &str, node: &NodeSummary) -> Result<bool, Error> {
+    /// Returns the wait for the update of a node's pool. A change of a pool triggers a reconcile of
+    /// the node.
+    pub(super) async fn find_update(
+        &self,
+        name: &str,
+        node: &NodeSummary,
+    ) -> Result<Option<PoolPause>, Error> {
         let Some(openshift) = self.openshift() else {
-            return Ok(false);
+            return Ok(None);
         };
         let Ok(pool) = self.pool_of(node).await? else {
-            return Ok(false);
+            return Ok(None);
         };
         openshift.waiting.lock().insert(name.into());
-        let pool = openshift.machine_pools.get("", &pool);
-        Ok(pool.is_some_and(|it| pause::step_before_drain(it.view()) == PauseStep::Wait))
+        let live = openshift.machine_pools.get("", &pool);
+        let live = live.filter(|it| pause::step_before_drain(it.view()) == PauseStep::Wait);
+        Ok(live.map(|it| describe_update(&pool, &it)))
     }
 
     /// Resumes each pool that the operator paused, unless the config daemon of one of its nodes has
@@ -225,6 +217,21 @@ impl MachinePools {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Describes the wait for a pool whose nodes lack its configuration.
+fn describe_update(name: &str, pool: &MachinePool) -> PoolPause {
+    let view = pool.view();
+    if view.paused {
+        return PoolPause::Blocked(format!(
+            "MachineConfigPool {name} is paused and has a pending update; set its spec.paused to false"
+        ));
+    }
+    PoolPause::Updating(format!(
+        "the nodes of MachineConfigPool {name} are being updated from MachineConfig {} to {}",
+        view.reached.unwrap_or("none"),
+        view.target.unwrap_or("none"),
+    ))
 }
 
 fn selector_of(pool: &MachinePool) -> Option<ParsedLabelSelector> {

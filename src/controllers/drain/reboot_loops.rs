@@ -61,24 +61,27 @@ impl DrainController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Returns true if the operator has stopped the reboots of a node, and nobody has acted since.
-    pub(super) async fn stays_stopped(
+    /// Keeps a node whose reboots the operator has stopped. Returns `None` once somebody has acted.
+    pub(super) async fn follow_stop(
         &self,
         name: &str,
         node: &NodeSummary,
         state: &Cached<NodeStateSummary>,
-    ) -> Result<bool, Error> {
+    ) -> Result<Option<ReconcileOutcome>, Error> {
         let Some(stop) = state.reboot_stop() else {
-            return Ok(false);
+            return Ok(None);
         };
         let judged = self.table.get(name);
         let is_looping = judged.is_none_or(|it| it.verdict.phase == NodePhase::RebootLoop);
         let settings = self.cluster.read(Cluster::daemon_settings);
-        let step = stop.next_step(node, is_looping, settings);
-        if let StopStep::Record(stop) = step {
-            self.writer.reopen_drain(name, state, Some(stop)).await?;
+        match stop.next_step(node, is_looping, settings) {
+            StopStep::Wait => self.suspend_time_limit(name, state).await.map(Some),
+            StopStep::Record(stop) => {
+                self.writer.reopen_drain(name, state, Some(stop)).await?;
+                Ok(Some(ReconcileOutcome::Done))
+            }
+            StopStep::Grant => Ok(None),
         }
-        Ok(step != StopStep::Grant)
     }
 }
 

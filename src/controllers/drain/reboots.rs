@@ -64,6 +64,9 @@ impl DrainController {
         } else if is_open && is_reboot && self.forbids_reboot(name) {
             self.writer.reopen_drain(name, state, None).await?;
             "the operator takes the drain back, because the cordon is no longer its own"
+        } else if is_open && self.is_parked_and_off(name, node, state) {
+            self.writer.revoke_completion(name, state).await?;
+            "the operator takes the drain back until the cordoned node is reachable again"
         } else {
             return Ok(false);
         };

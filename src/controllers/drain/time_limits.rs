@@ -32,6 +32,19 @@ impl DrainController {
         })
     }
 
+    /// Removes the start time of a drain that evicts no pod for now. Otherwise, its time limit could
+    /// expire, and delete pods before the first eviction.
+    pub(super) async fn suspend_time_limit(
+        &self,
+        name: &str,
+        state: &Cached<NodeStateSummary>,
+    ) -> Result<ReconcileOutcome, Error> {
+        if state.drain_started().is_some() {
+            self.writer.set_start_time(name, state, false).await?;
+        }
+        Ok(ReconcileOutcome::Done)
+    }
+
     /// Uncordons a node that could not be drained in time, so that other nodes of the pool can
     /// drain.
     pub(super) async fn give_up(

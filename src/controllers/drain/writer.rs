@@ -203,13 +203,16 @@ impl DrainWriter {
         state: &Cached<NodeStateSummary>,
         stop: Option<RebootStop>,
     ) -> Result<(), Error> {
-        let annotations = json!({
+        let mut annotations = json!({
             CURRENT_STATE: DRAINING,
-            // The time limit of the first evictions can have expired long ago.
-            DRAIN_STARTED: time_now(),
             DRAIN_REOPENED: "true",
             REBOOTS_STOPPED: stop.and_then(RebootStop::annotation),
         });
+        // The time limit of the first evictions can have expired long ago. But with this annotation,
+        // the cordon of an adopted drain would look foreign.
+        if stop.is_none() || !state.has_adopted_drain() {
+            annotations[DRAIN_STARTED] = time_now().into();
+        }
         self.patch_state(name, state, annotations).await
     }
 

@@ -4,6 +4,8 @@
 //! alternative name while no other NIC has it, so that all rules find the NIC by that name. The
 //! origin of the spec stores the models, and each old name that a policy needs.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::ConfiguredNics;
@@ -180,7 +182,8 @@ fn find_needing<'a>(
     policies.iter().copied().filter(needs).collect()
 }
 
-/// Gives the NICs of a spec their new names. Returns false if the spec has no old name.
+/// Gives the NICs of a spec their new names. Returns false if the spec has no old name, or would
+/// have one name twice.
 pub(crate) fn rename_nics(spec: &mut SriovNetworkNodeStateSpec, renames: &[Rename]) -> bool {
     let mut has_changed = false;
     for entry in spec.interfaces.iter_mut().flatten() {
@@ -192,7 +195,8 @@ pub(crate) fn rename_nics(spec: &mut SriovNetworkNodeStateSpec, renames: &[Renam
             has_changed = true;
         }
     }
-    has_changed
+    let names = spec.interfaces.iter().flatten().map(|it| &it.name);
+    has_changed && names.clone().collect::<BTreeSet<_>>().len() == names.count()
 }
 
 #[cfg(test)]
@@ -262,6 +266,22 @@ mod tests {
                 "{settings}"
             );
         }
+    }
+
+    #[test]
+    fn a_held_spec_gets_no_name_that_a_missing_nic_has_in_it() {
+        let entries = [("a", "eth0"), ("gone", "ens1")];
+        let entries = entries.map(|(address, name)| json!({"pciAddress": address, "name": name}));
+        let rename = Rename {
+            address: "a".into(),
+            old: "eth0".into(),
+            new: "ens1".into(),
+            is_unlisted: false,
+        };
+        assert!(!rename_nics(
+            &mut object(json!({"interfaces": entries})),
+            &[rename]
+        ));
     }
 
     #[test]

@@ -43,8 +43,8 @@ async fn a_node_that_has_joined_cordoned_waits_for_its_turn_only_while_it_has_po
 
 #[tokio::test]
 async fn rollout_status_waits_only_for_the_named_nodes() -> Result<()> {
-    let scene = configured(&["a", "b"], &[]).await?;
-    let admin = scene.admin();
+    let mut scene = configured(&["a", "b"], &[]).await?;
+    let admin = &scene.admin().clone();
     apply_spec(admin, "a").await?;
     report(admin, "b", "InProgress", &json!({})).await?;
     for name in ["a", "b"] {
@@ -68,6 +68,17 @@ async fn rollout_status_waits_only_for_the_named_nodes() -> Result<()> {
             text,
         )
         .await?;
+    }
+    let other = json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "other" } });
+    admin.create(&other).await?;
+    let status = |target| ["rollout", "status", "--watch=false", target];
+    prints(&scene, &status("node/other"), "has failed").await?;
+    // The status of the pool is older than this edit.
+    scene.operator.stop().await?;
+    let edit = json!({ "spec": { "rdmaMode": "exclusive" } });
+    admin.merge(POOL, "a", &edit).await?;
+    for target in ["pool/a", "node/a"] {
+        prints(&scene, &status(target), "has not reconciled").await?;
     }
     for (target, error) in [
         ("node/c", "there is no Node c"),

@@ -10,7 +10,7 @@ use crate::{
     base::time,
     cli::{
         input::cluster::{FactReader, listed_state::ListedNodeState},
-        reports::rollout::RolloutReport,
+        reports::rollout::{RolloutReport, chosen_nodes::NodeSources},
     },
     k8s::collection::Collection,
     rules::model::{NodeSummary, pool::Pool},
@@ -61,6 +61,7 @@ impl Target {
         pools: &[SriovNetworkPoolConfig],
     ) -> Result<()> {
         let states = reader.cluster.collection::<SriovNetworkNodeState>();
+        let sources = &NodeSources::new(policies, pools);
         match self {
             Self::Config | Self::Policy(_) => {}
             Self::Node(name) => {
@@ -72,7 +73,7 @@ impl Target {
                     .get::<ListedNodeState>(&states, name)
                     .await
                     .required()?;
-                report.add_chosen_node((name, &node), state.as_ref(), policies, time::now());
+                report.add_chosen_node((name, &node), state.as_ref(), sources, time::now());
             }
             Self::Pool(name) => {
                 report.add_selectors(policies);
@@ -98,7 +99,7 @@ impl Target {
                     let has_left = state.summary.iter().any(|it| it.view().is_stale);
                     if let Some(node) = nodes.get(state.name()).filter(|_| !has_left) {
                         let node = (state.name(), node);
-                        report.add_chosen_node(node, Some(&state), policies, time::now());
+                        report.add_chosen_node(node, Some(&state), sources, time::now());
                     }
                 };
                 reader.scan(&states, |_| true, add).await.required()?;

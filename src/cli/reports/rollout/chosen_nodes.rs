@@ -3,15 +3,70 @@
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::{RolloutPhase, RolloutReport};
+use super::{NOT_RECONCILED, RolloutPhase, RolloutReport};
 use crate::{
-    api::{SriovNetworkNodePolicy, condition::READY, node_policy::DEFAULT_POLICY_NAME},
+    api::{
+        Condition, SriovNetworkNodePolicy, SriovNetworkPoolConfig, condition::READY,
+        node_policy::DEFAULT_POLICY_NAME,
+    },
     cli::input::cluster::listed_state::ListedNodeState,
     rules::{
-        model::{NodeSummary, ParsedPolicy},
-        rollout::terms::DaemonReport,
+        model::{NodeSummary, ParsedPolicy, pool::Pool},
+        rollout::{stored::NodeStateSummary, terms::DaemonReport},
     },
 };
+
+/// The objects that can change a node, each with its condition `Ready` if that is current.
+pub(crate) struct NodeSources<'a> {
+    policies: Vec<(ParsedPolicy, Option<&'a Condition>)>,
+    pools: Vec<(Pool, Option<&'a Condition>)>,
+}
+
+impl<'a> NodeSources<'a> {
+    pub(crate) fn new(
+        policies: &'a [SriovNetworkNodePolicy],
+        pools: &'a [SriovNetworkPoolConfig],
+    ) -> Self {
+        let policies = policies
+            .iter()
+            .filter(|it| it.name_any() != DEFAULT_POLICY_NAME);
+        let of_pool = |it: &'a SriovNetworkPoolConfig| {
+            Some((Pool::new(&it.name_any(), &it.spec)?, it.current(READY)))
+        };
+        Self {
+            policies: policies
+                .filter_map(|it| Some((ParsedPolicy::new(it).ok()?, it.current(READY))))
+                .collect(),
+            pools: pools.iter().filter_map(of_pool).collect(),
+        }
+    }
+
+    /// Returns `Ready` of each object that selects a node.
+    fn conditions(&self, node: &NodeSummary) -> Vec<Option<&Condition>> {
+        let policies = self.policies.iter();
+        let policies = policies.filter(|(it, _)| node.labels.has_all(it.node_selector()));
+        let pools = self.pools.iter();
+        let pools = pools.filter(|(it, _)| it.is_match(|key| node.labels.get(key)));
+        policies
+            .map(|it| it.1)
+            .chain(pools.map(|it| it.1))
+            .collect()
+    }
+
+    /// Returns true if the spec of a node is from an earlier version of a policy that is not ready.
+    fn has_newer_policy(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
+        self.policies.iter().any(|(policy, ready)| {
+            !is_true(*ready)
+                && node.labels.has_all(policy.node_selector())
+                && state.origin.versions.has_earlier_version(policy)
+                && state.nics.iter().any(|nic| policy.nics().is_match(nic))
+        })
+    }
+}
+
+fn is_true(condition: Option<&Condition>) -> bool {
+    condition.is_some_and(|it| it.status == "True")
+}
 
 impl RolloutReport {
     /// Adds all policies without their progress, which includes that of other nodes.
@@ -25,12 +80,12 @@ impl RolloutReport {
     }
 
     /// Adds a node that the user waits for, by itself or in its pool. Unlike in a whole rollout, the
-    /// node must be up and have reported. `policies` are all policies.
+    /// node must be up and have reported.
     pub(crate) fn add_chosen_node(
         &mut self,
         (name, node): (&str, &NodeSummary),
         listed: Option<&ListedNodeState>,
-        policies: &[SriovNetworkNodePolicy],
+        sources: &NodeSources<'_>,
         now: Timestamp,
     ) {
         let count = self.listed_nodes + self.unlisted_nodes;
@@ -41,36 +96,22 @@ impl RolloutReport {
             return;
         }
         let state = listed.and_then(|it| it.summary.as_ref());
-        let wait = match state.filter(|it| it.written.keep_until.is_none()) {
-            None => Some(("NotReady", "the node runs no config daemon yet")),
-            Some(_) if node.is_down => Some(("NotReady", "the Node is NotReady")),
-            Some(state) if state.report == DaemonReport::Missing => {
-                Some(("NotReady", "the config daemon has not reported yet"))
-            }
-            Some(state) => {
-                let mut is_outdated = false;
-                for policy in policies
-                    .iter()
-                    .filter(|it| it.name_any() != DEFAULT_POLICY_NAME)
-                {
-                    let parsed = ParsedPolicy::new(policy).ok();
-                    let Some(parsed) = parsed.filter(|it| node.labels.has_all(it.node_selector()))
-                    else {
-                        continue;
-                    };
-                    let ready = policy.current(READY);
-                    let is_open = ready.is_none_or(|it| it.status != "True");
-                    self.may_get_change |= is_open;
-                    is_outdated |= ready.is_none()
-                        || is_open
-                            && state.origin.versions.has_earlier_version(&parsed)
-                            && state.nics.iter().any(|nic| parsed.nics().is_match(nic));
-                }
-                is_outdated.then_some(("NotReconciled", super::NOT_RECONCILED))
-            }
+        let Some(state) = state.filter(|it| it.written.keep_until.is_none() || it.is_daemon_away())
+        else {
+            let message = "the SriovOperatorConfig runs no config daemon on the node";
+            return self.list_node(name, RolloutPhase::Failed, "NoConfigDaemon", message);
         };
-        if let Some((reason, message)) = wait {
-            self.list_node(name, RolloutPhase::Waiting, reason, message);
-        }
+        let conditions = sources.conditions(node);
+        self.may_get_change |= !conditions.iter().all(|it| is_true(*it));
+        let (reason, message) = if node.is_down {
+            ("NotReady", "the Node is NotReady")
+        } else if state.is_daemon_away() || state.report == DaemonReport::Missing {
+            ("NotReady", "the config daemon has not reported yet")
+        } else if conditions.contains(&None) || sources.has_newer_policy(node, state) {
+            ("NotReconciled", NOT_RECONCILED)
+        } else {
+            return;
+        };
+        self.list_node(name, RolloutPhase::Waiting, reason, message);
     }
 }

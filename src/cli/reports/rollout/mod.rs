@@ -4,7 +4,7 @@
 //! generation. No condition covers a node that a policy has left, so the node states are the last
 //! step.
 
-mod chosen_nodes;
+pub(crate) mod chosen_nodes;
 mod screen;
 mod steps;
 #[cfg(test)]
@@ -101,7 +101,7 @@ pub(crate) struct RolloutReport {
     /// True if a pod runs again after its crashes, so that its failure can still end.
     #[serde(skip)]
     may_recover: bool,
-    /// True if a policy of a chosen node is not ready, so that its change can still reach the node.
+    /// True if a policy or a pool of a chosen node is not ready, so that a change can still come.
     #[serde(skip)]
     may_get_change: bool,
     /// The pools that were added.

@@ -53,24 +53,54 @@ impl CordonFacts {
         self.has_settings && !self.is_adopted && self.lasting.as_deref().is_some_and(is_young)
     }
 
-    pub(super) fn counts(&self) -> bool {
+    fn counts(&self) -> bool {
         self.counts_while_lasting() || self.ended_counts_until.is_some()
+    }
+
+    pub(super) fn counted<'a>(
+        &self,
+        node: &'a SharedName,
+        is_only_reason: bool,
+    ) -> Option<CountedCordon<'a>> {
+        self.counts().then(|| CountedCordon {
+            node,
+            is_only_reason,
+            is_handed_over: self.is_handed_over(),
+        })
+    }
+
+    fn is_handed_over(&self) -> bool {
+        self.lasting.is_some() && self.is_marked_as_ours
     }
 }
 
+/// A cordon that counts in a group.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct CountedCordon<'a> {
+    pub(super) node: &'a SharedName,
+    /// True if the node counts for no other reason.
+    pub(super) is_only_reason: bool,
+    is_handed_over: bool,
+}
+
 impl DrainGroup<'_> {
-    /// Returns the nodes whose cordons count against the drain of a node, each with true if it
-    /// counts for no other reason.
+    /// Returns the cordons that count against the drain of a node. Nodes that are handed over would
+    /// wait for each other.
     pub(super) fn cordons_against<'s>(
         &'s self,
         name: &'s str,
         node: &'s DrainNode,
-    ) -> impl Iterator<Item = (&'s SharedName, bool)> {
+    ) -> impl Iterator<Item = CountedCordon<'s>> {
         let facts = &node.cordon;
-        let counts = move |(other, _): &(&SharedName, bool)| {
-            !facts.has_lost_vfs && (***other != *name || facts.lasting.is_none())
+        let is_exempt = move |other: &CountedCordon<'_>| {
+            facts.has_lost_vfs
+                || **other.node == *name && facts.lasting.is_some()
+                || other.is_handed_over && facts.is_handed_over()
         };
-        self.cordoned.iter().copied().filter(counts)
+        self.cordoned
+            .iter()
+            .copied()
+            .filter(move |it| !is_exempt(it))
     }
 }
 
@@ -170,7 +200,7 @@ impl DrainBudget {
             if let [index] = node.groups[..]
                 && let Some(group) = groups.get(index)
             {
-                names.extend(group.cordons_against(name, node).map(|(other, _)| other));
+                names.extend(group.cordons_against(name, node).map(|it| it.node));
             }
         }
         names.into_iter().cloned().collect()

@@ -15,7 +15,7 @@ use std::{
 
 use jiff::Timestamp;
 
-use self::cordons::CordonFacts;
+use self::cordons::{CordonFacts, CountedCordon};
 use super::foreign_cordon::describe_counted;
 use crate::{
     base::field_error::FieldError,
@@ -158,8 +158,7 @@ struct DrainGroup<'a> {
     /// The nodes without a drain that count because of their [`NodeResult`].
     awaited: Vec<&'a SharedName>,
     failed: usize,
-    /// The nodes whose cordons count, each with true if it counts for no other reason.
-    cordoned: Vec<(&'a SharedName, bool)>,
+    cordoned: Vec<CountedCordon<'a>>,
 }
 
 impl DrainGroup<'_> {
@@ -173,7 +172,7 @@ impl DrainGroup<'_> {
         };
         let cordons = self.cordons_against(name, node);
         let count =
-            self.draining.len() + without_drain + cordons.filter(|(_, is_new)| *is_new).count();
+            self.draining.len() + without_drain + cordons.filter(|it| it.is_only_reason).count();
         count.saturating_sub(usize::from(node.is_unavailable()))
     }
 }
@@ -420,10 +419,10 @@ impl DrainBudget {
                     } else if self.lacks_success(node) {
                         group.awaited.push(name);
                     }
-                    if node.cordon.counts() {
-                        let is_counted = node.is_unavailable() || self.lacks_success(node);
-                        group.cordoned.push((name, !is_counted));
-                    }
+                    let is_counted = node.is_unavailable() || self.lacks_success(node);
+                    group
+                        .cordoned
+                        .extend(node.cordon.counted(name, !is_counted));
                 }
             }
         }
@@ -461,7 +460,7 @@ impl DrainBudget {
         }
         let pool = self.pools.get(*index).map(|pool| Arc::clone(pool.name()));
         let cordoned = group.cordons_against(name, node).take(LISTED_NAMES);
-        let nodes: Vec<SharedName> = cordoned.map(|(name, _)| Arc::clone(name)).collect();
+        let nodes: Vec<SharedName> = cordoned.map(|it| Arc::clone(it.node)).collect();
         if !nodes.is_empty() {
             return Err(DrainDenial::Cordoned { pool, nodes });
         }

@@ -39,7 +39,10 @@ pub(crate) fn orphaned_resources(
         None => !cluster.has_policy(name),
     };
     let used = || state.origin.versions.policies();
+    // Without the delay, a missing key counts as another value.
+    let has_delay = !cluster.installation().missing_label_delay.is_zero();
     let lost_labels: Vec<(&str, &str)> = used()
+        .filter(|_| has_delay)
         .filter_map(|name| {
             let policy = cluster.policy(name)?;
             let key = find_lost_label(policy, known?.labels(), &state.origin)?;

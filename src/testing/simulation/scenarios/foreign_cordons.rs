@@ -9,21 +9,21 @@ use super::{
     incidents::{edit, run, wait_for_request},
     maintenance::offered,
     script::{
-        POOL, PROGRESS_TIMEOUT, assert_no_harm, assert_stays, commands, finish_first_rollout,
-        is_drained, is_idle, is_rolled_out, minutes, new_cluster, ready_cluster_on, wait_exactly,
-        wait_for, wait_for_event,
+        POOL, PROGRESS_TIMEOUT, annotate, assert_no_harm, assert_stays, commands,
+        finish_first_rollout, is_drained, is_idle, is_rolled_out, minutes, new_cluster,
+        ready_cluster_on, wait_exactly, wait_for, wait_for_event,
     },
 };
 use crate::testing::simulation::{
     actors::{
         administrator::act,
-        faults::break_server,
+        faults::disturb,
         machine_pool,
         operator::Platform,
         other_drainer::{Drainer, drain, hand_over, uncordon},
         server::{Server, ServerFault, ServerPace},
     },
-    objects::{CANARY_SINCE, CORDONED_BY, CURRENT_STATE, NODES, ObjectFields},
+    objects::{CANARY_SINCE, CONFIGS, CORDONED_BY, CURRENT_STATE, NODES, ObjectFields, POOLS},
     seeds::cluster::{self, in_virtual_time},
     world::World,
 };
@@ -33,6 +33,13 @@ fn waits_for_uncordon(world: &World, server: &Server) -> bool {
     state.condition("Causes")["message"]
         .text()
         .contains("ForeignCordon")
+}
+
+/// Keeps the next change of a server from ending until the repair.
+fn hang(world: &Rc<World>, server: &Rc<Server>) {
+    disturb(world, server, None, |truth, is_on| {
+        truth.fault = is_on.then_some(ServerFault::Hangs);
+    });
 }
 
 /// Asserts that each command prints these texts.
@@ -162,7 +169,7 @@ fn an_uncordoned_node_drains_again_unless_a_pause_holds_it() {
     run(
         |_| {},
         async |world, server| {
-            break_server(world, server, ServerFault::Hangs);
+            hang(world, server);
             edit(world, |it| it.num_vfs = 8);
             wait_for(world, "the drain", || is_drained(world, server)).await;
             sleep(minutes(1)).await;
@@ -181,6 +188,70 @@ fn an_uncordoned_node_drains_again_unless_a_pause_holds_it() {
             act(world, "resume", |_, it| it.holds.is_paused = false);
             wait_for(world, "the drain", || is_drained(world, server)).await;
             assert!(is_idle(world, &world.servers[1]));
+        },
+    );
+}
+
+#[test]
+fn the_time_limit_of_a_drain_does_not_run_while_a_pause_leaves_its_node_uncordoned() {
+    run(
+        |_| {},
+        async |world, server| {
+            annotate(world, (POOLS, POOL), "drain-timeout", "10m").await;
+            annotate(world, (POOLS, POOL), "drain-timeout-action", "give-up").await;
+            hang(world, server);
+            edit(world, |it| it.num_vfs = 8);
+            wait_for(world, "the drain", || is_drained(world, server)).await;
+            let pause =
+                async |value| annotate(world, (CONFIGS, "default"), "rollout-paused", value).await;
+            pause("true").await;
+            uncordon(world, server);
+            sleep(minutes(20)).await;
+            assert_eq!(
+                world
+                    .state(server)
+                    .annotation("sriovnetwork.openshift.io/drain-started"),
+                ""
+            );
+            pause("false").await;
+            wait_for(world, "the drain", || is_drained(world, server)).await;
+        },
+    );
+}
+
+#[test]
+fn a_node_that_is_switched_off_under_its_cordon_stops_no_pool() {
+    run(
+        |_| {},
+        async |world, server| {
+            drain(world, server).await;
+            edit(world, |it| it.num_vfs = 8);
+            wait_for(world, "the drain", || is_drained(world, server)).await;
+            server.cut_power();
+            disturb(world, server, None, |truth, is_on| {
+                (truth.is_unplugged, truth.is_failing) = (is_on, true);
+            });
+            wait_for(world, "the other node", || offered(&world.servers[1]) == 8).await;
+            uncordon(world, server);
+        },
+    );
+}
+
+#[test]
+fn two_nodes_that_are_handed_over_reboot_in_turn() {
+    run(
+        |_| {},
+        async |world, _| {
+            for server in world.members() {
+                drain(world, server).await;
+            }
+            edit(world, |it| it.is_vfio = true);
+            sleep(minutes(1)).await;
+            for server in world.members() {
+                hand_over(world, server);
+            }
+            sleep(minutes(12)).await;
+            assert!(is_rolled_out(world));
         },
     );
 }
@@ -257,6 +328,12 @@ fn a_wait_for_a_cordon_keeps_no_machine_config_pool_paused_and_an_update_allows_
         hand_over(world, server);
         assert_stays(world, "the wait", || !world.state(server).is_in_drain()).await;
         assert!(!world.node(server).has_annotation(CORDONED_BY));
+        machine_pool::set_paused(world, true);
+        wait_for(world, "the block", || {
+            world.state(server).is("DrainDegraded")
+        })
+        .await;
+        machine_pool::set_paused(world, false);
         uncordon(world, server);
         wait_for(world, "the rollout", || is_rolled_out(world)).await;
         assert_no_harm(world);

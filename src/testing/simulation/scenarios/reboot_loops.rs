@@ -2,17 +2,22 @@
 
 use std::rc::Rc;
 
+use serde_json::Value;
 use tokio::time::sleep;
 
 use super::{
     incidents::{edit, run},
-    script::{LONG, has_message, is_idle, is_rolled_out, minutes, wait_for},
+    script::{
+        LONG, has_message, is_drained, is_idle, is_rolled_out, minutes, ready_cluster, wait_for,
+    },
 };
 use crate::testing::simulation::{
     actors::{
         faults::disturb,
         server::{Server, ServerFault},
     },
+    objects::{CORDONED_BY, NODES, STATES, annotation_patch},
+    seeds::cluster::in_virtual_time,
     world::World,
 };
 
@@ -47,6 +52,34 @@ fn a_node_stops_after_three_reboots_and_each_boot_by_a_person_grants_one_more() 
             assert_stops_after(world, server, 1).await;
         },
     );
+}
+
+#[test]
+fn the_cordon_of_an_adopted_drain_ends_after_a_stop_and_a_revert() {
+    in_virtual_time(async {
+        let world = &ready_cluster(2, |_| {}).await;
+        let server = &world.servers[0];
+        server.change(|truth| truth.fault = Some(ServerFault::IgnoresBootSettings));
+        edit(world, |it| it.is_vfio = true);
+        wait_for(world, "the drain", || is_drained(world, server)).await;
+        // The upstream operator writes neither annotation.
+        let upstream = world.api.writer("upstream");
+        let started = "sriovnetwork.openshift.io/drain-started";
+        upstream.merge(
+            STATES,
+            &server.name,
+            &annotation_patch(started, Value::Null),
+        );
+        sleep(minutes(1)).await;
+        upstream.merge(
+            NODES,
+            &server.name,
+            &annotation_patch(CORDONED_BY, Value::Null),
+        );
+        assert_stops_after(world, server, 3).await;
+        edit(world, |it| it.is_vfio = false);
+        wait_for(world, "the uncordon", || is_idle(world, server)).await;
+    });
 }
 
 #[test]

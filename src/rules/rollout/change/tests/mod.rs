@@ -485,7 +485,15 @@ fn a_resource_is_orphaned_if_each_of_its_policies_is_deleted_or_selects_no_node(
     for (index, accident) in accidents.into_iter().enumerate() {
         assert!(orphans(accident).ends_with("/fast"), "accident {index}");
     }
-    let decisions: [fn(&mut TestNode); 6] = [
+    let decisions: [fn(&mut TestNode); 7] = [
+        |test| {
+            let mut installation = test.cluster.installation().clone();
+            installation.missing_label_delay = std::time::Duration::ZERO;
+            test.cluster.set_installation(installation);
+            test.cluster.insert_node("b", [("nic", "yes")], "");
+            test.cluster.insert_state("b", object(status()));
+            test.label(&json!({"nic": null}));
+        },
         |_| {},
         |test| test.policy("fast", &json!({"numVfs": 0})),
         |test| test.policy("fast", &json!({"resourceName": "other"})),
