@@ -1,6 +1,6 @@
 //! The device plugin and the DRA driver of a server. Both find the VFs only at their start.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -24,13 +24,19 @@ pub(crate) struct RunningPlugin {
     is_dra: bool,
     /// The VFs by PCI address, each with the resource that the device plugin gives it.
     vfs: BTreeMap<String, Option<String>>,
+    /// The NICs whose first VF had `vfio-pci`. A pod needs the device files of that time.
+    vfio_nics: BTreeSet<String>,
 }
 
 impl RunningPlugin {
     pub(crate) fn start(world: &World, server: &Server, pod: &Value) -> Self {
         let state = world.state(server);
         let mut vfs = BTreeMap::new();
+        let mut vfio_nics = BTreeSet::new();
         for nic in &server.truth().nics {
+            if nic.vfs.first().is_some_and(|vf| vf.is_vfio) {
+                vfio_nics.insert(nic.address());
+            }
             let entry = interface(&state["spec"], &nic.address());
             for (id, vf) in nic.vfs.iter().enumerate() {
                 let group = group_of(entry, id).filter(|group| is_vfio(group) == vf.is_vfio);
@@ -48,6 +54,7 @@ impl RunningPlugin {
             pod: pod.name().to_owned(),
             is_dra,
             vfs,
+            vfio_nics,
         }
     }
 
@@ -55,7 +62,9 @@ impl RunningPlugin {
     pub(crate) fn find_nic(&self, server: &Server, resource: &str) -> Option<usize> {
         server.truth().nics.iter().position(|nic| {
             let known = self.vfs.get(&nic.vf_address(0));
-            nic.num_vfs() > 0 && known.is_some_and(|it| it.as_deref() == Some(resource))
+            let was_vfio = self.vfio_nics.contains(&nic.address());
+            nic.vfs.first().is_some_and(|vf| vf.is_vfio == was_vfio)
+                && known.is_some_and(|it| it.as_deref() == Some(resource))
         })
     }
 
