@@ -21,7 +21,7 @@ use super::{
     daemon::ConfigDaemon,
     installation,
     offers::{self, RunningPlugin},
-    server::{Membership, Server, ServerFault},
+    server::{DrainUse, Membership, Server, ServerFault},
 };
 use crate::testing::{
     fake_api::FakeWriter,
@@ -277,8 +277,13 @@ impl Kubelet {
                 let networks = agents::network_status(&self.server.truth().nics[nic]);
                 self.writer().merge(PODS, &key(pod), &networks);
             }
-            self.server
-                .change(|truth| truth.nics[nic].users.insert(name.to_owned()));
+            self.server.change(|truth| {
+                truth.nics[nic].users.insert(name.to_owned());
+                if truth.drain_use == DrainUse::Unfinished && self.world.platform.has_old_daemons()
+                {
+                    truth.started_during_change.insert(name.to_owned());
+                }
+            });
         } else if app == DEVICE_PLUGIN {
             harm::check_plugin_start(&self.world, &self.server, pod);
             self.plugin = Some(RunningPlugin::start(&self.world, &self.server, pod));

@@ -3,7 +3,7 @@
 
 use std::{
     cell::{Ref, RefCell},
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
@@ -141,6 +141,8 @@ pub(crate) struct ServerTruth {
     /// The number of times that the config daemon has requested a drain.
     pub(crate) drain_requests: u32,
     pub(crate) drain_use: DrainUse,
+    /// The pods that got a VF during a change, because an old config daemon kept the device plugin.
+    pub(crate) started_during_change: BTreeSet<String>,
     /// The last spec with which the config daemon has succeeded, or null.
     pub(crate) applied_spec: Value,
     /// The last program that has started to offer the VFs is the DRA driver.

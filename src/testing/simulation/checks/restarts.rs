@@ -69,9 +69,11 @@ impl RestartChecks {
         let is_early = truth.drain_use == DrainUse::Unfinished;
         let resource = requested_resource(&change.before).unwrap_or_default();
         let is_silent = change.before.label("app") == SILENT;
+        // No report shows if such a pod got its VF before or after the change of its NIC.
+        let is_unclear = !is_early && truth.started_during_change.contains(change.before.name());
         let rule = if !may_restart(&change.before) {
             "the operator deletes a pod that must stay"
-        } else if is_silent && !has_vf(server, &change.before) {
+        } else if is_silent && (is_unclear || !has_vf(server, &change.before)) {
             return world
                 .journal
                 .count("phase: a pod restarts after the loss of its VF");
