@@ -56,7 +56,8 @@ pub(crate) fn annotations_for_spec(
 ) -> Option<Value> {
     let annotation = |key: &str| state.annotations().get(key).map(String::as_str);
     let current = annotation(CURRENT_STATE);
-    if settings.disables_drain
+    // A drain that has begun outlasts `disableDrain`, which can be off again when the drain ends.
+    if settings.disables_drain && !is_draining_or_drained(current)
         || annotation(EXTERNAL_DRAINER) == Some("true")
         || !is_partial_drain(annotation(DESIRED_STATE), current)
     {
@@ -117,6 +118,20 @@ mod tests {
                 DaemonSettings::default(),
             );
             assert_eq!(found.as_ref(), expected, "{annotations}");
+        }
+    }
+
+    #[test]
+    fn disable_drain_spares_only_a_drain_that_has_not_begun() {
+        let settings = DaemonSettings {
+            disables_drain: true,
+            ..DaemonSettings::default()
+        };
+        let (plain, vfio) = (spec(4, "netdevice"), spec(4, "vfio-pci"));
+        for (current, is_raised) in [(IDLE, false), (DRAINING, true)] {
+            let annotations = json!({DESIRED_STATE: DRAIN_REQUIRED, CURRENT_STATE: current});
+            let found = decide(&annotations, &plain, &vfio, settings);
+            assert_eq!(found.is_some(), is_raised, "{current}");
         }
     }
 
