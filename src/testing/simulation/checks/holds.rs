@@ -187,7 +187,8 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         state.annotation(CURRENT_STATE) == DRAIN_COMPLETE && !may_add_reboot(world, server);
     if specs::is_wanted(world, server, &state["spec"]) {
         let has_lost_vfs = truth.nics.iter().all(|nic| nic.num_vfs() == 0)
-            && !resources(&truth.applied_spec).is_empty();
+            && !resources(&truth.applied_spec).is_empty()
+            && !resources(&state["spec"]).is_empty();
         let waits = state.reason("Progressing") == "OutsideMaintenanceWindow";
         let draining = world.members().filter(|it| world.state(it).is_in_drain());
         let has_place = draining.count() < intent.max_unavailable(name);
