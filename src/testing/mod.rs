@@ -7,6 +7,7 @@ pub(crate) mod claims;
 pub(crate) mod commands;
 pub(crate) mod fake_api;
 pub(crate) mod logs;
+pub(crate) mod messages;
 pub(crate) mod recordings;
 mod simulation;
 

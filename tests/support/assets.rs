@@ -28,6 +28,13 @@ pub(crate) fn binary(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
+/// Returns the scheduler. It is downloaded unless it lies beside the other programs, because few
+/// tests need it.
+pub(crate) fn scheduler() -> Result<PathBuf> {
+    const NAME: &str = "kube-scheduler";
+    binary(NAME).or_else(|_| Ok(provide(&[NAME])?.join(NAME)))
+}
+
 /// Returns the minor version of the API server, such as 30 for Kubernetes 1.30.
 pub(crate) fn kubernetes_minor() -> Result<u32> {
     minor_of("kube-apiserver", &["--version"])
@@ -79,9 +86,14 @@ fn directory() -> Result<PathBuf> {
     if let Some(set) = std::env::var_os("CONTROL_PLANE_ASSETS") {
         return Ok(set.into());
     }
+    provide(&[])
+}
+
+fn provide(programs: &[&str]) -> Result<PathBuf> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tools/control-plane/build.sh");
     let output = Command::new(&script)
         .arg("--download")
+        .args(programs)
         .stdin(Stdio::null())
         .stderr(Stdio::inherit())
         .output()

@@ -171,6 +171,29 @@ impl Cluster {
         Ok(())
     }
 
+    /// Starts the scheduler, which runs until the result is dropped.
+    #[allow(dead_code, reason = "only the suite schedules pods")]
+    pub(crate) fn start_scheduler(&self) -> Result<Process> {
+        let config = serde_json::json!({
+            "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
+            "clientConnection": { "kubeconfig": self.admin_kubeconfig() },
+            "leaderElection": { "leaderElect": false },
+            "podMaxBackoffSeconds": 1,
+        });
+        let file = self.directory.path().join("scheduler.json");
+        std::fs::write(&file, config.to_string())?;
+        Process::start(Launch {
+            name: "kube-scheduler",
+            program: &assets::scheduler()?,
+            arguments: vec![
+                format!("--config={}", file.display()),
+                "--secure-port=0".to_owned(),
+            ],
+            environment: Vec::new(),
+            log: self.directory.path().join("kube-scheduler.log"),
+        })
+    }
+
     /// Sends a signal to the controller manager, such as `STOP`.
     pub(crate) fn signal_controller_manager(&self, signal: &str) -> Result<()> {
         let process = self.controllers.as_ref();

@@ -51,6 +51,9 @@ kinds! {
     API_SERVER = "config.openshift.io/v1" "APIServer" "apiservers" false;
     DAEMON_SET = "apps/v1" "DaemonSet" "daemonsets" true;
     DEPLOYMENT = "apps/v1" "Deployment" "deployments" true;
+    STATEFUL_SET = "apps/v1" "StatefulSet" "statefulsets" true;
+    QUOTA = "v1" "ResourceQuota" "resourcequotas" true;
+    VOLUME_CLAIM = "v1" "PersistentVolumeClaim" "persistentvolumeclaims" true;
     JOB = "batch/v1" "Job" "jobs" true;
     APPLICATION = "argoproj.io/v1alpha1" "Application" "applications" true;
     APP_PROJECT = "argoproj.io/v1alpha1" "AppProject" "appprojects" true;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides etcd, kube-apiserver, kube-controller-manager and kubectl for the tests and the demo.
 #
-#   build.sh [--download] [PROGRAM...]     the default is all four programs
+#   build.sh [--download] [PROGRAM...]     the default is these four. The tests of `explain` also ask for kube-scheduler.
 #
 # The last line on stdout is the directory that contains them. Progress goes to stderr. Each program comes from the first of these sources:
 #
@@ -26,9 +26,10 @@ declare -A go_package=(
   [etcd]=go.etcd.io/etcd/server/v3
   [kube-apiserver]=k8s.io/kubernetes/cmd/kube-apiserver
   [kube-controller-manager]=k8s.io/kubernetes/cmd/kube-controller-manager
+  [kube-scheduler]=k8s.io/kubernetes/cmd/kube-scheduler
   [kubectl]=k8s.io/kubernetes/cmd/kubectl
 )
-declare -A minutes=([etcd]=2 [kube-apiserver]=6 [kube-controller-manager]=3 [kubectl]=1)
+declare -A minutes=([etcd]=2 [kube-apiserver]=6 [kube-controller-manager]=3 [kube-scheduler]=3 [kubectl]=1)
 
 # look_in_package PACKAGE=VERSION PROGRAM...
 look_in_package() {
@@ -47,6 +48,8 @@ download_envtest() { unpack "$1" "$2" && chmod +x "$staging"/files/*/envtest/* &
 look_in_downloads() {
   look_in_package "etcd=$conda_etcd" etcd
   look_in_package "kubernetes-server=$conda_kubernetes" kube-apiserver kube-controller-manager
+  # The cache has one directory for each text of a package, with only the programs that were asked for.
+  look_in_package "kubernetes-server==$conda_kubernetes" kube-scheduler
   look_in_package "kubernetes-client=$conda_kubernetes" kubectl
   if is_missing etcd || is_missing kube-apiserver || is_missing kubectl; then look_in_release envtest download_envtest; fi
   ! is_missing kube-controller-manager || look_in_release kube-controller-manager download_program
@@ -65,7 +68,7 @@ for argument; do
   elif [[ -n $argument && -n ${go_package[$argument]:-} ]]; then
     missing+=("$argument")
   else
-    say "the argument is $argument, but must be --download, etcd, kube-apiserver, kube-controller-manager or kubectl"
+    say "the argument is $argument, but must be --download, etcd, kube-apiserver, kube-controller-manager, kube-scheduler or kubectl"
     exit 2
   fi
 done

@@ -1,6 +1,6 @@
 //! Finds the Event that says why something does not happen.
 
-use k8s_openapi::api::core::v1::Event;
+use k8s_openapi::api::core::v1::{Event, ObjectReference};
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 
@@ -25,6 +25,10 @@ impl From<Event> for ShortEvent {
                 name: event.metadata.name,
                 creation_timestamp: event.metadata.creation_timestamp,
                 ..ObjectMeta::default()
+            },
+            involved_object: ObjectReference {
+                name: short(event.involved_object.name),
+                ..ObjectReference::default()
             },
             type_: short(event.type_),
             reason: short(event.reason),

@@ -25,8 +25,8 @@ use self::{
     node::NodeFacts,
     pod::PodFacts,
     report::{ExplainReport, ExplainVerdict},
-    target::ExplainTarget,
 };
+pub(crate) use self::{target::ExplainTarget, workload::WorkloadKind};
 use crate::{
     cli::{
         input::cluster::{ClusterArgs, ConnectedCluster, FactReader, misplaced},

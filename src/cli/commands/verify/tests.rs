@@ -242,7 +242,7 @@ fn a_pod_without_a_node_is_explained_by_the_nodes() {
         )
     };
     let tainted = json!({"taints": [{"key": "k", "effect": "NoSchedule"}]});
-    let message = "0/2 nodes are available: 1 Insufficient openshift.io/fast";
+    let message = crate::testing::messages::newest("vfs");
     let condition = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message});
     let mut pods = [pending("", json!({"conditions": [condition]}))];
     let mut supply = NodeSupply::default();

@@ -27,8 +27,11 @@ use crate::{
     },
     cli::{
         input::cluster::{
-            ClusterArgs, ConnectedCluster, FactReader, installation::advise_about_namespace,
-            misplaced, node::NodeFilterArgs, operator_settings,
+            ClusterArgs, ConnectedCluster, FactReader,
+            installation::advise_about_namespace,
+            misplaced,
+            node::{NodeFilterArgs, wanted_vfs},
+            operator_settings,
         },
         output::{ReportArgs, ReportFormat},
     },
@@ -43,7 +46,7 @@ use crate::{
 /// The number of pods in a page, as with kubectl.
 const POD_PAGE: u32 = 500;
 
-/// List the capacity and the use of VFs, and their pods, for each node and resource.
+/// List the capacity and the use of VFs, and their pods, for each resource, namespace and node.
 ///
 /// Like the scheduler, the command counts a pod's VFs as used from the time the pod is scheduled
 /// until it has finished. The total of free VFs leaves out NotReady and cordoned nodes. --output
@@ -152,7 +155,7 @@ impl VfQuery {
                 &states,
                 |_| true,
                 |it, state: WantedState| {
-                    wanted.insert(it.key.name.to_string(), report::wanted_vfs(&state.spec));
+                    wanted.insert(it.key.name.to_string(), wanted_vfs(&state.spec));
                     lost.extend(state.lost_pods());
                 }
             ),
@@ -182,7 +185,10 @@ impl VfQuery {
             wanted,
             pods: listed_pods.read().map(|()| pods),
         };
-        tally.report(self.resource.as_deref(), reader.unreadable())
+        Ok(VfReport {
+            has_chosen_nodes: !filter.nodes.is_empty() || filter.selector.is_some(),
+            ..tally.report(self.resource.as_deref(), reader.unreadable())?
+        })
     }
 
     fn pods(&self) -> Collection {

@@ -1,18 +1,18 @@
 //! Adds up the VFs of each node and resource.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use anyhow::{Result, bail};
 use serde::Serialize;
 
 use crate::{
-    api::{SriovNetworkNodeStateSpec, annotations::NETWORK_STATUS},
+    api::annotations::NETWORK_STATUS,
     base::text::{ShortList, non_empty, quote},
     rules::{
-        model::{
-            NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_range::VfRange,
-            vf_use::DeviceCounts,
-        },
+        model::{NodeSummary, pod_claims::PodClaims, pod_fields::PodFields, vf_use::DeviceCounts},
         node::multus::Attachment,
         rollout::checks::lost_pods::{AttachedPod, LostPod},
     },
@@ -25,7 +25,7 @@ pub(super) struct VfTally {
     /// The resources of the policies, without the prefix.
     pub(super) defined: Vec<String>,
     pub(super) nodes: BTreeMap<String, NodeSummary>,
-    /// The result of [`wanted_vfs`] for each node.
+    /// The number of VFs that the spec of each node gives each resource.
     pub(super) wanted: BTreeMap<String, BTreeMap<String, i64>>,
     /// `None` if the pods cannot be read.
     pub(super) pods: Option<Vec<HoldingPod>>,
@@ -66,8 +66,44 @@ pub(super) struct VfReport {
     pub(super) resources: Vec<ResourceSum>,
     /// One item for each node and resource.
     pub(super) nodes: Vec<NodeResource>,
+    /// One item for each namespace and resource. Those with the most VFs come first.
+    pub(super) namespaces: Vec<NamespaceUse>,
     /// The reason for each part that could not be read.
     pub(super) not_read: Vec<String>,
+    /// True if the user has chosen the nodes.
+    #[serde(skip)]
+    pub(super) has_chosen_nodes: bool,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct NamespaceUse {
+    namespace: String,
+    resource: String,
+    pods: usize,
+    used: i64,
+}
+
+impl NamespaceUse {
+    fn all(nodes: &[NodeResource]) -> Vec<Self> {
+        let mut sums: BTreeMap<(&String, &String), (usize, i64)> = BTreeMap::new();
+        for node in nodes {
+            for pod in &node.pods {
+                let (pods, used) = sums.entry((&pod.namespace, &node.resource)).or_default();
+                (*pods, *used) = (*pods + 1, *used + pod.vfs);
+            }
+        }
+        let sums = sums.into_iter();
+        let mut all: Vec<Self> = sums
+            .map(|((namespace, resource), (pods, used))| Self {
+                namespace: namespace.clone(),
+                resource: resource.clone(),
+                pods,
+                used,
+            })
+            .collect();
+        all.sort_by_key(|it| Reverse(it.used));
+        all
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -175,19 +211,6 @@ fn attached_vfs(pod: &PodFields) -> Vec<PodVf> {
         .collect()
 }
 
-/// Returns the number of VFs that a spec gives each resource, by its name without the prefix.
-pub(super) fn wanted_vfs(spec: &SriovNetworkNodeStateSpec) -> BTreeMap<String, i64> {
-    let mut wanted = BTreeMap::new();
-    let nics = spec.interfaces.iter().flatten();
-    for group in nics.flat_map(|nic| nic.vf_groups.iter().flatten()) {
-        let range = group.vf_range.as_deref().and_then(VfRange::parse);
-        if let Some((resource, range)) = group.resource_name.clone().zip(range) {
-            *wanted.entry(resource).or_default() += i64::from(range.end() - range.start()) + 1;
-        }
-    }
-    wanted
-}
-
 impl VfTally {
     /// Returns the list of all resources, or of one. Fails if this one is unknown.
     pub(super) fn report(&self, only: Option<&str>, not_read: Vec<String>) -> Result<VfReport> {
@@ -262,8 +285,10 @@ impl VfTally {
         }
         Ok(VfReport {
             resources: sums.into_values().collect(),
+            namespaces: NamespaceUse::all(&nodes),
             nodes,
             not_read,
+            has_chosen_nodes: false,
         })
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::report::{NodeResource, PodProblem, PodUse, PodVf, VfReport};
+use super::report::{NamespaceUse, NodeResource, PodProblem, PodUse, PodVf, VfReport};
 use crate::{
     base::text::ShortList,
     cli::output::{ColoredText, Report, Shortened},
@@ -12,6 +12,8 @@ use crate::{
 
 /// The most rows of nodes that the default output shows.
 const MAX_ROWS: usize = 10;
+/// The most rows of namespaces that the default output shows.
+const MAX_NAMESPACES: usize = 5;
 /// The most pods that the default output names below a row.
 const MAX_PODS: usize = 2;
 /// The most pods without their VFs that the default output names.
@@ -20,6 +22,7 @@ const MAX_LOST_PODS: usize = 5;
 #[derive(Serialize)]
 struct VfScreen<'a> {
     sums: Vec<SumRow<'a>>,
+    namespaces: Shortened<&'a NamespaceUse>,
     rows: Shortened<ResourceOfNodeRow<'a>>,
     /// A node that does not offer the wanted number of VFs.
     differing_node: Option<&'a str>,
@@ -53,14 +56,20 @@ impl Report for VfReport {
     }
 
     fn screen(&self, is_wide: bool) -> impl Serialize {
-        let sums = self.resources.iter().map(|sum| SumRow {
+        // The kubelet keeps the name of a resource that has left its node.
+        let is_present =
+            |row: &&NodeResource| row.counts.capacity > 0 || row.wanted > 0 || !row.pods.is_empty();
+        let mut rows: Vec<&NodeResource> = self.nodes.iter().filter(is_present).collect();
+        let present: BTreeSet<&str> = rows.iter().map(|row| &*row.resource).collect();
+        let sums = self.resources.iter();
+        let sums = sums.filter(|sum| !self.has_chosen_nodes || present.contains(&*sum.resource));
+        let sums = sums.map(|sum| SumRow {
             resource: &sum.resource,
             nodes: sum.nodes,
             capacity: sum.counts.capacity,
             used: count_text(sum.counts.used),
             free: free_text(sum.counts.free),
         });
-        let mut rows: Vec<&NodeResource> = self.nodes.iter().collect();
         if !is_wide && rows.len() > MAX_ROWS {
             rows.sort_by_key(|row| (row.ready, !differs(row), !row.cordoned, row.counts.free));
         }
@@ -69,6 +78,7 @@ impl Report for VfReport {
         VfScreen {
             lost_pods: Shortened::new(Vec::from_iter(lost), MAX_LOST_PODS, is_wide),
             sums: sums.collect(),
+            namespaces: Shortened::new(&self.namespaces, MAX_NAMESPACES, is_wide),
             rows: Shortened::new(rows, MAX_ROWS, is_wide).map(|row| node_row(row, is_wide)),
             differing_node: self
                 .nodes

@@ -85,6 +85,9 @@ async fn each_node_and_resource_has_its_numbers_and_pods() {
             "openshift.io/fast 1 0 2 0",
             "openshift.io/idle 0 0 0 0",
             "openshift.io/second 2 2 0 2",
+            "NAMESPACE RESOURCE PODS USED",
+            "app openshift.io/example 2 2",
+            "app openshift.io/fast 1 2",
             "NODE RESOURCE USED FREE STATUS",
             "a example 1/2 1 Ready",
             "app/one",
@@ -105,7 +108,7 @@ async fn flags_limit_the_list_and_unknown_names_are_errors() {
     let api = cluster();
     for resource in ["example", "openshift.io/example"] {
         let lines = list(&api, &["a", "master"], Some(resource)).await.unwrap();
-        assert_eq!(lines.len(), 5, "{lines:?}");
+        assert_eq!(lines.len(), 7, "{lines:?}");
         assert_eq!(lines[1], "openshift.io/example 1 2 1 1");
     }
     let error = list(&api, &[], Some("gpu")).await.unwrap_err().to_string();
@@ -115,6 +118,20 @@ async fn flags_limit_the_list_and_unknown_names_are_errors() {
     );
     let error = list(&api, &["typo"], None).await.unwrap_err().to_string();
     assert_eq!(error, "the node typo does not exist");
+}
+
+#[tokio::test]
+async fn a_node_has_no_row_for_a_resource_of_other_nodes() {
+    let api = cluster();
+    let status = json!({"allocatable": {"openshift.io/idle": "0"}});
+    api.put(
+        "/api/v1/nodes",
+        json!({"metadata": {"name": "left"}, "status": status}),
+    );
+    let lines = list(&api, &["a", "left"], None).await.unwrap();
+    assert!(!lines.concat().contains("idle"), "{lines:?}");
+    let lines = list(&api, &["left"], None).await.unwrap();
+    assert_eq!(lines, ["The chosen nodes have no VFs."]);
 }
 
 #[tokio::test]

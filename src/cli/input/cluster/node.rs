@@ -16,7 +16,7 @@ use crate::{
     base::time::span,
     k8s::collection::Collection,
     rules::{
-        model::{NodeSummary, host_report::speed_mbps},
+        model::{NodeSummary, host_report::speed_mbps, vf_range::VfRange},
         node::config_daemon::{failures::SETTLING, link::nics_without_link},
     },
     settings::dns_subdomain,
@@ -90,6 +90,19 @@ impl NodeFilterArgs {
 /// Parses `NAME` or `node/NAME`.
 pub(crate) fn node_name(text: &str) -> Result<String, &'static str> {
     dns_subdomain(text.strip_prefix("node/").unwrap_or(text))
+}
+
+/// Returns the number of VFs that a spec gives each resource, by its name without the prefix.
+pub(crate) fn wanted_vfs(spec: &SriovNetworkNodeStateSpec) -> BTreeMap<String, i64> {
+    let mut wanted = BTreeMap::new();
+    let nics = spec.interfaces.iter().flatten();
+    for group in nics.flat_map(|nic| nic.vf_groups.iter().flatten()) {
+        let range = group.vf_range.as_deref().and_then(VfRange::parse);
+        if let Some((resource, range)) = group.resource_name.clone().zip(range) {
+            *wanted.entry(resource).or_default() += i64::from(range.end() - range.start()) + 1;
+        }
+    }
+    wanted
 }
 
 /// The status of a node state with only its NICs and its `syncStatus`, so that an error in a

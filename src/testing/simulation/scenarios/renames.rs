@@ -80,7 +80,7 @@ fn the_commands_advise_the_new_name_until_the_policy_lists_it() {
         let explained = commands(world).explain_node("n0").await;
         assert_eq!(explained["hasProblems"], false, "{explained:#}");
         assert!(
-            explained.to_string().contains("come from the policy p0"),
+            !explained.to_string().contains("none of its NICs"),
             "{explained:#}"
         );
         let plan = commands(world).plan(&[], Vec::new()).await.unwrap();

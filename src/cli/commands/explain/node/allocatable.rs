@@ -166,7 +166,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
         return (
             "The device plugin does not run on the node, because the operator has not set the label.",
             Evidence::new(&facts.node_name(), &field, value),
-            "kubectl sriov status".to_owned(),
+            facts.operator_log(),
         );
     }
     let Some(pod) = facts.pod(DEVICE_PLUGIN) else {
@@ -208,7 +208,7 @@ fn cause(facts: &NodeFacts, missing: &[String]) -> AllocatableCause {
                 &format!("data[{}]", facts.name),
                 format!("without {resource}"),
             ),
-            "kubectl sriov status".to_owned(),
+            facts.operator_log(),
         );
     }
     if let Some(resource) = missing.iter().find(|it| lacks_rdma(facts, it)) {

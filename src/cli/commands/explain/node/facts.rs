@@ -165,6 +165,12 @@ impl NodeFacts {
     pub(super) fn kubectl(&self, arguments: &str) -> String {
         format!("kubectl -n {} {arguments}", self.namespace)
     }
+
+    /// Returns the command for a step that the operator has omitted. `status` would only lead back
+    /// to `explain`.
+    pub(super) fn operator_log(&self) -> String {
+        self.kubectl("logs --selector app.kubernetes.io/name=sriov-operator --tail=100")
+    }
 }
 
 /// Returns the name of a pod, which every stored pod has.

@@ -75,7 +75,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
             .filter(|policy| policy.nics().is_match(nic))
             .collect();
         if !matching.is_empty() {
-            explanations.push(explain_nic(facts, state, nic, &matching));
+            explanations.extend(explain_nic(facts, state, nic, &matching));
         }
     }
     selecting.retain(|policy| {
@@ -150,14 +150,14 @@ fn explain_ignored(facts: &NodeFacts, ignored: usize) -> Explanation {
     )
 }
 
-/// Explains which of the matching policies have virtual functions of the NIC. The strongest policy
-/// comes first.
+/// Explains why a matching policy has no virtual functions of the NIC. The strongest policy comes
+/// first.
 fn explain_nic(
     facts: &NodeFacts,
     state: &SriovNetworkNodeState,
     nic: &Nic,
     matching: &[&ParsedPolicy],
-) -> Explanation {
+) -> Option<Explanation> {
     let wanted = state
         .spec
         .interfaces
@@ -195,7 +195,7 @@ fn explain_nic(
         let needed = waiting.needed;
         let field = format!("status.interfaces[{label}].numVfs");
         evidence.push(Evidence::new(&facts.state_name(), &field, existing));
-        return Explanation::problem(
+        return Some(Explanation::problem(
             &format!(
                 "{label} is externally managed, and has {existing} of the {needed} virtual \
                  functions that the policy {policy} needs. \
@@ -203,7 +203,7 @@ fn explain_nic(
             ),
             evidence,
             show(policy),
-        );
+        ));
     }
     for (loser, winner) in losers
         .iter()
@@ -215,10 +215,10 @@ fn explain_nic(
                  another one: {conflict}",
                 loser.name()
             );
-            return Explanation::problem(&text, evidence, next(loser));
+            return Some(Explanation::problem(&text, evidence, next(loser)));
         }
     }
-    match (&winners[..], &losers[..]) {
+    Some(match (&winners[..], &losers[..]) {
         ([], all) if is_change_pending(facts) => Explanation::information(
             &format!(
                 "The operator has not applied the {} to {label} yet.",
@@ -234,16 +234,9 @@ fn explain_nic(
                 names(all)
             ),
             evidence,
-            "kubectl sriov status".to_owned(),
+            facts.operator_log(),
         ),
-        ([first, ..], []) => Explanation::information(
-            &format!(
-                "The virtual functions of {label} come from the {}.",
-                names(&winners)
-            ),
-            evidence,
-            next(first),
-        ),
+        (_, []) => return None,
         (_, [first, ..]) => Explanation::information(
             &format!(
                 "The virtual functions of {label} come from the {}, and none from the {}. If \
@@ -255,7 +248,7 @@ fn explain_nic(
             evidence,
             next(first),
         ),
-    }
+    })
 }
 
 /// Names policies, such as `policies a, b`.

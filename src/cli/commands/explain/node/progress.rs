@@ -32,7 +32,7 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
                 "metadata.name",
                 "missing",
             )],
-            "kubectl sriov status".to_owned(),
+            facts.operator_log(),
         )],
         _ => Vec::new(),
     }

@@ -158,10 +158,7 @@ pub(super) fn problem(explanations: &[Explanation], said: &[&str]) {
 
 #[test]
 fn a_node_that_works_has_no_problems() {
-    let answers = explain(&facts());
-    assert_eq!(answers.len(), 1, "{answers:?}");
-    assert!(!answers[0].is_problem);
-    assert!(answers[0].text.contains("from the policy fast"));
+    assert_eq!(explain(&facts()), []);
 }
 
 /// A user without permissions gets no wrong answers.

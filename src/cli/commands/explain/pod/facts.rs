@@ -13,7 +13,7 @@ use crate::{
         annotations::NETWORK_STATUS,
     },
     cli::{
-        commands::explain::explanation::Explanation,
+        commands::explain::explanation::{Evidence, Explanation},
         input::cluster::{Readable, node::NameAndNode, pod_networks::selected_networks},
     },
     rules::{
@@ -60,7 +60,8 @@ pub(crate) struct PodFacts {
     /// The problems of the other pods of its node, if the pod does not start. They can keep the VF
     /// that it has got.
     pub(super) neighbors: Vec<Explanation>,
-    /// The nodes that offer a device that the pod requests. Empty if the pod has a node.
+    /// The nodes that offer a device that the pod requests, or that its policy selects. Empty if the
+    /// pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,
 }
 
@@ -75,7 +76,7 @@ pub(crate) struct PodNetwork {
     pub(super) config_name: Option<String>,
 }
 
-/// A node that offers devices.
+/// A node that offers devices, or may have to.
 #[derive(Clone, Debug)]
 pub(crate) struct OfferingNode {
     pub(super) name: String,
@@ -86,6 +87,46 @@ pub(crate) struct OfferingNode {
     /// The number of VFs that the NICs of each resource can still get, by its name without the
     /// prefix. `None` if the node state was not read.
     pub(super) spare: Option<DeviceCounts>,
+    /// The number of VFs in the spec of the node state, by the name without the prefix.
+    pub(super) wanted: DeviceCounts,
+}
+
+/// The reason why the scheduler cannot place a pod on a node, however many devices are free.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Obstacle<'a> {
+    Taint(&'a str),
+    NodeSelector,
+    NodeAffinity,
+    Down,
+    Cordon,
+}
+
+impl Obstacle<'_> {
+    /// Returns true if the node is meant for the pod, and is only out of service.
+    pub(super) fn is_passing(self) -> bool {
+        matches!(self, Self::Down | Self::Cordon)
+    }
+
+    pub(super) fn describe(self) -> String {
+        match self {
+            Self::Taint(key) => format!("the pod does not tolerate the taint {key}"),
+            Self::NodeSelector => "spec.nodeSelector of the pod excludes the node".to_owned(),
+            Self::NodeAffinity => "the node affinity of the pod excludes the node".to_owned(),
+            Self::Down => "the node is NotReady".to_owned(),
+            Self::Cordon => "the node is cordoned".to_owned(),
+        }
+    }
+
+    pub(super) fn advise(self, node: &str) -> String {
+        match self {
+            Self::Taint(key) => format!("If {node} is meant for the pod, let it tolerate {key}."),
+            Self::NodeSelector | Self::NodeAffinity => {
+                "Correct the nodes that the pod selects, or give one of them VFs.".to_owned()
+            }
+            Self::Down => format!("Repair {node}, which is NotReady."),
+            Self::Cordon => format!("Wait for the work on {node}, or uncordon it if that is over."),
+        }
+    }
 }
 
 impl PodFacts {
@@ -159,8 +200,12 @@ impl PodFacts {
 }
 
 impl OfferingNode {
-    /// Returns `None` if the node offers none of the devices.
-    pub(super) fn new(node: NameAndNode, requested: &DeviceCounts) -> Option<Self> {
+    /// Returns `None` if the node offers none of the devices, and no policy for them selects it.
+    pub(super) fn new(
+        node: NameAndNode,
+        requested: &DeviceCounts,
+        policies: &[SriovNetworkNodePolicy],
+    ) -> Option<Self> {
         let NameAndNode(name, summary) = node;
         // The pod can have the wrong prefix.
         let is_requested = |name: &str| {
@@ -175,7 +220,12 @@ impl OfferingNode {
             .filter(|(name, count)| *count > 0 && is_requested(name))
             .map(|(name, count)| (name.to_string(), i64::from(*count)))
             .collect();
-        if offered.is_empty() {
+        let mut specs = policies.iter().filter_map(|it| it.spec.as_ref());
+        if offered.is_empty()
+            && !specs.any(|it| {
+                is_requested(&it.resource_name) && summary.labels.has_all(&it.node_selector)
+            })
+        {
             return None;
         }
         Some(Self {
@@ -184,28 +234,55 @@ impl OfferingNode {
             offered,
             used: None,
             spare: None,
+            wanted: DeviceCounts::new(),
         })
     }
 
-    /// Returns why the scheduler cannot place the pod on the node, however many devices are free.
-    pub(super) fn obstacle(&self, pod: &Pod) -> Option<String> {
+    /// Returns the obstacle that lasts longest.
+    pub(super) fn obstacle(&self, pod: &Pod) -> Option<Obstacle<'_>> {
         let (spec, node) = (pod.spec.as_ref()?, &self.summary);
         let tolerations = spec.tolerations.as_deref().unwrap_or_default();
         let selector = spec.node_selector.as_ref();
-        // The status of a node that is down still has the devices that the kubelet reported last.
-        Some(if node.is_down {
-            "the node is NotReady".to_owned()
-        } else if node.is_cordoned() && !tolerates_cordon(spec) {
-            "the node is cordoned".to_owned()
-        } else if let Some(taint) = node.taints.iter().find(|it| !it.allows(tolerations)) {
-            format!("the pod does not tolerate the taint {}", taint.key())
-        } else if selector.is_some_and(|it| !node.labels.has_all(it)) {
-            "spec.nodeSelector of the pod excludes the node".to_owned()
+        let mut taints = node.taints.iter().filter(|it| !it.allows(tolerations));
+        let is_out = node.is_down || node.is_cordoned() && !tolerates_cordon(spec);
+        // Kubernetes gives its own taints to a node that is out of service.
+        let taint = taints.find(|it| !(is_out && it.key().starts_with("node.kubernetes.io/")));
+        Some(if selector.is_some_and(|it| !node.labels.has_all(it)) {
+            Obstacle::NodeSelector
         } else if !has_node_affinity(spec, &self.name, node) {
-            "the node affinity of the pod excludes the node".to_owned()
+            Obstacle::NodeAffinity
+        } else if let Some(taint) = taint {
+            Obstacle::Taint(taint.key())
+        } else if node.is_down {
+            // The status of such a node still has the devices that the kubelet reported last.
+            Obstacle::Down
         } else {
-            return None;
+            return is_out.then_some(Obstacle::Cordon);
         })
+    }
+
+    pub(super) fn offer(&self, resource: &str) -> i64 {
+        self.offered.get(resource).copied().unwrap_or_default()
+    }
+
+    pub(super) fn evidence(&self, resource: &str, remark: &str) -> Evidence {
+        Evidence::new(
+            &format!("Node {}", self.name),
+            &format!("status.allocatable[{resource}]"),
+            format!("{}, {remark}", self.offer(resource)),
+        )
+    }
+
+    /// Returns the VFs that the node should offer, if it offers fewer.
+    pub(super) fn unmet(&self, resource: &str) -> Option<i64> {
+        let wanted = *self.wanted.get(without_prefix(resource))?;
+        (wanted > self.offer(resource)).then_some(wanted)
+    }
+
+    /// Returns true if the kubelet lists the resource without devices, as after their loss.
+    pub(super) fn has_offered(&self, resource: &str) -> bool {
+        let mut devices = self.summary.devices.iter().flatten();
+        devices.any(|(name, count)| **name == *resource && *count == 0)
     }
 
     /// Returns the requested resources that the node does not offer.

@@ -37,8 +37,8 @@ pub(super) fn explain(
         .filter_map(|node| Some((*node, find_shortage(node, requested)?)))
         .collect();
     let (first, _) = examined.first()?;
-    if examined.iter().any(|(_, shortage)| shortage.is_empty()) {
-        return None;
+    if let Some((free, _)) = examined.iter().find(|(_, shortage)| shortage.is_empty()) {
+        return explain_other_shortages(free, requested, message);
     }
     let short: BTreeSet<&String> = examined.iter().flat_map(|it| it.1.keys()).collect();
     let needs = short.iter().map(|it| format!("{} of {it}", requested[*it]));
@@ -51,7 +51,7 @@ pub(super) fn explain(
         shortage.iter().map(|(resource, lacking)| {
             let offered = node.offered[resource];
             let used = offered + lacking - requested[resource];
-            show(node, resource, &format!("of which pods use {used}"))
+            node.evidence(resource, &format!("of which pods use {used}"))
         })
     });
     let others = find_other_shortages(message, requested, usable.len());
@@ -59,14 +59,34 @@ pub(super) fn explain(
         format!(
             "The pod needs {}, and {none} so many free. {}",
             needs.collect::<ShortList>().join(" and "),
-            advise(facts, &examined, others)
+            advise(facts, requested, &examined, others)
         ),
         evidence.collect(),
-        format!(
-            "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
-            first.name
-        ),
+        list_pods(first),
     ))
+}
+
+/// Explains why the pod does not get a node that has enough free devices.
+fn explain_other_shortages(
+    node: &OfferingNode,
+    requested: &DeviceCounts,
+    message: &str,
+) -> Option<(String, Vec<Evidence>, String)> {
+    let others = find_other_shortages(message, requested, 1);
+    let text = format!(
+        "{} has enough free devices for the pod, but nodes lack {}. Request less, or stop other \
+         pods there.",
+        node.name,
+        others.join(" and ")
+    );
+    (!others.is_empty()).then(|| (text, Vec::new(), list_pods(node)))
+}
+
+fn list_pods(node: &OfferingNode) -> String {
+    format!(
+        "kubectl get pods --all-namespaces --field-selector spec.nodeName={}",
+        node.name
+    )
 }
 
 /// Names the obstacle of each node. The nodes with all resources come first.
@@ -78,8 +98,13 @@ fn explain_obstacles(
     let mut nodes: Vec<&OfferingNode> = nodes.iter().collect();
     nodes.sort_by_cached_key(|node| node.lacking(requested).len());
     let all = requested.keys().collect::<ShortList>().join(" and ");
-    let text = if nodes.iter().any(|it| it.lacking(requested).is_empty()) {
-        format!("The pod cannot run on the nodes that offer {all}.")
+    let complete = nodes.iter().filter(|it| it.lacking(requested).is_empty());
+    let obstacles = complete.filter_map(|it| Some((it.obstacle(&facts.pod)?, &it.name)));
+    let text = if let Some((obstacle, node)) = obstacles.min_by_key(|it| !it.0.is_passing()) {
+        format!(
+            "The pod cannot run on the nodes that offer {all}. {}",
+            obstacle.advise(node)
+        )
     } else {
         format!(
             "No node offers {all} together. Remove a network or a request from the pod, or let \
@@ -88,24 +113,16 @@ fn explain_obstacles(
     };
     let evidence = nodes.iter().filter_map(|node| {
         let reason = match &node.lacking(requested)[..] {
-            [] => node.obstacle(&facts.pod)?,
+            [] => node.obstacle(&facts.pod)?.describe(),
             lacking => format!("it does not offer {}", lacking.join(" and ")),
         };
         let offered = requested.keys().find(|it| node.offered.contains_key(*it))?;
-        Some(show(node, offered, &format!("but {reason}")))
+        Some(node.evidence(offered, &format!("but {reason}")))
     });
     (
         text,
         evidence.collect(),
         "kubectl get nodes --show-labels".to_owned(),
-    )
-}
-
-fn show(node: &OfferingNode, resource: &str, remark: &str) -> Evidence {
-    Evidence::new(
-        &format!("Node {}", node.name),
-        &format!("status.allocatable[{resource}]"),
-        format!("{}, {remark}", node.offered[resource]),
     )
 }
 
@@ -126,7 +143,8 @@ fn find_other_shortages<'a>(
     devices: &DeviceCounts,
     nodes: usize,
 ) -> Vec<&'a str> {
-    let reasons = message.split(" preemption:").next().unwrap_or_default();
+    // The later sentences are about claims and preemption. No name has a blank after a period.
+    let reasons = message.split(". ").next().unwrap_or_default();
     let reasons = reasons
         .split([':', ','])
         .map(|it| it.trim().trim_end_matches('.'));
@@ -150,11 +168,26 @@ fn find_other_shortages<'a>(
 /// Returns the way out. `others` are the shortages that each node can have too.
 fn advise<'a>(
     facts: &PodFacts,
+    requested: &DeviceCounts,
     examined: &'a [(&OfferingNode, DeviceCounts)],
     mut others: Vec<&'a str>,
 ) -> String {
     let prefix = format!("{}/", facts.resource_prefix);
     let is_vf = |resource: &&String| resource.starts_with(&prefix);
+    let has_enough =
+        |node: &OfferingNode| requested.iter().all(|(it, count)| node.offer(it) >= *count);
+    let (first_way, second_way) = if examined.iter().any(|it| has_enough(it.0)) {
+        ("Stop other pods", "stop other pods")
+    } else {
+        ("Request fewer devices", "request fewer")
+    };
+    if !examined
+        .iter()
+        .flat_map(|it| it.1.keys())
+        .any(|it| is_vf(&it))
+    {
+        return format!("{first_way}. More VFs would not help.");
+    }
     let of_vfs = examined
         .iter()
         .filter(|it| it.1.keys().all(|it| is_vf(&it)));
@@ -166,7 +199,7 @@ fn advise<'a>(
     }
     if !others.is_empty() {
         return format!(
-            "Stop other pods. More VFs alone may not help, because nodes also lack {}.",
+            "{first_way}. More VFs alone may not help, because nodes also lack {}.",
             others.join(" and ")
         );
     }
@@ -177,7 +210,7 @@ fn advise<'a>(
         })
     };
     if !of_vfs.any(can_grow) {
-        return "Stop other pods, or add a NIC, because the NICs support no more VFs.".to_owned();
+        return format!("{first_way}, or add a NIC, because the NICs support no more VFs.");
     }
     // The scheduler checks these rules only for a node that has enough devices.
     let has_rules = facts.pod.spec.as_ref().is_some_and(|spec| {
@@ -191,7 +224,7 @@ fn advise<'a>(
         ""
     };
     format!(
-        "Increase numVfs in the policy, and extend its range in pfNames if it has one. Or stop \
-         other pods.{condition}"
+        "Increase numVfs in the policy, and extend its range in pfNames if it has one. This \
+         drains its nodes. Or {second_way}.{condition}"
     )
 }

@@ -1,5 +1,6 @@
 //! Explains a pod. Each file answers one question from [`PodFacts`].
 
+mod absent_nodes;
 mod claims;
 mod containers;
 mod crash_log;

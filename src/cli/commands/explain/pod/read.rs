@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::facts::{OfferingNode, PodFacts, PodNetwork};
+use super::facts::{Obstacle, OfferingNode, PodFacts, PodNetwork};
 use crate::{
     api::{DEFAULT_CONFIG_NAME, SriovNetworkNodePolicy, SriovNetworkNodeState},
     base::time,
@@ -21,8 +21,11 @@ use crate::{
             pod_vfs,
         },
         input::cluster::{
-            FactReader, Readable, listed_state::ListedNodeState, node::NameAndNode,
-            operator_settings, pod_networks::selected_networks,
+            FactReader, Readable,
+            listed_state::ListedNodeState,
+            node::{NameAndNode, wanted_vfs},
+            operator_settings,
+            pod_networks::selected_networks,
         },
     },
     k8s::{apply::Kind, claims, collection::Collection},
@@ -45,7 +48,7 @@ use crate::{
 
 /// The most different networks that are read.
 const MAX_NETWORKS: usize = 20;
-/// The most nodes whose pods are read.
+/// The most nodes of each group whose pods are read.
 const MAX_EXAMINED: usize = 10;
 
 impl PodFacts {
@@ -69,13 +72,17 @@ impl PodFacts {
         let webhooks = Collection::new(injector.kind().path(""));
         let uid = pod.metadata.uid.as_deref().unwrap_or_default();
         let events = Collection::of::<Event>(Some(namespace)).with_field("involvedObject.uid", uid);
-        let (events, config, injector, policies, networks, nodes, node_state) = tokio::join!(
+        let read_offers = async {
+            let policies = reader.list_own::<SriovNetworkNodePolicy>().await;
+            let nodes = read_nodes(reader, &pod, policies.read().map_or(&[], Vec::as_slice)).await;
+            (policies, nodes)
+        };
+        let (events, config, injector, (policies, nodes), networks, node_state) = tokio::join!(
             read_events(reader, events),
             reader.get_own(DEFAULT_CONFIG_NAME),
             reader.get(&webhooks, injector.name()),
-            reader.list_own::<SriovNetworkNodePolicy>(),
+            read_offers,
             read_networks(reader, &pod, &settings),
-            read_nodes(reader, &pod),
             read_node_state(reader, &pod, &claims),
         );
         let now = time::now();
@@ -184,21 +191,38 @@ async fn read_nad(
     (nad, config_name)
 }
 
-/// Reads the nodes that offer a device that the pod requests, if the pod waits for a node.
-async fn read_nodes(reader: &FactReader<'_>, pod: &Pod) -> Readable<Vec<OfferingNode>> {
+/// Reads the nodes that can have a device that the pod requests, if the pod waits for a node.
+async fn read_nodes(
+    reader: &FactReader<'_>,
+    pod: &Pod,
+    policies: &[SriovNetworkNodePolicy],
+) -> Readable<Vec<OfferingNode>> {
     let requested = requested_devices(pod);
     if requested.is_empty() || node_of(pod).is_some() {
         return Readable::Read(Vec::new());
     }
     let mut found: Vec<OfferingNode> = Vec::new();
-    let add = |node: NameAndNode| found.extend(OfferingNode::new(node, &requested));
+    let add = |node: NameAndNode| found.extend(OfferingNode::new(node, &requested, policies));
     let listed = reader.for_each(&Collection::of::<Node>(None), add).await;
-    let examined = found
+    let (mut usable, mut others): (Vec<_>, Vec<_>) = found
         .iter_mut()
-        .filter(|node| node.can_run(pod, &requested));
-    let examined = examined.take(MAX_EXAMINED).map(|node| async move {
-        node.used = used_devices(reader, &node.name).await;
-        node.spare = spare_vfs(reader, &node.name).await;
+        .filter(|node| node.obstacle(pod).is_none_or(Obstacle::is_passing))
+        .partition(|node| node.can_run(pod, &requested));
+    // The nodes with the fewest devices have most likely lost some.
+    usable.sort_by_key(|node| node.offered.values().sum::<i64>());
+    // A policy also selects the nodes that do not have its NIC, so those come last.
+    others.sort_by_cached_key(|node| {
+        let lacking = node.lacking(&requested);
+        lacking.iter().filter(|it| !node.has_offered(it)).count()
+    });
+    let examined = [usable, others].map(|it| it.into_iter().take(MAX_EXAMINED));
+    let examined = examined.into_iter().flatten().map(|node| async move {
+        let (used, vfs) = tokio::join!(
+            used_devices(reader, &node.name),
+            count_vfs(reader, &node.name)
+        );
+        let (wanted, spare) = vfs.unzip();
+        (node.used, node.wanted, node.spare) = (used, wanted.unwrap_or_default(), spare);
     });
     join_all(examined).await;
     listed.map(|()| found)
@@ -247,9 +271,9 @@ async fn read_node_state(
     reader.get_own(node).await.read().cloned()?
 }
 
-/// Returns the number of VFs that the NICs of each resource can still get. The result only improves
-/// an advice, so a missing permission is not reported.
-async fn spare_vfs(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
+/// Returns the number of VFs that each resource should have, and that its NICs can still get. The
+/// result only improves an advice, so a missing permission is not reported.
+async fn count_vfs(reader: &FactReader<'_>, node: &str) -> Option<(DeviceCounts, DeviceCounts)> {
     let state = FactReader::new(reader.cluster)
         .get_own::<SriovNetworkNodeState>(node)
         .await;
@@ -264,7 +288,7 @@ async fn spare_vfs(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> 
             *count = count.saturating_add(left);
         }
     }
-    Some(spare)
+    Some((wanted_vfs(&state.object.spec), spare))
 }
 
 /// Returns the devices that the pods of a node use.

@@ -27,7 +27,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     };
     let mut owners = facts.pod.metadata.owner_references.iter().flatten();
     let remedy = if owners.any(|owner| owner.controller == Some(true)) {
-        "Delete it. Its controller creates a new one."
+        "Its controller replaces it if it still needs a pod, so you can delete this one."
     } else {
         "It has no controller, so delete it and create it again."
     };

@@ -1,15 +1,17 @@
 //! Explains why the pod does not start on its node, does not return, or does not end. A pod that
 //! has run once keeps the phase Running.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use k8s_openapi::api::core::v1::Event;
 
 use super::{crash_log, facts::PodFacts, sandbox};
 use crate::{
+    base::time::span,
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::event_time::last_seen,
     rules::{
+        model::vf_use::is_finished,
         node::sandbox_errors::{ADD_FAILED, NOT_READY, STOP_FAILED},
         workload::{
             container::{containers, pod_condition},
@@ -21,6 +23,9 @@ use crate::{
 /// The advice for a container that has run before, but does not run now.
 const AFTER_REBOOT: &str = "If the node has rebooted and the error is about a device, create the \
     pod again, because a pod keeps its devices even if they have changed.";
+
+/// The time that the kubelet needs to remove a pod after its grace period.
+const STOP_DELAY: Duration = Duration::from_secs(15);
 
 pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let Some(node) = node_of(&facts.pod) else {
@@ -87,8 +92,10 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 
 /// Explains why a deleted pod stays.
 fn explain_stop(facts: &PodFacts, node: &str, warnings: &[(&str, &str)]) -> Option<Explanation> {
-    facts.pod.metadata.deletion_timestamp.as_ref()?;
-    let (reason, message) = warnings.iter().find(|(reason, _)| *reason == STOP_FAILED)?;
+    let deadline = facts.pod.metadata.deletion_timestamp.as_ref()?.0;
+    let Some((reason, message)) = warnings.iter().find(|(reason, _)| *reason == STOP_FAILED) else {
+        return (span(deadline, facts.now) >= STOP_DELAY).then(|| explain_late_stop(facts, node));
+    };
     let (advice, next) = sandbox::advise(facts, node, message);
     let text = format!("The pod is deleted, but its node cannot stop it. {advice}");
     Some(Explanation::problem(
@@ -96,6 +103,32 @@ fn explain_stop(facts: &PodFacts, node: &str, warnings: &[(&str, &str)]) -> Opti
         vec![event(facts, reason, message)],
         next,
     ))
+}
+
+/// Explains a pod that stays beyond its grace period without an error.
+fn explain_late_stop(facts: &PodFacts, node: &str) -> Explanation {
+    let metadata = &facts.pod.metadata;
+    let finalizers = metadata.finalizers.as_deref().unwrap_or_default();
+    let has_stopped = is_finished(Some(facts.phase())) && !finalizers.is_empty();
+    let (cause, evidence, next) = if has_stopped {
+        (
+            "It waits for the program that owns its finalizer.",
+            Evidence::new(
+                &facts.object(),
+                "metadata.finalizers",
+                finalizers.join(", "),
+            ),
+            facts.kubectl(&format!("describe pod {}", facts.name)),
+        )
+    } else {
+        (
+            "Its node has not stopped it, so check that the node is up.",
+            Evidence::new(&facts.object(), "spec.nodeName", node),
+            format!("kubectl sriov explain node/{node}"),
+        )
+    };
+    let text = format!("The pod is deleted, but stays beyond its grace period. {cause}");
+    Explanation::problem(&text, vec![evidence], next)
 }
 
 fn event(facts: &PodFacts, reason: &str, message: &str) -> Evidence {

@@ -1,13 +1,14 @@
 //! Explains why the scheduler finds no node for the pod.
 
 use super::{
+    absent_nodes,
     facts::{OfferingNode, PodFacts, without_prefix},
     fit,
 };
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation, MAX_EVIDENCE},
     rules::{
-        model::vf_use::requested_devices,
+        model::vf_use::{DeviceCounts, requested_devices},
         node::dra::CLASS_PREFIX,
         workload::pod::{node_of, unscheduled},
     },
@@ -22,14 +23,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     let requested = requested_devices(&facts.pod);
     let mut answers = Vec::new();
     if let Some(nodes) = facts.nodes.read() {
-        answers.extend(
-            requested
-                .keys()
-                .filter_map(|it| explain_resource(facts, nodes, it)),
-        );
-        if answers.is_empty() && !requested.is_empty() {
-            answers.extend(fit::explain(facts, nodes, &requested, message));
-        }
+        answers = explain_devices(facts, nodes, &requested, message);
     }
     let missing = answers.into_iter().map(|(text, mut evidence, next)| {
         // The message of the scheduler must not be cut off after many nodes.
@@ -46,6 +40,37 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
         vec![scheduler],
         facts.kubectl(&format!("describe pod {}", facts.name)),
     )]
+}
+
+/// Returns the reason, the fields and the next command of each answer. The advice to stop pods or to
+/// drain nodes is left out if the missing VFs of a node are enough.
+fn explain_devices(
+    facts: &PodFacts,
+    nodes: &[OfferingNode],
+    requested: &DeviceCounts,
+    message: &str,
+) -> Vec<(String, Vec<Evidence>, String)> {
+    let of_resource = |it: &String| explain_resource(facts, nodes, it);
+    let mut answers: Vec<_> = requested.keys().filter_map(of_resource).collect();
+    if answers.is_empty() && !requested.is_empty() {
+        answers.extend(fit::explain(facts, nodes, requested, message));
+    }
+    if answers.is_empty() {
+        return answers;
+    }
+    if nodes.iter().any(|it| it.can_run(&facts.pod, requested)) {
+        answers.splice(
+            ..0,
+            absent_nodes::find_out_of_service(facts, nodes, requested),
+        );
+    }
+    if let Some(nodes) = absent_nodes::find_without_vfs(facts, nodes, requested) {
+        if nodes.has_room {
+            answers.clear();
+        }
+        answers.push(nodes.answer);
+    }
+    answers
 }
 
 /// Explains a pod about which no scheduler has decided.
@@ -189,8 +214,8 @@ mod tests {
             commands::explain::pod::tests::{change_pod, facts, problem},
             input::cluster::Readable,
         },
-        rules::model::{allocation::AllocationMode, vf_use::DeviceCounts},
-        testing::object,
+        rules::model::allocation::AllocationMode,
+        testing::{messages, object},
     };
 
     const RESOURCE: &str = "openshift.io/fast";
@@ -200,14 +225,15 @@ mod tests {
         let mut facts = facts();
         assert_eq!(explain(&facts), []);
         change_pod(&mut facts, |pod| {
-            let condition = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available: 3 Insufficient openshift.io/fast."});
+            let condition = json!({"type": "PodScheduled", "status": "False", "message": messages::newest("vfs")});
             pod["status"] = json!({"phase": "Pending", "conditions": [condition]});
         });
         let node = json!({
             "metadata": {"name": "worker-1", "labels": {"rack": "a"}},
             "status": {"allocatable": {RESOURCE: "4"}},
         });
-        let mut node = OfferingNode::new(object(node), &requested_devices(&facts.pod)).unwrap();
+        let mut node =
+            OfferingNode::new(object(node), &requested_devices(&facts.pod), &[]).unwrap();
         node.used = Some(DeviceCounts::from([(RESOURCE.to_owned(), used)]));
         facts.nodes = Readable::Read(vec![node]);
         facts
@@ -224,7 +250,7 @@ mod tests {
         problem(&explain(&pending(4)), &said);
         problem(
             &explain(&pending(3)),
-            &["The scheduler says: 0/3", "0/3 nodes"],
+            &["The scheduler says: 0/2", "0/2 nodes"],
         );
     }
 
@@ -247,7 +273,7 @@ mod tests {
         let node = |(resources, spec): &(&[&str], Value)| {
             let all: BTreeMap<&str, &str> = resources.iter().map(|it| (*it, "4")).collect();
             let node = json!({"metadata": {"name": "a", "labels": {"size": "8"}}, "spec": spec, "status": {"allocatable": all}});
-            let mut node = OfferingNode::new(object(node), &requested_devices(&facts.pod))?;
+            let mut node = OfferingNode::new(object(node), &requested_devices(&facts.pod), &[])?;
             node.used = Some(node.offered.clone());
             node.spare = Some([("fast".into(), spare), ("slow".into(), spare)].into());
             Some(node)
@@ -266,7 +292,6 @@ mod tests {
             let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}});
             json!({"spec": {"affinity": {"nodeAffinity": required}}})
         };
-        let scheduler = |message: &str| json!({"status": {"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]}});
         let plain = || vec![(&[RESOURCE][..], json!({}))];
         let tainted = || {
             vec![(
@@ -300,48 +325,33 @@ mod tests {
             (tolerating(), cordoned(), 9, advice),
             (affinity("Lt"), plain(), 9, "node affinity"),
             (affinity("Gt"), plain(), 9, advice),
-            (
-                scheduler(
-                    "0/1 nodes are available: 1 Insufficient cpu, 1 Insufficient openshift.io/fast. preemption: x",
-                ),
-                plain(),
-                9,
-                "also lack cpu",
-            ),
-            (
-                scheduler(
-                    "0/1 nodes are available: 1 Insufficient openshift.io/fast, 1 Too many pods.",
-                ),
-                plain(),
-                9,
-                "also lack room for pods",
-            ),
-            (
-                scheduler(
-                    "0/2 nodes are available: 1 Insufficient openshift.io/fast, 1 node(s) didn't have free ports for the requested pod ports.",
-                ),
-                plain(),
-                9,
-                "also lack free ports",
-            ),
-            (
-                scheduler(
-                    "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims.",
-                ),
-                plain(),
-                9,
-                "The scheduler says",
-            ),
-            (
-                scheduler("Scheduling is blocked due to non-empty scheduling gates"),
-                plain(),
-                9,
-                "The scheduler says",
-            ),
         ] {
             let answer = answer(&pod, &nodes, spare);
             assert!(answer.contains(said), "{said} in {answer}");
             assert_eq!(answer.contains(advice), said == advice, "{answer}");
+        }
+    }
+
+    #[test]
+    fn the_messages_of_each_recorded_scheduler_give_the_same_advice() {
+        for (situation, said) in [
+            ("vfs", "Increase numVfs"),
+            ("vfs-beside-a-taint", "Increase numVfs"),
+            ("vfs-beside-a-cordon", "Increase numVfs"),
+            ("vfs-and-cpus", "nodes also lack cpu.\""),
+            ("vfs-and-gpus", "nodes also lack nvidia.com/gpu.\""),
+            ("vfs-and-room", "nodes also lack room for pods.\""),
+            ("vfs-and-ports", "nodes also lack free ports.\""),
+            ("volume", "The scheduler says"),
+            ("gate", "The scheduler says"),
+        ] {
+            for message in messages::all(situation) {
+                let condition =
+                    json!({"type": "PodScheduled", "status": "False", "message": message});
+                let pod = json!({"status": {"conditions": [condition]}});
+                let answer = answer(&pod, &[(&[RESOURCE], json!({}))], 9);
+                assert!(answer.contains(said), "{said} in {answer}");
+            }
         }
     }
 
@@ -364,14 +374,14 @@ mod tests {
     fn a_wrong_prefix_is_named_and_unknown_nodes_do_not_hide_the_scheduler() {
         let mut facts = pending(0);
         let node = json!({"metadata": {"name": "a"}, "status": {"allocatable": {"example.com/fast": "4", "example.com/x": "1"}}});
-        let node = OfferingNode::new(object(node), &requested_devices(&facts.pod));
+        let node = OfferingNode::new(object(node), &requested_devices(&facts.pod), &[]);
         facts.nodes = Readable::Read(node.into_iter().collect());
         problem(
             &explain(&facts),
             &["requests openshift.io/fast, but the nodes offer example.com/fast"],
         );
         facts.nodes = Readable::from_failure("denied");
-        problem(&explain(&facts), &["The scheduler says: 0/3"]);
+        problem(&explain(&facts), &["The scheduler says: 0/2"]);
     }
 
     #[test]
@@ -382,7 +392,7 @@ mod tests {
             json!({"metadata": {"name": "fast"}, "spec": {"extendedResourceName": RESOURCE}});
         facts.extended_classes = vec![object(class)];
         let answers = explain(&facts);
-        problem(&answers, &["DeviceClass fast", "0/3 nodes"]);
+        problem(&answers, &["DeviceClass fast", "0/2 nodes"]);
         assert!(!format!("{answers:?}").contains("allocatable"));
     }
 
@@ -404,7 +414,7 @@ mod tests {
                 "status": {"conditions": [{"type": "Ready", "status": ready}]},
             });
             let mut facts = pending(0);
-            let node = OfferingNode::new(object(node), &requested_devices(&facts.pod));
+            let node = OfferingNode::new(object(node), &requested_devices(&facts.pod), &[]);
             facts.nodes = Readable::Read(node.into_iter().collect());
             problem(&explain(&facts), &[said]);
         }

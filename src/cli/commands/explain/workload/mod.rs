@@ -45,13 +45,13 @@ pub(super) async fn explain(
         object,
     };
     let mut answers = Vec::from_iter(workload.explain_end());
-    // The failed attempts of a complete Job are no problem.
+    // The failed attempts of a complete or suspended Job are no problem.
     if answers.iter().any(|it| !it.is_problem) {
         return Ok(answers);
     }
     answers.extend(denial::explain(reader, &workload).await);
     let all = Collection::of::<Pod>(Some(namespace)).selected_by(selector.clone());
-    let Some(groups) = pods::read_groups(reader, &all).await else {
+    let Some(groups) = pods::read_groups(reader, &workload, &all).await else {
         return Ok(answers);
     };
     let total: usize = groups.iter().map(|it| it.size).sum();
@@ -82,6 +82,7 @@ pub(super) async fn explain(
     if let Some((pod, found)) = explained {
         let text = match failing {
             0 => format!("No pod has a problem, and the answers are about the pod {pod}."),
+            1 => format!("The pod {pod} has a problem."),
             _ => format!(
                 "The pod {pod} has a problem, and so do {} of the {} other pods.",
                 failing - 1,
@@ -91,6 +92,11 @@ pub(super) async fn explain(
         let next = format!("kubectl sriov explain pod/{namespace}/{pod}");
         answers.push(Explanation::new(failing > 0, &text, evidence, next));
         answers.extend(found);
+        if let Some((ready, wanted)) = workload.find_unready()
+            && answers.iter().all(|it| it.wait.is_none())
+        {
+            answers[0].wait = Some(format!("{ready} of {wanted} pods are ready"));
+        }
     } else if groups.is_empty() && answers.is_empty() {
         let text = format!("The {} has no pod.", kind.name());
         let answer = Explanation::information(&text, evidence, workload.describe_command());

@@ -3,13 +3,18 @@
 use k8s_openapi::api::{
     apps::v1::{DaemonSet, Deployment, StatefulSet},
     batch::v1::Job,
+    core::v1::Pod,
 };
+use kube::ResourceExt;
 use serde_json::Value;
 
 use crate::{
     cli::commands::explain::explanation::{Evidence, Explanation},
     k8s::collection::Collection,
 };
+
+/// Kubernetes shortens the name of a ReplicaSet to this length.
+const MAX_NAME: usize = 253;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WorkloadKind {
@@ -29,7 +34,7 @@ impl WorkloadKind {
         }
     }
 
-    pub(super) fn collection(self, namespace: &str) -> Collection {
+    pub(crate) fn collection(self, namespace: &str) -> Collection {
         match self {
             Self::Deployment => Collection::of::<Deployment>(Some(namespace)),
             Self::StatefulSet => Collection::of::<StatefulSet>(Some(namespace)),
@@ -81,7 +86,62 @@ impl Workload<'_> {
         }
     }
 
-    /// Returns the answer about a Job that has ended.
+    /// Returns the numbers of the ready and of the wanted pods, if too few are ready.
+    pub(super) fn find_unready(&self) -> Option<(u64, u64)> {
+        let number = |field: &str| self.object["status"][field].as_u64().unwrap_or_default();
+        let (ready, wanted) = match self.kind {
+            WorkloadKind::Deployment | WorkloadKind::StatefulSet => (
+                number("readyReplicas"),
+                self.object["spec"]["replicas"].as_u64().unwrap_or(1),
+            ),
+            WorkloadKind::DaemonSet => (number("numberReady"), number("desiredNumberScheduled")),
+            WorkloadKind::Job => return None,
+        };
+        (ready < wanted).then_some((ready, wanted))
+    }
+
+    /// Returns true if the workload controls the pod. Other pods can have the same labels.
+    pub(super) fn owns(&self, pod: &Pod) -> bool {
+        let mut owners = pod.owner_references().iter();
+        owners.any(|owner| {
+            owner.controller == Some(true)
+                && match self.kind {
+                    // A ReplicaSet without the label is one that the Deployment has adopted.
+                    WorkloadKind::Deployment => {
+                        let is_adopted = !pod.labels().contains_key("pod-template-hash");
+                        owner.kind == "ReplicaSet"
+                            && (is_adopted || self.has_replica_set(&owner.name))
+                    }
+                    _ => self.object["metadata"]["uid"] == *owner.uid,
+                }
+        })
+    }
+
+    /// Returns true if this is the name of a ReplicaSet of the Deployment. The name is enough, so
+    /// that a tenant needs no permission for ReplicaSets.
+    pub(super) fn has_replica_set(&self, name: &str) -> bool {
+        name.rsplit_once('-').is_some_and(|(prefix, _)| {
+            prefix == self.name || name.len() == MAX_NAME && self.name.starts_with(prefix)
+        })
+    }
+
+    /// Returns true if the controller creates a successor only after a deleted pod is gone.
+    pub(super) fn awaits_deletions(&self) -> bool {
+        let spec = &self.object["spec"];
+        match self.kind {
+            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => true,
+            WorkloadKind::Deployment => spec["strategy"]["type"] == "Recreate",
+            WorkloadKind::Job => spec["podReplacementPolicy"] == "Failed",
+        }
+    }
+
+    /// Returns true for a Job whose attempts have all ended.
+    pub(super) fn is_job_without_pods(&self) -> bool {
+        let active = self.object["status"]["active"].as_u64().unwrap_or_default();
+        self.kind == WorkloadKind::Job && active == 0
+    }
+
+    /// Returns the answer about a Job that has ended or is suspended.
     pub(super) fn explain_end(&self) -> Option<Explanation> {
         let next = self.describe_command();
         if self.true_condition("Complete").is_some() {
@@ -91,6 +151,13 @@ impl Workload<'_> {
                 evidence,
                 next,
             ));
+        }
+        if self.object["spec"]["suspend"] == true && self.true_condition("Failed").is_none() {
+            let text = "The Job is suspended, so it starts no pod. If a queue such as Kueue manages \
+                the Job, that queue resumes it.";
+            let answer =
+                Explanation::information(text, self.evidence("spec.suspend", "true"), next);
+            return Some(answer.with_wait("the Job is suspended"));
         }
         let message = self.true_condition("Failed")?["message"].as_str();
         let evidence = self.evidence("status.conditions[Failed]", message.unwrap_or("True"));

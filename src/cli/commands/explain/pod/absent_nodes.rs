@@ -1,0 +1,92 @@
+//! Names the nodes that are meant for a waiting pod, but have lost their VFs or are out of service.
+//! Their return harms no other pod, so it is the first advice.
+
+use super::facts::{Obstacle, OfferingNode, PodFacts};
+use crate::{
+    base::text::ShortList, cli::commands::explain::explanation::Evidence,
+    rules::model::vf_use::DeviceCounts,
+};
+
+pub(super) struct AbsentNodes {
+    /// The reason, the fields and the next command.
+    pub(super) answer: (String, Vec<Evidence>, String),
+    /// True if the first node would have enough free devices.
+    pub(super) has_room: bool,
+}
+
+/// Returns the nodes that should offer more VFs of the pod's resources than they do.
+pub(super) fn find_without_vfs(
+    facts: &PodFacts,
+    nodes: &[OfferingNode],
+    requested: &DeviceCounts,
+) -> Option<AbsentNodes> {
+    let prefix = format!("{}/", facts.resource_prefix);
+    let of_vfs = || requested.keys().filter(|it| it.starts_with(&prefix));
+    let mut short: Vec<(&OfferingNode, &String, i64)> = nodes
+        .iter()
+        .filter_map(|node| of_vfs().find_map(|it| Some((node, it, node.unmet(it)?))))
+        .collect();
+    short.sort_by_key(|(node, ..)| {
+        (
+            !has_room(node, requested),
+            node.obstacle(&facts.pod).is_some(),
+        )
+    });
+    let (first, resource, wanted) = *short.first()?;
+    let has_room = has_room(first, requested);
+    let others: ShortList = short[1..].iter().map(|it| &it.0.name).collect();
+    let mut text = format!(
+        "The node {} should offer {wanted} of {resource}, but offers {}.",
+        first.name,
+        first.offer(resource)
+    );
+    if !others.is_empty() {
+        text = format!("{text} VFs are also missing on {}.", others.join(", "));
+    }
+    if has_room {
+        text.push_str(" With its VFs, the node has enough free devices for the pod, so no other pod has to stop.");
+    }
+    let evidence = short.iter().map(|(node, resource, wanted)| {
+        node.evidence(resource, &format!("but its node state has {wanted}"))
+    });
+    let next = format!("kubectl sriov explain node/{}", first.name);
+    Some(AbsentNodes {
+        answer: (text, evidence.collect(), next),
+        has_room,
+    })
+}
+
+/// Returns a cordoned or unready node with enough free devices.
+pub(super) fn find_out_of_service(
+    facts: &PodFacts,
+    nodes: &[OfferingNode],
+    requested: &DeviceCounts,
+) -> Option<(String, Vec<Evidence>, String)> {
+    let mut complete = nodes.iter().filter(|it| it.lacking(requested).is_empty());
+    let (node, obstacle) = complete.find_map(|node| {
+        let obstacle = node
+            .obstacle(&facts.pod)
+            .filter(|it| Obstacle::is_passing(*it))?;
+        has_room(node, requested).then_some((node, obstacle))
+    })?;
+    let (name, reason) = (&node.name, obstacle.describe());
+    Some((
+        format!(
+            "{name} has enough free devices for the pod, but {reason}. {}",
+            obstacle.advise(name)
+        ),
+        vec![node.evidence(requested.keys().next()?, &format!("but {reason}"))],
+        format!("kubectl sriov explain node/{name}"),
+    ))
+}
+
+/// Returns true if the node has enough free devices once it offers all its VFs.
+fn has_room(node: &OfferingNode, requested: &DeviceCounts) -> bool {
+    let Some(used) = &node.used else {
+        return false;
+    };
+    requested.iter().all(|(resource, count)| {
+        let all = node.unmet(resource).unwrap_or_else(|| node.offer(resource));
+        all - used.get(resource).copied().unwrap_or_default() >= *count
+    })
+}
