@@ -64,7 +64,7 @@ spec:
       "mode": "active-backup",
       "failOverMac": 1,
       "miimon": "100",
-      "ipam": {"type": "whereabouts", "range": "192.0.2.0/24"}
+      "ipam": {"type": "whereabouts", "range": "192.0.2.0/24", "range_start": "192.0.2.2"}
     }
 ---
 apiVersion: apps/v1

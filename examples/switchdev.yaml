@@ -27,7 +27,7 @@ spec:
   networkNamespace: default
   resourceName: switchdev
   # Whereabouts gives each pod of the cluster its own address.
-  ipam: '{"type": "whereabouts", "range": "192.0.2.0/24"}'
+  ipam: '{"type": "whereabouts", "range": "192.0.2.0/24", "range_start": "192.0.2.2"}'
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -43,7 +43,7 @@ pub(super) fn move_behind_command(program: &Command, arguments: &[OsString]) -> 
 }
 
 /// Returns the flag with which a word begins, and the number of its words.
-fn find_flag<'a>(known: &'a Command, word: &str) -> Option<(&'a Arg, usize)> {
+pub(super) fn find_flag<'a>(known: &'a Command, word: &str) -> Option<(&'a Arg, usize)> {
     known.get_arguments().find_map(|flag| {
         let long = word
             .strip_prefix(&format!("--{}", flag.get_long()?))

@@ -92,6 +92,9 @@ pub fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     let arguments: Vec<OsString> = env::args_os().collect();
+    if completion::answer_script(Cli::command, &arguments) {
+        return ExitCode::SUCCESS;
+    }
     let path = arguments.first().map(Path::new);
     let name = path.and_then(|path| path.file_name()?.to_str());
     let result = match name {
@@ -136,7 +139,7 @@ impl AdminCommand {
             Self::Render(render) => render.run()?,
             Self::Images(images) => images.run()?,
             Self::Crds(crds) => crds.run()?,
-            Self::Completion(completion) => completion.run(Cli::command())?,
+            Self::Completion(completion) => completion.run()?,
             Self::Man(man) => man.run(Cli::command())?,
             Self::Version(version) => version.run()?,
         }
@@ -193,12 +196,7 @@ fn change_commands(
 }
 
 fn complete(arguments: &[OsString]) -> Result<ExitCode> {
-    let words: Vec<String> = arguments
-        .iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let completions = completion::complete(&KubectlPlugin::command(), &words);
+    let completions = completion::answer_kubectl(KubectlPlugin::command(), arguments);
     output::print(&mut output::stdout(), &completions)?;
     Ok(ExitCode::SUCCESS)
 }

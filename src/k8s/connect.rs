@@ -167,7 +167,8 @@ impl Target {
     }
 }
 
-fn merge(paths: &[PathBuf]) -> Result<Kubeconfig> {
+/// Merges kubeconfig files as kubectl does.
+pub(crate) fn merge(paths: &[PathBuf]) -> Result<Kubeconfig> {
     let mut merged = Kubeconfig::default();
     // Like kubectl, skips the missing files of a list.
     let has_file = paths.iter().any(|path| path.exists());

@@ -10,3 +10,4 @@ pub(crate) mod multus;
 pub(crate) mod resources;
 pub(crate) mod roce;
 pub(crate) mod sandbox_errors;
+pub(crate) mod whereabouts;

@@ -2,10 +2,12 @@
 
 mod cleanup;
 mod clocks;
+mod completion;
 mod connection;
 mod denied_files;
 mod diff;
 mod documented;
+mod explain;
 mod inventory;
 mod kubectl;
 mod losses;

@@ -109,7 +109,7 @@ fn describe(state: &ClusterState, name: &str, node: NodePreview) -> Option<NodeS
     let parse = |config: &str| serde_json::from_str::<Value>(config).ok();
     match node.outcome {
         NodeOutcome::Ignored | NodeOutcome::Unselected { .. } => None,
-        NodeOutcome::Blocked { problems } => Some(NodeStatePreview {
+        NodeOutcome::Blocked { problems, .. } => Some(NodeStatePreview {
             node: name.to_owned(),
             changes: stored.map(|_| false),
             spec: stored.cloned().unwrap_or_default(),

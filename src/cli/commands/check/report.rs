@@ -51,7 +51,13 @@ impl CheckReport {
         if !node_states.is_empty() {
             warnings.extend(checker.state.describe_missing_config());
         }
-        warnings.extend(lost_networks::warnings(&checker.state, documents));
+        // The running pods are the subject of `plan`.
+        let running = lost_networks::NetworkPods::new();
+        warnings.extend(lost_networks::warnings(
+            &checker.state,
+            documents,
+            Some(&running),
+        ));
         warnings.extend(network_warnings::describe_new(
             &checker.state,
             &former,

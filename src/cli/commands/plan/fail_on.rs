@@ -12,14 +12,23 @@ pub(super) enum PlanFinding {
 }
 
 impl PlanFinding {
-    /// Returns true if the plan has this finding, even if it is not certain.
+    /// Returns true if the files add this finding, even if it is not certain.
     pub(super) fn is_in(self, report: &PlanReport) -> bool {
-        let changes = report.nodes.iter().flat_map(|node| &node.changes);
+        let changes = report
+            .nodes
+            .iter()
+            .flat_map(|node| report.pending.added_changes(node));
         let mut effects = changes.map(|change| change.effect);
         match self {
             Self::Drain => effects.any(|it| matches!(it, NodeEffect::Drain | NodeEffect::Restart)),
             Self::Reboot => effects.any(|it| it == NodeEffect::Restart),
-            Self::Warning => !report.warnings.is_empty() || output::has_warned(),
+            Self::Warning => {
+                report
+                    .warnings
+                    .iter()
+                    .any(|it| !report.pending.has_warning(it))
+                    || output::has_warned()
+            }
         }
     }
 }

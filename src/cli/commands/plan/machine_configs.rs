@@ -21,6 +21,7 @@ use crate::{
 const WORKER_POOL: &str = "worker";
 
 /// The MachineConfigPool of each MachineConfig that the operator wants, by the name of the latter.
+#[derive(Clone)]
 pub(super) struct WantedMachineConfigs(BTreeMap<String, String>);
 
 /// A MachineConfig that appears or disappears.

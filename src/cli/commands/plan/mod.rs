@@ -1,20 +1,22 @@
 //! `sriov-operator plan`: shows which nodes a change drains or reboots, and why.
 //!
 //! ```text
-//! files, cluster -> ClusterState -> ClusterPreview -> PlanReport -> text
-//! PodDisruptionBudgets, pods -> protected_pods ---------'
+//! files, cluster -> ClusterState -> Draft -> ClusterPreview -> PlanReport -> text
+//! PodDisruptionBudgets, pods -> ListedPods -----------------------'
 //! ```
 
 mod alternatives;
 mod daemon_set_pods;
+mod draft;
 mod evicted_pods;
 mod fail_on;
+mod listed_pods;
 mod machine_configs;
-mod moved_vf_pods;
-mod node_pods;
 mod nodes;
 mod other_outcome;
 mod pace;
+mod pending;
+mod pod_warnings;
 mod protected_pods;
 mod protections;
 mod report;
@@ -23,13 +25,12 @@ mod resources;
 mod screen;
 #[cfg(test)]
 mod tests;
-mod vf_users;
 
 use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result, ensure};
 
-use self::{fail_on::PlanFinding, nodes::Baseline, report::PlanReport};
+use self::{draft::Draft, fail_on::PlanFinding, report::PlanReport};
 use crate::{
     cli::{
         input::{
@@ -38,10 +39,7 @@ use crate::{
         },
         output::{self, ReportArgs},
         preview::{
-            api_server::{
-                ApplyArgs, Checker, DeletionArgs, deletions::prune, kubectl_apply::use_context,
-                lost_networks,
-            },
+            api_server::{ApplyArgs, Checker, DeletionArgs, kubectl_apply::use_context},
             source::{
                 flags::{SourceArgs, check_dump_has_nodes, kinds},
                 live,
@@ -55,9 +53,6 @@ use crate::{
 
 /// Exit code if a file is not usable.
 const UNUSABLE: u8 = 2;
-const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
-    that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
-    within one sync wave. With the operator webhook, Flux, Helm and PruneLast fail instead";
 
 /// Show which nodes a change drains or reboots, and why.
 ///
@@ -93,8 +88,9 @@ pub(crate) struct PlanCommand {
     /// contain at least one of them.
     #[arg(long, conflicts_with = "delete")]
     prune: bool,
-    /// Print the plan, and then exit with 3 if it has this finding. A reboot also counts as a
-    /// drain. Effects marked `maybe` count too. You can repeat the flag or use commas.
+    /// Print the plan, and then exit with 3 if your files or deletions add this finding. Without
+    /// them, each pending change counts. A reboot also counts as a drain. Effects marked `maybe`
+    /// count too. You can repeat the flag or use commas.
     #[arg(long, value_enum, value_name = "FINDING", value_delimiter = ',')]
     fail_on: Vec<PlanFinding>,
     #[command(flatten)]
@@ -179,78 +175,14 @@ impl PlanCommand {
             state.is_hosted = platform.is_ok_and(|it| it.is_hosted);
         }
         protections::read_misplaced_pools(cluster, &mut state).await;
-        vf_users::read(
-            &FactReader::new(cluster),
-            &mut state,
-            documents,
-            self.deletes(),
-        )
-        .await;
-        let resources = state.vf_resources();
-        let prefix = state.settings.components.resource_prefix.clone();
-        let mut report = self.plan(state, documents)?;
-        let reader = FactReader::new(cluster);
-        report.protected_pods =
-            protected_pods::find(&reader, &report.evictions(), &resources).await;
-        report.add_pods(&reader, resources).await;
-        report.moved_vf_pods =
-            moved_vf_pods::find(&reader, &report.moved_resources(), &prefix).await;
-        let unknown = reader.unreadable().into_iter();
-        report
-            .notes
-            .extend(unknown.map(|reason| format!("the lists of pods are incomplete: {reason}")));
-        Ok(report)
+        let draft = Draft::new(self, state, documents)?;
+        Ok(Box::pin(draft.with_pods(&FactReader::new(cluster))).await)
     }
 
     /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of
     /// the objects.
-    fn plan(&self, mut state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
-        let mut before = Baseline::new(&state);
-        let invalid = if self.deletes() {
-            self.count_invalid(&state, documents)
-        } else {
-            0
-        };
-        self.deletions.apply(&mut state)?;
-        let pruned = if self.prune {
-            prune(&mut state, documents)
-        } else {
-            Vec::new()
-        };
-        // If the cluster denies the files without the deletions, the user must delete first. The
-        // config daemon then acts on the state between both steps, so the plan includes that state.
-        let needs_deletions = invalid > 0 && self.count_invalid(&state, documents) < invalid;
-        if needs_deletions && !self.prune {
-            before.add_step(&state);
-        }
-        let mut checker = Checker::new(state)
-            .applying(&self.apply)
-            .omitting_protections();
-        let findings = checker.accept_all(documents)?;
-        checker.nic_list.print();
-        let mut report = alternatives::plan(&checker, before);
-        let missing_config = checker.state.describe_missing_config();
-        report.warnings.splice(..0, missing_config);
-        let gaps = protections::find(&checker.state, documents, &report.nodes);
-        report.warnings.extend(gaps);
-        report.warnings.append(&mut checker.state.warnings);
-        report.notes.append(&mut checker.state.assumptions);
-        report
-            .warnings
-            .extend(lost_networks::warnings(&checker.state, documents));
-        let kept = lost_networks::describe_kept_namespaces(&checker.state, documents);
-        report.warnings.extend(kept);
-        if self.prune {
-            report
-                .notes
-                .extend(lost_networks::describe_unpruned(&checker.state, documents));
-        }
-        report.pruned = pruned;
-        report.findings = findings;
-        if needs_deletions && self.prune {
-            report.notes.insert(0, ONE_STEP.to_owned());
-        }
-        Ok(report)
+    fn plan(&self, state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
+        Ok(Draft::new(self, state, documents)?.without_pods())
     }
 
     fn deletes(&self) -> bool {

@@ -44,6 +44,7 @@ use crate::{
 };
 
 /// The parts of the cluster that the files and deletions replace.
+#[derive(Clone)]
 pub(super) struct Baseline {
     settings: DaemonSettings,
     pub(super) machine_configs: WantedMachineConfigs,
@@ -58,11 +59,11 @@ pub(super) struct Baseline {
 
 impl Baseline {
     pub(super) fn new(state: &ClusterState) -> Self {
-        let plugin_of = |(name, node): (String, NodePreview)| match node.outcome {
-            NodeOutcome::Planned(planned) => {
-                Some((name, fingerprint(plugin_config(&planned.plan)?)))
-            }
-            _ => None,
+        let plugin_of = |(name, node): (String, NodePreview)| {
+            Some((
+                name,
+                fingerprint(plugin_config(&node.outcome.future()?.plan)?),
+            ))
         };
         let plugins = if state.plugins.is_empty() {
             let preview = ClusterPreview::new(state, time::now());
@@ -80,7 +81,7 @@ impl Baseline {
     }
 
     /// Adds the state between the deletions and the files. The config daemon acts on it at once,
-    /// unless the rollout is paused.
+    /// unless the rollout is paused or a resource is in use.
     pub(super) fn add_step(&mut self, state: &ClusterState) {
         let preview = ClusterPreview::new(state, time::now());
         let mut effects = NodeEffects::new(state, self);
@@ -88,10 +89,9 @@ impl Baseline {
             .nodes
             .iter()
             .filter(|(_, node)| {
-                !node
-                    .hold
-                    .as_ref()
-                    .is_some_and(|hold| hold.reason.is_pause())
+                !node.hold.as_ref().is_some_and(|hold| {
+                    hold.reason.is_pause() || hold.reason == WaitReason::ResourceInUse
+                })
             })
             .filter_map(|(name, node)| effects.describe(name, node))
             .map(|mut node| {
@@ -215,6 +215,15 @@ impl<'a> NodeEffects<'a> {
                 let mut node = self.planned(name, changes, Some(PluginEffect::Stop));
                 let state = self.state.node_state(name);
                 node.loses_programs = state.is_some_and(|it| it.written.configures);
+                Some(node)
+            }
+            NodeOutcome::Blocked {
+                later: Some(later), ..
+            } => {
+                let mut node = self.describe_planned(name, later);
+                // The pods of the resource have usually ended when the wait does.
+                let eviction = node.eviction.take();
+                node.possible_eviction = node.possible_eviction.or(eviction);
                 Some(node)
             }
             NodeOutcome::Blocked { .. } => {

@@ -8,6 +8,7 @@ const OLD: &str = "with the old enableOperatorWebhook";
 const NEW: &str = "with the new enableOperatorWebhook";
 
 /// The changes of each node if the toggle acts before the policies are applied.
+#[derive(Clone)]
 pub(super) struct OtherOutcome(pub(super) HashMap<String, Vec<NodeChange>>);
 
 impl OtherOutcome {

@@ -1,13 +1,16 @@
 //! The pods that drains evict and that a `PodDisruptionBudget` protects. A drain waits until the
 //! budget allows the eviction.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
 
-use futures::future::join_all;
-use k8s_openapi::api::{core::v1::Pod, policy::v1::PodDisruptionBudget};
-use kube::core::Selector;
-use serde::Serialize;
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use kube::core::{Selector, SelectorExt as _};
+use serde::{Deserialize, Serialize};
 
+use super::listed_pods::ListedPods;
 use crate::{
     cli::{
         input::cluster::{
@@ -16,16 +19,11 @@ use crate::{
         },
         output::print_warning,
     },
-    k8s::{collection::Collection, object::ObjectKey},
-    rules::{
-        drain::{DrainRequest, VfResources, drained_pod::DrainedPod, pods::should_evict},
-        model::pod_fields::PodFields,
-    },
+    k8s::{collection::Collection, object::RawObject},
+    rules::drain::{DrainRequest, pods::should_evict},
 };
 
-/// The number of budgets that are compared with their pods at the same time.
-const CONCURRENT: usize = 8;
-/// The longest selector of a budget, in bytes. The selector is a part of a URL.
+/// The longest selector of a budget, in bytes. Each one is kept, and compared with many pods.
 const MAX_SELECTOR: usize = 4096;
 
 /// A pod that a drain evicts when its budget allows it.
@@ -46,27 +44,35 @@ pub(crate) struct ProtectedPod {
 /// Returns the protected pods on these nodes, sorted by node. Those that block a drain come first.
 pub(crate) async fn find(
     reader: &FactReader<'_>,
+    listed: &ListedPods,
     evictions: &BTreeMap<&str, DrainRequest>,
-    resources: &BTreeMap<String, VfResources>,
 ) -> Vec<ProtectedPod> {
-    if evictions.is_empty() {
-        return Vec::new();
-    }
     let mut pods = Vec::new();
-    let all = Collection::of::<PodDisruptionBudget>(None).in_small_pages();
-    let mut budgets = Vec::new();
-    reader
-        .scan(
-            &all,
-            |_| true,
-            |_, budget| budgets.extend(ListedBudget::new(budget)),
-        )
-        .await;
-    for budgets in budgets.chunks(CONCURRENT) {
-        let found = budgets
-            .iter()
-            .map(|budget| pods_of(reader, budget, evictions, resources));
-        pods.extend(join_all(found).await.into_iter().flatten());
+    for (pod, budgets) in &listed.disturbed {
+        let request = evictions.get(&*pod.node);
+        let is_evicted = |view| request.is_some_and(|request| should_evict(view, *request));
+        let has_daemon_set = pod.daemon_set.is_some();
+        // The drain deletes a replica of the operator, or leaves it, if its budget is in the way.
+        let is_replica = pod.has_operator_label && *pod.namespace == *reader.cluster.namespace;
+        if is_replica || !is_evicted(pod.view_with_claims(has_daemon_set)) {
+            continue;
+        }
+        let claims = if is_evicted(pod.view(has_daemon_set)) {
+            Vec::new()
+        } else {
+            claims_of(pod)
+        };
+        pods.extend(budgets.iter().map(|budget| {
+            let pod = ProtectedPod {
+                node: pod.node.to_string(),
+                namespace: pod.namespace.to_string(),
+                name: pod.name.to_string(),
+                budget: budget.name.to_string(),
+                allowed_evictions: budget.allowed_evictions,
+                overlaps_with: None,
+            };
+            (pod, claims.clone())
+        }));
     }
     drop_pods_without_vfs(reader, &mut pods).await;
     let mut pods: Vec<ProtectedPod> = pods.into_iter().map(|(pod, _)| pod).collect();
@@ -89,80 +95,71 @@ fn mark_overlaps(pods: &mut [ProtectedPod]) {
     }
 }
 
-/// The parts of a `PodDisruptionBudget` that are needed. Users can create many large ones.
-struct ListedBudget {
-    namespace: String,
-    name: String,
-    selector: String,
+/// The parts of a `PodDisruptionBudget` that the plan shows.
+#[derive(Clone)]
+pub(super) struct ListedBudget {
+    name: Arc<str>,
     allowed_evictions: i32,
 }
 
-impl ListedBudget {
-    /// Returns `None` if the budget selects no pod, or if its selector cannot be sent. One such
-    /// budget must not hide the others.
-    fn new(budget: PodDisruptionBudget) -> Option<Self> {
+/// The budgets of each namespace.
+#[derive(Default)]
+pub(super) struct Budgets(HashMap<String, Vec<(Selector, ListedBudget)>>);
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct LabeledPod {
+    metadata: PodLabels,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PodLabels {
+    labels: BTreeMap<String, String>,
+}
+
+impl Budgets {
+    pub(super) async fn read(reader: &FactReader<'_>) -> Self {
+        let mut budgets = Self::default();
+        let all = Collection::of::<PodDisruptionBudget>(None);
+        reader
+            .scan(&all, |_| true, |_, it| _ = budgets.add(it))
+            .await;
+        budgets
+    }
+
+    /// Returns `None` if the budget selects no pod, or if its selector is unusable. One such budget
+    /// must not hide the others.
+    fn add(&mut self, budget: PodDisruptionBudget) -> Option<()> {
         let namespace = budget.metadata.namespace?;
         let name = budget.metadata.name?;
-        let selector = Selector::try_from(budget.spec?.selector?)
-            .ok()
-            .map(|selector| selector.to_string());
-        let Some(selector) = selector.filter(|selector| selector.len() <= MAX_SELECTOR) else {
+        let selector = Selector::try_from(budget.spec?.selector?).ok();
+        let Some(selector) = selector.filter(|it| it.to_string().len() <= MAX_SELECTOR) else {
             print_warning(format!(
                 "ignoring PodDisruptionBudget {namespace}/{name}, because its selector is invalid \
                  or longer than {MAX_SELECTOR} bytes"
             ));
             return None;
         };
-        Some(Self {
-            namespace,
-            name,
-            selector,
+        let listed = ListedBudget {
+            name: name.into(),
             allowed_evictions: budget.status.map_or(0, |status| status.disruptions_allowed),
-        })
-    }
-}
-
-/// Returns the pods of a budget that drains can evict, each with the claims on which its eviction
-/// depends.
-async fn pods_of(
-    reader: &FactReader<'_>,
-    budget: &ListedBudget,
-    evictions: &BTreeMap<&str, DrainRequest>,
-    resources: &BTreeMap<String, VfResources>,
-) -> Vec<(ProtectedPod, Vec<ObjectKey>)> {
-    let mut pods = Vec::new();
-    let all = Collection::of::<Pod>(Some(&budget.namespace)).in_small_pages();
-    let add = |_: &_, pod: PodFields| {
-        let Some(resources) = pod.node().and_then(|node| resources.get(node)) else {
-            return;
         };
-        let pod = DrainedPod::new(pod, resources);
-        // The drain deletes a replica of the operator, or leaves it, if its budget is in the way.
-        if pod.has_operator_label && *pod.namespace == *reader.cluster.namespace {
-            return;
-        }
-        let request = evictions.get(&*pod.node);
-        let is_evicted = |view| request.is_some_and(|request| should_evict(view, *request));
-        let has_daemon_set = pod.daemon_set.is_some();
-        if is_evicted(pod.view_with_claims(has_daemon_set)) {
-            let claims = if is_evicted(pod.view(has_daemon_set)) {
-                Vec::new()
-            } else {
-                claims_of(&pod)
-            };
-            let pod = ProtectedPod {
-                node: pod.node.into(),
-                namespace: pod.namespace.into(),
-                name: pod.name.into(),
-                budget: budget.name.clone(),
-                allowed_evictions: budget.allowed_evictions,
-                overlaps_with: None,
-            };
-            pods.push((pod, claims));
-        }
-    };
-    reader
-        .scan(&all.selected_by(budget.selector.clone()), |_| true, add)
-        .await;
-    pods
+        self.0
+            .entry(namespace)
+            .or_default()
+            .push((selector, listed));
+        Some(())
+    }
+
+    pub(super) fn of_pod(&self, namespace: &str, pod: &RawObject) -> Vec<ListedBudget> {
+        let Some(budgets) = self.0.get(namespace) else {
+            return Vec::new();
+        };
+        let pod: LabeledPod = serde_json::from_str(&pod.text).unwrap_or_default();
+        let own = budgets
+            .iter()
+            .filter(|(it, _)| it.matches(&pod.metadata.labels));
+        own.map(|(_, budget)| budget.clone()).collect()
+    }
 }

@@ -7,12 +7,12 @@ use serde::Serialize;
 use super::{
     daemon_set_pods::DaemonSetPod,
     evicted_pods::{self, EvictedPod},
+    listed_pods::{ListedPods, PodQuery, VfHolder},
     machine_configs::{MachineConfigChange, WantedMachineConfigs},
-    moved_vf_pods::MovedVfPod,
-    node_pods,
     nodes::{Baseline, NodeEffects, PlannedNode},
     pace::{self, PlannedDrains},
-    protected_pods::ProtectedPod,
+    pending::Pending,
+    protected_pods::{self, ProtectedPod},
     resources::{self, ShrinkingResource},
 };
 
@@ -32,9 +32,7 @@ use crate::{
         },
     },
     rules::{
-        drain::{
-            DrainRequest, VfResources, drained_pod::DrainedPod, protocol::is_draining_or_drained,
-        },
+        drain::{DrainRequest, VfResources, protocol::is_draining_or_drained},
         model::{ClusterView, drainer::Drainer},
         node::config_daemon::NodeEffect,
         rollout::{
@@ -79,12 +77,14 @@ pub(crate) struct PlanReport {
     pub(crate) drainer: Drainer,
     /// The pods that keep VFs which leave their resource, so that the user must delete them. Empty
     /// without a running cluster.
-    pub(crate) moved_vf_pods: Vec<MovedVfPod>,
+    pub(crate) moved_vf_pods: Vec<VfHolder>,
     /// The parts that the plan does not contain, with the reasons.
     pub(crate) notes: Vec<String>,
     /// The command prints these to standard error.
     #[serde(skip)]
     pub(super) findings: FileFindings,
+    #[serde(skip)]
+    pub(super) pending: Pending,
 }
 
 /// The number of nodes with each effect.
@@ -197,6 +197,7 @@ impl PlanReport {
             moved_vf_pods: Vec::new(),
             notes,
             findings: FileFindings::default(),
+            pending: Pending::default(),
         }
     }
 
@@ -208,15 +209,6 @@ impl PlanReport {
             .collect()
     }
 
-    /// Returns the resources that lose VFs without a drain, by node.
-    pub(crate) fn moved_resources(&self) -> BTreeMap<&str, &BTreeSet<String>> {
-        let nodes = self
-            .nodes
-            .iter()
-            .filter(|it| !it.moved_resources.is_empty());
-        nodes.map(|it| (&*it.name, &it.moved_resources)).collect()
-    }
-
     /// Returns the nodes whose pods can lose their VFs, or be evicted.
     pub(crate) fn disturbed_nodes(&self) -> BTreeSet<&str> {
         let nodes = self.nodes.iter();
@@ -224,22 +216,52 @@ impl PlanReport {
         disturbed.map(|node| node.name.as_str()).collect()
     }
 
-    /// Adds the pods that leave the disturbed nodes, and those that stay.
-    pub(super) async fn add_pods(
-        &mut self,
-        reader: &FactReader<'_>,
+    /// Returns the nodes whose pods the plan needs. `resources` has those of all nodes.
+    pub(super) fn pod_query(
+        &self,
         mut resources: BTreeMap<String, VfResources>,
-    ) {
-        for node in &self.nodes {
-            if let Some((name, own)) = resources.remove_entry(&node.name) {
-                resources.insert(name, own.with_vfio(node.vfio.as_ref()));
-            }
+        prefix: &str,
+    ) -> PodQuery {
+        let names = self.disturbed_nodes();
+        let nodes = self.nodes.iter().filter(|it| names.contains(&*it.name));
+        let disturbed = nodes.filter_map(|node| {
+            let (name, own) = resources.remove_entry(&node.name)?;
+            Some((name, own.with_vfio(node.vfio.as_ref())))
+        });
+        let shrinking = self.shrinking_resources.iter().flat_map(|it| &it.nodes);
+        let moved = self
+            .nodes
+            .iter()
+            .filter(|it| !it.moved_resources.is_empty());
+        let losing = shrinking.map(|it| &it.name).chain(moved.map(|it| &it.name));
+        PodQuery {
+            disturbed: disturbed.collect(),
+            losing: losing.cloned().collect(),
+            needs_budgets: !self.evictions().is_empty(),
+            prefix: prefix.to_owned(),
+            ..PodQuery::default()
         }
-        let (nodes, restarting) = (self.disturbed_nodes(), self.restarting_nodes());
+    }
+
+    fn node(&self, name: &str) -> Option<&PlannedNode> {
+        let index = self.nodes.binary_search_by(|it| (*it.name).cmp(name));
+        self.nodes.get(index.ok()?)
+    }
+
+    /// Adds the pods that leave the disturbed nodes, and those that stay.
+    pub(super) async fn add_pods(&mut self, reader: &FactReader<'_>, pods: &ListedPods) {
+        self.protected_pods = protected_pods::find(reader, pods, &self.evictions()).await;
+        let is_moved = |pod: &&VfHolder| {
+            self.node(&pod.node)
+                .is_some_and(|it| it.moved_resources.contains(pod.resource_name()))
+        };
+        self.moved_vf_pods = pods.holders.iter().filter(is_moved).cloned().collect();
+        self.moved_vf_pods
+            .dedup_by(|a, b| a.namespace == b.namespace && a.name == b.name);
+        let restarting = self.restarting_nodes();
         let (mut evicted, mut staying) = (Vec::new(), Vec::new());
-        let add = |pod: &DrainedPod| {
-            if let Ok(index) = self.nodes.binary_search_by(|it| (*it.name).cmp(&pod.node)) {
-                let node = &self.nodes[index];
+        for (pod, _) in &pods.disturbed {
+            if let Some(node) = self.node(&pod.node) {
                 evicted.extend(EvictedPod::new(pod, node, self.drainer));
                 staying.extend(DaemonSetPod::new(
                     pod,
@@ -247,9 +269,8 @@ impl PlanReport {
                     restarting.contains(&*pod.node),
                 ));
             }
-        };
-        let is_complete = node_pods::scan(reader, &nodes, &resources, add).await;
-        if is_complete {
+        }
+        if pods.is_complete {
             self.evicted_pods = Some(evicted_pods::with_claims(reader, evicted).await);
         }
         drop_pods_without_vfs(reader, &mut staying).await;

@@ -42,7 +42,7 @@ pub(super) struct ShrinkingResource {
     pub(super) nodes: Vec<ShrinkingNode>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 pub(super) struct ShrinkingNode {
     pub(super) name: String,
     before: u64,
@@ -82,9 +82,10 @@ pub(super) fn find_shrinking(
     let mut resources: BTreeMap<&str, Vec<(&str, VfChange)>> = BTreeMap::new();
     for node in nodes {
         let mut counts = present_vfs(state, &node.name);
-        match preview.nodes.get(&node.name).map(|it| &it.outcome) {
-            Some(NodeOutcome::Unselected { .. }) => {}
-            Some(NodeOutcome::Planned(planned)) if !node.changes.is_empty() => {
+        let outcome = preview.nodes.get(&node.name).map(|it| &it.outcome);
+        match outcome.and_then(NodeOutcome::future) {
+            None if matches!(outcome, Some(NodeOutcome::Unselected { .. })) => {}
+            Some(planned) if !node.changes.is_empty() => {
                 add_planned_vfs(
                     state.node_state_spec(&node.name),
                     &planned.plan,

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{
     daemon_set_pods::{DaemonSetPod, blocking_advice, restart_advice},
     evicted_pods::count_by_namespace,
-    moved_vf_pods::MovedVfPod,
+    listed_pods::VfHolder,
     nodes::PlannedNode,
     pace::PlannedDrains,
     protected_pods::ProtectedPod,
@@ -41,7 +41,7 @@ struct PlanScreen<'a> {
     daemon_set_pods: Shortened<&'a DaemonSetPod>,
     blocking_advice: Option<&'static str>,
     restart_advice: Option<String>,
-    moved_vf_pods: Shortened<&'a MovedVfPod>,
+    moved_vf_pods: Shortened<&'a VfHolder>,
     notes: Shortened<&'a String>,
     counts: String,
 }

@@ -3,11 +3,12 @@
 use std::{env, ffi::OsString, path::PathBuf};
 
 use anyhow::Result;
+use kube::Client;
 
 use super::{ConnectedCluster, FactReader, Part, installation};
 use crate::k8s::{
     call::call_within,
-    connect::{CONNECT_TIMEOUT, connect_with, is_pod},
+    connect::{CONNECT_TIMEOUT, connect_with, is_pod, merge},
     overrides::Overrides,
 };
 
@@ -90,6 +91,20 @@ impl ClusterArgs {
             cluster.namespace = installation::find_namespace(&cluster).await?;
         }
         Ok(cluster)
+    }
+
+    /// Returns a client, and sends no request.
+    pub(crate) async fn client(&self) -> Result<Client> {
+        Ok(connect_with(&self.paths(), &self.overrides).await?.0)
+    }
+
+    /// Returns the names of the contexts in the kubeconfig.
+    pub(crate) fn contexts(&self) -> Result<Vec<String>> {
+        Ok(merge(&self.paths())?
+            .contexts
+            .into_iter()
+            .map(|it| it.name)
+            .collect())
     }
 
     async fn check_namespace(&self, reader: &FactReader<'_>) -> Result<()> {

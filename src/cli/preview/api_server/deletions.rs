@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -14,7 +14,10 @@ use crate::{
         input::{cluster::part::plural, files::Document},
         preview::state::ClusterState,
     },
-    rules::validate::ResourceKind,
+    rules::{
+        network::{NetworkKind, NetworkRef},
+        validate::ResourceKind,
+    },
 };
 
 /// The kinds whose deletion changes nodes, with their short names.
@@ -26,15 +29,23 @@ const KINDS: [(ResourceKind, &str); 2] = [
 /// The objects that the user wants to delete.
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct DeletionArgs {
-    /// Assume that you delete this policy. For a pool, write pool/NAME. You can repeat the flag.
+    /// Assume that you delete this policy. For a pool, write pool/NAME. For a network, write
+    /// network/NAME or network/NAMESPACE/NAME. You can repeat the flag.
     #[arg(long, value_name = "[KIND/]NAME", value_parser = DeletedObject::parse)]
     delete: Vec<DeletedObject>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct DeletedObject {
-    kind: ResourceKind,
-    name: String,
+enum DeletedObject {
+    /// A policy or a pool.
+    OfNodes(ResourceKind, String),
+    Network {
+        /// `None` for any kind.
+        kind: Option<NetworkKind>,
+        /// `None` for the namespace of the operator.
+        namespace: Option<String>,
+        name: String,
+    },
 }
 
 /// A stored policy, pool or network that the files lack.
@@ -70,16 +81,8 @@ fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<Prune
         state.may_lose_networks = true;
         return Vec::new();
     }
-    let of_definitions = state
-        .definitions
-        .iter()
-        .filter_map(|it| it.2.network.clone());
-    let missing: BTreeSet<_> = state
-        .networks()
-        .map(|(network, _)| network)
-        .chain(of_definitions)
-        .filter(|it| it.namespace == state.namespace && !kept.contains(it))
-        .collect();
+    let mut missing = known_networks(state);
+    missing.retain(|it| it.namespace == state.namespace && !kept.contains(it));
     let mut pruned = Vec::new();
     for network in missing {
         state.remove_network(&network);
@@ -89,6 +92,19 @@ fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<Prune
         });
     }
     pruned
+}
+
+/// Returns the stored networks, and those of which a dump has only the definitions.
+fn known_networks(state: &ClusterState) -> BTreeSet<NetworkRef> {
+    let of_definitions = state
+        .definitions
+        .iter()
+        .filter_map(|it| it.2.network.clone());
+    state
+        .networks()
+        .map(|(network, _)| network)
+        .chain(of_definitions)
+        .collect()
 }
 
 /// Returns the names of the objects of a kind in the operator's namespace, which is the default.
@@ -114,17 +130,11 @@ impl DeletionArgs {
     pub(crate) fn apply(&self, state: &mut ClusterState) -> Result<()> {
         for (index, deletion) in self.delete.iter().enumerate() {
             let is_repeated = self.delete.iter().take(index).any(|it| it == deletion);
-            if is_repeated {
-                continue;
+            if !is_repeated {
+                deletion
+                    .apply(state)
+                    .map_err(|error| anyhow!("--delete: {error}"))?;
             }
-            let was_stored = state.remove(deletion.kind, &deletion.name);
-            ensure!(
-                was_stored,
-                "--delete: there is no {} {} in namespace {}",
-                deletion.kind.as_str(),
-                quote(&deletion.name),
-                state.namespace
-            );
         }
         Ok(())
     }
@@ -136,18 +146,65 @@ impl DeletedObject {
         let (kind, name) = text.split_once('/').unwrap_or(("policy", text));
         let word = kind.to_ascii_lowercase();
         let word = word.strip_suffix(&format!(".{GROUP}")).unwrap_or(&word);
-        let known = KINDS.into_iter().find(|(kind, short)| {
-            word == *short || word == plural(*kind) || word.eq_ignore_ascii_case(kind.as_str())
-        });
-        let (kind, _) = known.ok_or(
-            "the kind must be policy, pool, SriovNetworkNodePolicy or SriovNetworkPoolConfig",
-        )?;
-        if name.is_empty() {
+        if name.split('/').any(str::is_empty) {
             return Err("the name must not be empty");
         }
-        Ok(Self {
+        let is_named = |kind: &str, plural: &str| word == plural || word.eq_ignore_ascii_case(kind);
+        let mut of_nodes = KINDS.into_iter();
+        if let Some((kind, _)) =
+            of_nodes.find(|(it, short)| word == *short || is_named(it.as_str(), &plural(*it)))
+        {
+            return Ok(Self::OfNodes(kind, name.to_owned()));
+        }
+        let kind = NetworkKind::ALL
+            .into_iter()
+            .find(|it| is_named(it.as_str(), it.plural()));
+        if kind.is_none() && word != "network" {
+            return Err("the kind must be policy, pool, network, or the full name of such a kind");
+        }
+        let (namespace, name) = match name.split_once('/') {
+            Some((namespace, name)) => (Some(namespace.to_owned()), name.to_owned()),
+            None => (None, name.to_owned()),
+        };
+        Ok(Self::Network {
             kind,
-            name: name.to_owned(),
+            namespace,
+            name,
         })
+    }
+
+    fn apply(&self, state: &mut ClusterState) -> Result<()> {
+        match self {
+            Self::OfNodes(kind, name) => ensure!(
+                state.remove(*kind, name),
+                "there is no {} {} in namespace {}",
+                kind.as_str(),
+                quote(name),
+                state.namespace
+            ),
+            Self::Network {
+                kind,
+                namespace,
+                name,
+            } => {
+                let namespace = namespace.as_ref().unwrap_or(&state.namespace);
+                let mut found = known_networks(state);
+                found.retain(|it| {
+                    it.name == *name
+                        && it.namespace == *namespace
+                        && kind.is_none_or(|kind| it.kind == kind)
+                });
+                let noun = kind.map_or("network", NetworkKind::as_str);
+                ensure!(
+                    !found.is_empty(),
+                    "there is no {noun} {} in namespace {namespace}",
+                    quote(name)
+                );
+                for network in found {
+                    state.remove_network(&network);
+                }
+            }
+        }
+        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the namespaces that lose a network, and the workloads in the files that use it.
+//! Finds the networks that a namespace loses or that get another VLAN, and their users.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,19 +22,53 @@ use crate::{
     rules::network::NetworkRef,
 };
 
-/// Returns a warning for each definition that the operator deletes. The plan lists the pruned
-/// networks anyway, so those get one only if the files use them.
-pub(crate) fn warnings(state: &ClusterState, documents: &[Document]) -> Vec<String> {
+/// The running pods, by the namespace and the name of their network.
+pub(crate) type NetworkPods = BTreeMap<(String, String), ShortList>;
+
+/// Returns the networks whose running pods [`warnings`] needs, each without a pod yet.
+pub(crate) fn endangered(state: &ClusterState) -> NetworkPods {
+    let all = state.definitions.iter();
+    all.filter(|(.., it)| it.is_lost || it.changed_segment().is_some())
+        .map(|(namespace, name, _)| {
+            (
+                (namespace.to_owned(), name.to_owned()),
+                ShortList::default(),
+            )
+        })
+        .collect()
+}
+
+/// Returns a warning for each definition that the operator deletes, or that separates new pods from
+/// the running ones. `running` is `None` if the pods are unknown. The user knows about the deletion
+/// of a network, so that gets a warning only if something can use the network.
+pub(crate) fn warnings(
+    state: &ClusterState,
+    documents: &[Document],
+    running: Option<&NetworkPods>,
+) -> Vec<String> {
     let users = find_users(state, documents, |it| it.is_lost);
     let in_files = in_files(state, documents);
     let warnings = state.definitions.iter().filter_map(|(namespace, name, definition)| {
-        let network = definition.network.as_ref().filter(|_| definition.is_lost)?;
-        let pods = match users.get(&(namespace.to_owned(), network)) {
-            Some(users) => format!("of {}", users.join(", ")),
-            None if in_files.contains(network) => "that use it".to_owned(),
-            None => return None,
+        let pods = || {
+            let pods = running?.get(&(namespace.to_owned(), name.to_owned()))?;
+            (!pods.is_empty()).then(|| pods.join(", "))
         };
-        Some(format!("the namespace {namespace} loses the network {name}, so new pods {pods} do not start"))
+        let is_used = || running.is_none() || pods().is_some();
+        let text = if let Some([old, new]) = definition.changed_segment().filter(|_| is_used()) {
+            format!("new pods of the network {namespace}/{name} get {new}, but running pods keep {old}")
+        } else {
+            let network = definition.network.as_ref().filter(|_| definition.is_lost)?;
+            let new = match users.get(&(namespace.to_owned(), network)) {
+                Some(users) => format!("of {}", users.join(", ")),
+                None if in_files.contains(network) || is_used() => "that use it".to_owned(),
+                None => return None,
+            };
+            format!("the namespace {namespace} loses the network {name}, so new pods {new} do not start")
+        };
+        Some(match pods() {
+            Some(pods) => format!("{text}. These pods use it: {pods}"),
+            None => text,
+        })
     });
     warnings.collect()
 }

@@ -71,8 +71,21 @@ pub(crate) enum NodeOutcome {
     Blocked {
         /// The parts of the policies and pools that have no effect on the node.
         problems: Vec<String>,
+        /// The state that follows the wait for a resource in use.
+        later: Option<Box<PlannedState>>,
     },
     Planned(Box<PlannedState>),
+}
+
+impl NodeOutcome {
+    /// Returns the state that the node gets without a further edit.
+    pub(crate) fn future(&self) -> Option<&PlannedState> {
+        match self {
+            Self::Planned(planned) => Some(planned),
+            Self::Blocked { later, .. } => later.as_deref(),
+            Self::Ignored | Self::Unselected { .. } => None,
+        }
+    }
 }
 
 /// The desired state that a node gets.
@@ -301,7 +314,7 @@ impl<'a> Predictor<'a> {
         let stored = self.state.node_state(name);
         let mode = self.choose_mode(name, &plan.spec);
         let has_plugin_config = stored.is_some() && self.plugins.get(name).is_some();
-        let compared = ComparedNode {
+        let mut compared = ComparedNode {
             node: self.node(name),
             stored,
             selected: &selected,
@@ -315,34 +328,44 @@ impl<'a> Predictor<'a> {
             wait: wait.as_ref(),
             in_use: in_use.as_ref(),
         };
-        let next = compared.next_change();
-        let wanted_move = compared.wanted_move();
+        let mut next = compared.next_change();
         self.add_change(&mut member, &compared, &next);
         let needs_drain = member.change.and_then(|it| it.needs_drain) != Some(false);
         let hold = match &next {
             NextChange::Wait(wait) => Some(wait.clone()),
             _ => member.held_by_policy(needs_drain).cloned(),
         };
-        let problems = plan
+        let is_in_use = hold
+            .as_ref()
+            .is_some_and(|it| it.reason == WaitReason::ResourceInUse);
+        if is_in_use {
+            compared.in_use = None;
+            next = compared.next_change();
+        }
+        let wanted_move = compared.wanted_move();
+        let problems: Vec<String> = plan
             .problems
             .iter()
             .map(|it| format!("policy {}: {}", it.policy, it.error))
             .chain(selected.rdma_note.clone())
             .collect();
-        let outcome = if hold.is_some() {
-            NodeOutcome::Blocked { problems }
-        } else {
-            NodeOutcome::Planned(Box::new(PlannedState {
+        let is_blocked = hold.is_some() && !is_in_use || matches!(next, NextChange::Wait(_));
+        let planned = (!is_blocked).then(|| {
+            Box::new(PlannedState {
                 plan,
                 next,
                 is_restoration: member.content.is_restoration,
                 plugin_edit,
                 mode,
                 wanted_move,
-                problems,
+                problems: problems.clone(),
                 refusals: self.refusals(name),
                 owner: selected.owner,
-            }))
+            })
+        });
+        let outcome = match planned {
+            Some(planned) if hold.is_none() => NodeOutcome::Planned(planned),
+            later => NodeOutcome::Blocked { problems, later },
         };
         (member, NodePreview { outcome, hold })
     }

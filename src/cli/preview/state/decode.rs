@@ -44,10 +44,9 @@ impl ClusterState {
             "Node" | "SriovNetworkNodeState" if !self.has_nodes => return,
             "SriovNetworkNodePolicy" if is_deleted_in_foreground(object) => return,
             "NetworkAttachmentDefinition" => {
-                let annotations = &object["metadata"]["annotations"];
                 let nad = Nad::new(&injector.resource_name_keys, |key| object.annotation(key));
                 self.nads.insert(namespace, name, nad);
-                self.definitions.insert(namespace, name, annotations);
+                self.definitions.insert(namespace, name, object);
             }
             "ResourceClaim" | "ResourceClaimTemplate" | "DeviceClass" => self.claims.insert(object),
             "Node" => {

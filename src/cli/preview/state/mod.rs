@@ -201,10 +201,17 @@ impl ClusterState {
 
     /// Removes a network. The operator then deletes its definition.
     pub(crate) fn remove_network(&mut self, network: &NetworkRef) {
+        // A dump can have a network without its definition.
+        let id = (
+            network.kind.as_str(),
+            network.namespace.clone(),
+            network.name.clone(),
+        );
+        let stored = self.stored.remove(&id).filter(|it| !is_unready(it));
+        if let Some(namespace) = stored.as_ref().and_then(target_namespace) {
+            self.definitions.assume(namespace.to_owned(), network);
+        }
         self.definitions.abandon(network);
-        let it = network.clone();
-        self.stored
-            .remove(&(it.kind.as_str(), it.namespace, it.name));
     }
 
     /// Returns the stored networks of all kinds.

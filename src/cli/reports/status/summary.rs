@@ -102,12 +102,6 @@ fn advice_rows(report: &StatusReport) -> Vec<(&'static str, String)> {
     let mut held = report.held_nodes.read().into_iter().flatten();
     let paused_pool = held.find_map(|it| it.object_of(WaitReason::Paused));
     rows.extend(paused_pool.map(|pool| ("Rollout", format!("{PAUSED} --pool {pool}"))));
-    if report.replicas_on_every_node == Some(true) {
-        rows.push((
-            "Advice",
-            "set operator.nodeSelector: every node can get the operator's token".to_owned(),
-        ));
-    }
     rows
 }
 
@@ -133,6 +127,10 @@ fn count_rows(report: &StatusReport) -> Vec<(&'static str, String)> {
     }
     if let Some(Some(_)) = report.config.read() {
         rows.push(("Webhooks", webhooks_text(report)));
+    }
+    // Without a config, nothing keeps the conditions of the other objects current.
+    if let Some(None) = report.config.read() {
+        return rows;
     }
     if let Some(policies) = report.policies.read() {
         let mut unready: Vec<_> = policies.iter().filter(|it| it.ready != "True").collect();

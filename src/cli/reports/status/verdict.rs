@@ -1,11 +1,13 @@
 //! The overall result of the status, with one sentence that explains it.
 
+use std::collections::BTreeSet;
+
 use super::{
     gather::StatusObjects,
     report::{StatusReport, StatusVerdict},
 };
 use crate::{
-    base::text::{MAX_LINE, one_line, shorten},
+    base::text::{MAX_LINE, ShortList, one_line, shorten},
     cli::{
         input::cluster::Readable,
         reports::rollout::{
@@ -13,7 +15,7 @@ use crate::{
             updates::{WorkloadPod, Workloads},
         },
     },
-    rules::rollout::terms::WaitReason,
+    rules::{model::ParsedPolicy, rollout::terms::WaitReason},
 };
 
 pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVerdict, String) {
@@ -39,13 +41,12 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         .deciding()
         .next()
         .map_or_default(|it| match it.state {
-            // The rows about the waiting nodes have the whole text. The change can be that of
-            // another object, such as a deleted policy.
+            // The rows about the waiting nodes have the whole text.
             RolloutPhase::Waiting if WaitReason::parse(&it.reason).is_some() => {
-                format!(
-                    "a change for the nodes of {} waits ({})",
-                    it.object, it.reason
-                )
+                let change = describe_waiting_change(gathered);
+                let change =
+                    change.unwrap_or_else(|| format!("a change for the nodes of {}", it.object));
+                short(&format!("{change} waits ({})", it.reason))
             }
             _ => short(&it.line()),
         });
@@ -72,6 +73,43 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
         RolloutPhase::Waiting => (StatusVerdict::Progressing, first),
         RolloutPhase::Failed => (StatusVerdict::Unhealthy, first),
     }
+}
+
+/// Names the policies that differ from those in the specs of the waiting nodes. The other policies
+/// of these nodes wait too, although nobody has edited them.
+fn describe_waiting_change(gathered: &StatusObjects) -> Option<String> {
+    let stored = gathered.policies.read()?;
+    let policies: Vec<_> = stored
+        .iter()
+        .filter_map(|it| ParsedPolicy::new(it).ok())
+        .collect();
+    let states = gathered.node_states.read()?.iter();
+    let states: Vec<_> = states.filter_map(|it| it.summary.as_ref()).collect();
+    let applied: BTreeSet<&str> = states
+        .iter()
+        .flat_map(|it| it.origin.versions.policies())
+        .collect();
+    let mut changed = BTreeSet::new();
+    for state in states
+        .iter()
+        .filter(|it| it.conditions.verdict.wait.is_some())
+    {
+        let origin = &state.origin;
+        let is_changed = |policy: &&ParsedPolicy| {
+            let is_new = !applied.contains(policy.name())
+                && origin.selected_by.policies.contains(policy.name());
+            is_new || origin.has_known_versions() && origin.versions.has_earlier_version(policy)
+        };
+        changed.extend(policies.iter().filter(is_changed).map(ParsedPolicy::name));
+        let is_deleted = |name: &&str| {
+            stored
+                .iter()
+                .all(|it| it.metadata.name.as_deref() != Some(name))
+        };
+        changed.extend(origin.versions.policies().filter(is_deleted));
+    }
+    let names: ShortList = changed.iter().map(|it| format!("policy/{it}")).collect();
+    (!names.is_empty()).then(|| format!("the change of {}", names.join(", ")))
 }
 
 fn find_rollout(gathered: &StatusObjects) -> RolloutReport {

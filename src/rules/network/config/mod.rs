@@ -12,7 +12,7 @@ use crate::{
         field_error::FieldError,
         text::{non_empty, quote},
     },
-    rules::node::cni,
+    rules::node::{cni, whereabouts},
 };
 
 const CNI_VERSION: &str = "1.0.0";
@@ -134,6 +134,7 @@ fn json_warnings(fields: &CommonFields<'_>) -> Vec<String> {
         .ipam
         .and_then(|text| json::object("spec.ipam", text).ok());
     let mut warnings = Vec::from_iter(ipam.as_ref().and_then(cni::ipam_warning));
+    warnings.extend(ipam.as_ref().and_then(whereabouts::gateway_warning));
     // The upstream operator removes all white space from `ipam`, also inside a text.
     let texts = [
         ("spec.ipam", fields.ipam, true),

@@ -389,7 +389,8 @@ pub(super) const SANDBOX_ERRORS: &[SandboxError] = &[
         ],
         "An address or a range of the network is invalid",
         "In spec.ipam of the network, correct the value that the message names. A subnet needs its \
-         prefix length, its start and end must be inside it, and ranges must not overlap",
+         prefix length, its start and end must be inside it, and ranges must not overlap. \
+         Whereabouts needs range instead of subnet",
     ),
     lasting(
         Pod,

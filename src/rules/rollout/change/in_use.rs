@@ -128,9 +128,10 @@ impl ResourceUse {
             return None;
         };
         let ways_out = if self.orphan.lost_label.is_some() {
-            "label the node again, give the label another value or drain the node"
+            "label the node again. To evict the pods instead, give the label another value or drain \
+             the node"
         } else {
-            "restore the policy, delete the network or scale the workload down"
+            "restore the policy, scale the workload down, or delete the network, which evicts its pods"
         };
         let text = format!(
             "the pod {pod} and the network {network} use it; the change waits until you {ways_out}"

@@ -18,7 +18,7 @@ async fn a_pod_with_two_budgets_cannot_be_evicted() {
     let cluster = ConnectedCluster::fake(&api);
     let evictions = BTreeMap::from([("a", DrainRequest::Reboot)]);
     let resources = BTreeMap::from([("a".to_owned(), VfResources::new("openshift.io", ["fast"]))]);
-    let found = protected_pods::find(&FactReader::new(&cluster), &evictions, &resources).await;
+    let found = find_protected(&FactReader::new(&cluster), &evictions, &resources).await;
     let allowed: Vec<_> = found
         .iter()
         .map(|it| (&*it.name, it.allowed_evictions))

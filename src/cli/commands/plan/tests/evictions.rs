@@ -46,7 +46,7 @@ async fn a_drain_evicts_the_pods_with_vfs_and_a_reboot_all_pods() {
         assert!(words(&report).contains("evicted pods: unknown"));
         assert!(json!(report)["evictedPods"].is_null());
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
-        report.add_pods(&FactReader::new(&cluster), resources).await;
+        add_pods(&mut report, &FactReader::new(&cluster), resources).await;
         assert!(words(&report).contains(counts), "{}", words(&report));
         let wide = report.wide_text(false).unwrap();
         let wide: Vec<&str> = wide.split_whitespace().collect();
@@ -55,9 +55,7 @@ async fn a_drain_evicts_the_pods_with_vfs_and_a_reboot_all_pods() {
     let mut external = report(|_| {}, &[], &[policy(&json!({"numVfs": 16}))]);
     external.drainer = crate::rules::model::drainer::Drainer::External;
     let resources = dump_with(|_| {}).unwrap().1.vf_resources();
-    external
-        .add_pods(&FactReader::new(&cluster), resources)
-        .await;
+    add_pods(&mut external, &FactReader::new(&cluster), resources).await;
     assert!(
         words(&external).contains("ran maybe 2"),
         "{}",

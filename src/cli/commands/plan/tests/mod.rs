@@ -3,6 +3,7 @@
 mod budgets;
 mod evictions;
 mod firmware;
+mod gate;
 mod harm;
 mod kept_fields;
 mod missing_config;
@@ -18,11 +19,11 @@ mod waiting;
 mod warnings;
 mod webhook;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::*;
+use super::{listed_pods::PodQuery, nodes::Baseline, *};
 use crate::{
     cli::{
         input::cluster::{ConnectedCluster, operator_settings},
@@ -68,6 +69,32 @@ fn plan_of(state: ClusterState, command: &PlanCommand, objects: &[Value]) -> Res
     assert!(report.text(false)?.contains("nodes: "));
     report.findings.require_valid()?;
     Ok(serde_json::to_value(&report)?)
+}
+
+/// Adds the pods of this API server to a plan.
+async fn add_pods(
+    report: &mut PlanReport,
+    reader: &FactReader<'_>,
+    resources: BTreeMap<String, VfResources>,
+) {
+    let pods = report
+        .pod_query(resources, "openshift.io")
+        .read(reader)
+        .await;
+    report.add_pods(reader, &pods).await;
+}
+
+async fn find_protected(
+    reader: &FactReader<'_>,
+    evictions: &BTreeMap<&str, DrainRequest>,
+    resources: &BTreeMap<String, VfResources>,
+) -> Vec<protected_pods::ProtectedPod> {
+    let query = PodQuery {
+        disturbed: resources.clone(),
+        needs_budgets: true,
+        ..PodQuery::default()
+    };
+    protected_pods::find(reader, &query.read(reader).await, evictions).await
 }
 
 fn policy(change: &Value) -> Value {
@@ -233,18 +260,18 @@ async fn pods_that_a_budget_protects_are_found_on_the_nodes_that_drain() {
     });
     let resources = BTreeMap::from(resources);
     let reader = FactReader::new(&cluster);
-    let found = protected_pods::find(&reader, &evictions, &resources).await;
+    let found = find_protected(&reader, &evictions, &resources).await;
     let names: Vec<&str> = found.iter().map(|pod| &*pod.name).collect();
     assert_eq!(names, ["uses-a-vf", "anything"]);
     assert_eq!((&*found[0].budget, found[0].allowed_evictions), ("db", 0));
-    let lists = api.requests("/pods?");
-    assert!(lists[0].contains("labelSelector=app"), "{lists:?}");
+    let requests = api.requests("").len();
+    assert_eq!(requests, 4, "the budgets, and the pods of each node");
 
-    let none = protected_pods::find(&reader, &BTreeMap::new(), &resources).await;
-    assert_eq!(none, []);
+    let mut quiet = harm::report(|_| {}, &[], &[]);
+    add_pods(&mut quiet, &reader, resources).await;
     assert_eq!(
         api.requests("").len(),
-        3,
+        requests,
         "without a drain, nothing is read"
     );
 }
@@ -377,19 +404,20 @@ async fn pods_with_virtual_functions_that_no_drain_evicts_are_found() {
     let resources = BTreeMap::from(resources);
     let many: Vec<String> = (0..50).map(|number| number.to_string()).collect();
     for (others, lists) in [(&many[..0], 1), (&many[..], 2)] {
-        let nodes: BTreeSet<&str> = others
-            .iter()
-            .map(String::as_str)
-            .chain(["drained"])
-            .collect();
-        let cluster = ConnectedCluster::fake(&api);
-        let mut found = Vec::new();
+        let query = PodQuery {
+            disturbed: BTreeMap::from([("drained".to_owned(), resources["drained"].clone())]),
+            losing: others.iter().cloned().collect(),
+            ..PodQuery::default()
+        };
+        let pods = query
+            .read(&FactReader::new(&ConnectedCluster::fake(&api)))
+            .await;
+        assert!(pods.is_complete);
         let mut node = nodes::PlannedNode::unchanged("drained");
         node.disturbs_pods = true;
-        let add = |pod: &_| {
-            found.extend(daemon_set_pods::DaemonSetPod::new(pod, &node, true).map(|it| it.0));
-        };
-        assert!(node_pods::scan(&FactReader::new(&cluster), &nodes, &resources, add).await);
+        let staying =
+            |(pod, _): &(_, _)| Some(daemon_set_pods::DaemonSetPod::new(pod, &node, true)?.0);
+        let found: Vec<_> = pods.disturbed.iter().filter_map(staying).collect();
         let found: Vec<_> = found
             .iter()
             .map(|it| (&*it.name, it.daemon_set.as_deref()))
@@ -506,12 +534,7 @@ async fn the_pods_of_vfs_that_move_to_another_resource_are_listed() {
         );
     }
     let cluster = ConnectedCluster::fake(&api);
-    report.moved_vf_pods = moved_vf_pods::find(
-        &FactReader::new(&cluster),
-        &report.moved_resources(),
-        "openshift.io",
-    )
-    .await;
+    add_pods(&mut report, &FactReader::new(&cluster), BTreeMap::new()).await;
     assert_eq!(report.moved_vf_pods.len(), 1);
     let text = report.text(false).unwrap();
     assert!(

@@ -69,13 +69,17 @@ fn a_network_that_loses_its_resource_is_named() {
 #[test]
 fn a_network_that_follows_its_resource_or_keeps_some_vfs_is_not_named() {
     let renamed = json!({"resourceName": "new"});
-    for files in [
-        vec![policy(&renamed), network("net", &renamed), deployment()],
-        vec![policy(&json!({"numVfs": 2}))],
+    let moved = "the resource fast_nics disappears, and the plan cannot see which pods use the VFs";
+    for (files, warnings) in [
+        (
+            vec![policy(&renamed), network("net", &renamed), deployment()],
+            json!([moved]),
+        ),
+        (vec![policy(&json!({"numVfs": 2}))], json!([])),
     ] {
         assert_eq!(
             plan_beside(&definition(), &[], &files)["warnings"],
-            json!([])
+            warnings
         );
     }
 }

@@ -10,7 +10,7 @@ async fn report_with_pods(change: impl Fn(&mut Vec<Value>), api: &FakeApi) -> Pl
     let cluster = ConnectedCluster::fake(api);
     let resources = dump_with(&change).unwrap().1.vf_resources();
     let mut report = report(&change, &[], &[policy(&json!({"numVfs": 8}))]);
-    report.add_pods(&FactReader::new(&cluster), resources).await;
+    add_pods(&mut report, &FactReader::new(&cluster), resources).await;
     report
 }
 
@@ -91,7 +91,7 @@ async fn only_a_pod_that_the_operator_does_not_restart_needs_the_user() {
         let resources = dump_with(|_| {}).unwrap().1.vf_resources();
         let mut report = report(|_| {}, &[], &[policy(&json!({"numVfs": 8}))]);
         report.drainer = drainer;
-        report.add_pods(&reader, resources).await;
+        add_pods(&mut report, &reader, resources).await;
         assert_eq!(
             json!(report)["daemonSetPods"][0]["restartsAfterDrain"],
             restarts
@@ -122,7 +122,7 @@ async fn the_plan_says_which_pods_restart() {
         let cluster = ConnectedCluster::fake(&api);
         let resources = dump_with(change).unwrap().1.vf_resources();
         let mut report = report(change, &[], &[policy(&edit)]);
-        report.add_pods(&FactReader::new(&cluster), resources).await;
+        add_pods(&mut report, &FactReader::new(&cluster), resources).await;
         let text = words(&report);
         assert!(text.contains(says), "{text}");
     }

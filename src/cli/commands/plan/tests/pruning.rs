@@ -48,7 +48,7 @@ fn only_a_file_for_the_namespace_of_the_operator_keeps_an_object() {
 fn a_rename_in_one_step_drains_no_node() {
     let plan = plan_with(&["--prune"], &[pool(), renamed(&json!({}))]).unwrap();
     assert_eq!(plan["summary"]["configure"], 3, "{plan:#}");
-    assert_eq!(plan["notes"][0], ONE_STEP);
+    assert_eq!(plan["notes"][0], draft::ONE_STEP);
 }
 
 #[test]

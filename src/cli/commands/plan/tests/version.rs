@@ -61,7 +61,7 @@ fn with_version(api: FakeApi, minor: &'static str) -> ConnectedCluster {
 async fn vhost_net_moves_a_dra_node_to_the_device_plugin_from_kubernetes_1_37() {
     let command = command(&[]).unwrap();
     let given = command.source.given_settings();
-    let kinds = BTreeSet::from([ResourceKind::NodePolicy.as_str()]);
+    let kinds = std::collections::BTreeSet::from([ResourceKind::NodePolicy.as_str()]);
     for (minor, moves) in [("36", false), ("37", true), ("38+", true), ("", false)] {
         let cluster = with_version(api_with_dra(), minor);
         let state = Box::pin(live::read(&cluster, &given, &kinds, &[])).await;

@@ -33,6 +33,10 @@ impl Problems<'_> {
     }
 
     pub(super) fn check_admission_policies(&mut self) {
+        // An uninstallation removes them together with the config.
+        if let Some(None) = self.report.config.read() {
+            return;
+        }
         let missing = self.report.missing_admission_policies.read();
         if let Some(missing) = missing.filter(|missing| !missing.is_empty()) {
             self.add(

@@ -112,3 +112,60 @@ fn the_first_line_of_a_pause_is_short_and_counts_no_ready_nodes() {
         ": a change for the nodes of policy/fast waits (Paused)",
     );
 }
+
+#[test]
+fn the_first_line_names_the_policy_that_has_changed() {
+    let mut waiting = condition("Progressing", "False", "");
+    waiting["reason"] = json!("Paused");
+    let held = |name: &str| {
+        let mut held: Value = policy(name, &json!(1));
+        held["metadata"]["generation"] = json!(3);
+        held["status"] = json!({"conditions": [condition("Ready", "False", ""), waiting], "matchedNodeCount": 3});
+        object::<crate::api::SriovNetworkNodePolicy>(held)
+    };
+    let current = crate::rules::model::ParsedPolicy::new(&held("dpdk"))
+        .unwrap()
+        .version();
+    for (versions, named) in [
+        (
+            json!({"policy/dpdk": current, "policy/fast": "old"}),
+            "fast",
+        ),
+        (json!({"policy/dpdk": current}), "fast"),
+        (
+            json!({"policy/dpdk": current, "policy/fast": current, "policy/gone": current}),
+            "gone",
+        ),
+    ] {
+        let origin =
+            json!({"selectedBy": {"policies": ["dpdk", "fast"]}, "versions": versions, "spec": 1});
+        let annotations = json!({crate::api::annotations::SPEC_ORIGIN: origin.to_string()});
+        let mut phase = condition("Phase", "True", "");
+        phase["reason"] = json!("Ready");
+        let state = json!({
+            "metadata": {"name": "held", "annotations": annotations, "generation": 3},
+            "spec": {}, "status": {"conditions": [waiting, phase]},
+        });
+        let mut world = world();
+        world.policies = Readable::Read(vec![held("dpdk"), held("fast")]);
+        world.node_states = Readable::Read(vec![object(state)]);
+        assert_verdict(
+            &world,
+            "Progressing",
+            &format!(": the change of policy/{named} waits (Paused)"),
+        );
+    }
+}
+
+#[test]
+fn after_an_uninstallation_nothing_is_called_ready_and_no_upgrade_is_advised() {
+    let mut world = world();
+    world.config = Readable::Read(None);
+    let mut report = StatusReport::new(&world);
+    report.missing_admission_policies = Readable::Read(vec!["networks".into()]);
+    let screen = report.text(false).unwrap();
+    assert!(
+        !screen.contains("Policies") && !screen.contains("upgrade"),
+        "{screen}"
+    );
+}

@@ -1,0 +1,174 @@
+//! A cluster with the deletions and the files, from which the plan follows once its pods are known.
+
+use std::sync::Arc;
+
+use anyhow::Result;
+
+use super::{
+    PlanCommand, alternatives,
+    listed_pods::{ListedPods, PodQuery},
+    nodes::Baseline,
+    pending::Pending,
+    pod_warnings, protections,
+    report::PlanReport,
+};
+use crate::{
+    cli::{
+        input::{cluster::FactReader, files::Document},
+        preview::{
+            api_server::{
+                Checker, FileFindings,
+                deletions::{PrunedObject, prune},
+                lost_networks,
+            },
+            state::ClusterState,
+        },
+    },
+    rules::rollout::change::in_use::orphaned_resources,
+};
+
+pub(super) const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
+    that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
+    within one sync wave. With the operator webhook, Flux, Helm and PruneLast fail instead";
+
+pub(super) struct Draft<'a> {
+    documents: &'a [Document],
+    checker: Checker,
+    before: Baseline,
+    /// The plan without the deletions and the files, if there are any.
+    pending: Option<PlanReport>,
+    /// The state after the deletions, if the user must apply the files in a second step.
+    between: Option<ClusterState>,
+    pruned: Vec<PrunedObject>,
+    findings: FileFindings,
+    notes: Vec<String>,
+}
+
+impl<'a> Draft<'a> {
+    /// Fails if the cluster would deny one of the objects.
+    pub(super) fn new(
+        command: &PlanCommand,
+        mut state: ClusterState,
+        documents: &'a [Document],
+    ) -> Result<Self> {
+        let before = Baseline::new(&state);
+        let has_input = command.deletes() || !documents.is_empty();
+        let pending = has_input.then(|| PlanReport::new(&state, &before));
+        let invalid = if command.deletes() {
+            command.count_invalid(&state, documents)
+        } else {
+            0
+        };
+        command.deletions.apply(&mut state)?;
+        let pruned = if command.prune {
+            prune(&mut state, documents)
+        } else {
+            Vec::new()
+        };
+        // If the cluster denies the files without the deletions, the user must delete first. The
+        // config daemon then acts on the state between both steps, so the plan includes that state.
+        let needs_deletions = invalid > 0 && command.count_invalid(&state, documents) < invalid;
+        let between = (needs_deletions && !command.prune).then(|| state.clone());
+        let mut checker = Checker::new(state)
+            .applying(&command.apply)
+            .omitting_protections();
+        let findings = checker.accept_all(documents)?;
+        checker.nic_list.print();
+        let mut notes = Vec::new();
+        if command.prune {
+            notes.extend(needs_deletions.then(|| ONE_STEP.to_owned()));
+            notes.extend(lost_networks::describe_unpruned(&checker.state, documents));
+        }
+        Ok(Self {
+            documents,
+            checker,
+            before,
+            pending,
+            between,
+            pruned,
+            findings,
+            notes,
+        })
+    }
+
+    /// Returns the plan for a cluster whose pods are unknown.
+    pub(super) fn without_pods(self) -> PlanReport {
+        let report = self.plan_nodes();
+        self.finish(report, None)
+    }
+
+    /// Reads the pods that the change can affect. Without the permission, they stay unknown.
+    pub(super) async fn with_pods(mut self, reader: &FactReader<'_>) -> PlanReport {
+        let mut report = self.plan_nodes();
+        let state = &self.checker.state;
+        let settings = &state.settings;
+        let mut query = PodQuery {
+            networks: lost_networks::endangered(state),
+            multus_namespace: settings.admission.injector.multus_namespace.clone(),
+            ..report.pod_query(state.vf_resources(), &settings.components.resource_prefix)
+        };
+        let states = [state].into_iter().chain(&self.between);
+        let orphans: Vec<&str> = states.flat_map(find_nodes_with_orphans).collect();
+        query
+            .losing
+            .extend(orphans.iter().map(|it| (*it).to_owned()));
+        let may_wait = !orphans.is_empty();
+        let mut pods = query.read(reader).await;
+        // A pod can make its node wait. That adds no change, so the plan needs no further pods.
+        if may_wait && pods.is_complete {
+            let users = Some(Arc::new(std::mem::take(&mut pods.users)));
+            for state in [&mut self.checker.state]
+                .into_iter()
+                .chain(&mut self.between)
+            {
+                state.vf_users.clone_from(&users);
+            }
+            report = self.plan_nodes();
+        }
+        report.add_pods(reader, &pods).await;
+        let mut report = self.finish(report, pods.is_complete.then_some(&pods));
+        let unknown = reader.unreadable().into_iter();
+        report
+            .notes
+            .extend(unknown.map(|it| format!("the lists of pods are incomplete: {it}")));
+        report
+    }
+
+    fn plan_nodes(&self) -> PlanReport {
+        let mut before = self.before.clone();
+        if let Some(state) = &self.between {
+            before.add_step(state);
+        }
+        alternatives::plan(&self.checker, before)
+    }
+
+    fn finish(self, mut report: PlanReport, pods: Option<&ListedPods>) -> PlanReport {
+        let (mut state, documents) = (self.checker.state, self.documents);
+        report.pending = self.pending.map_or_default(|it| Pending::new(&it, &report));
+        let gaps = protections::find(&state, documents, &report.nodes);
+        let of_pods = pod_warnings::find(&report, pods);
+        let warnings = &mut report.warnings;
+        warnings.splice(..0, state.describe_missing_config());
+        warnings.extend(gaps);
+        warnings.append(&mut state.warnings);
+        warnings.extend(of_pods);
+        warnings.extend(lost_networks::warnings(
+            &state,
+            documents,
+            pods.map(|it| &it.networks),
+        ));
+        warnings.extend(lost_networks::describe_kept_namespaces(&state, documents));
+        report.notes.splice(..0, self.notes);
+        report.notes.append(&mut state.assumptions);
+        report.pruned = self.pruned;
+        report.findings = self.findings;
+        report
+    }
+}
+
+fn find_nodes_with_orphans(state: &ClusterState) -> impl Iterator<Item = &str> {
+    state.node_state_names().filter(|node| {
+        let stored = state.node_state(node).filter(|_| !state.nads.is_empty());
+        stored.is_some_and(|it| !orphaned_resources(node, it, &state.cluster).is_empty())
+    })
+}
