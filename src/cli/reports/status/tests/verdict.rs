@@ -161,9 +161,8 @@ fn the_first_line_names_the_policy_that_has_changed() {
 fn after_an_uninstallation_nothing_is_called_ready_and_no_upgrade_is_advised() {
     let mut world = world();
     world.config = Readable::Read(None);
-    let mut report = StatusReport::new(&world);
-    report.missing_admission_policies = Readable::Read(vec!["networks".into()]);
-    let screen = report.text(false).unwrap();
+    world.missing_admission_policies = Readable::Read(vec!["networks"]);
+    let screen = StatusReport::new(&world).text(false).unwrap();
     assert!(
         !screen.contains("Policies") && !screen.contains("upgrade"),
         "{screen}"
