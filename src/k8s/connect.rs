@@ -152,7 +152,8 @@ impl Target {
                 config.auth_info.exec = None;
                 Some(Login::Oidc(OidcLogin::find(paths, user)?))
             }
-            None => ExecLogin::start(&mut config.auth_info)?.map(|it| Login::Exec(it.into())),
+            None => ExecLogin::start(&mut config.auth_info, flags.is_silent)?
+                .map(|it| Login::Exec(it.into())),
         };
         Ok(Self {
             config,

@@ -18,6 +18,9 @@ pub(crate) struct Overrides {
     /// The other connection flags of kubectl work too, such as --as, --token and --request-timeout.
     #[arg(long, value_name = "NAME")]
     pub(crate) context: Option<String>,
+    /// True if a login plugin must not use the terminal.
+    #[arg(skip)]
+    pub(crate) is_silent: bool,
     #[arg(long = "cluster", id = "kubeconfig_cluster", hide = true)]
     pub(super) cluster: Option<String>,
     #[arg(long, hide = true)]

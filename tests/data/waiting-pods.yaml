@@ -197,3 +197,35 @@ limits: {openshift.io/fast: "1"}
 spec: {schedulingGates: [{name: example.com/queue}]}
 said: ["scheduling gates", "!Increase numVfs"]
 remedy: none
+---
+name: cpus-beside-a-missing-vf
+nodes:
+  - offers: {openshift.io/fast: "3"}
+    vfs: [4, 8]
+    used: {cpu: "8"}
+limits: {openshift.io/fast: "1", cpu: "1"}
+said: ["nodes lack cpu.", "n0 should offer 4", "!no other pod has to stop"]
+remedy: stop-pods
+---
+name: anti-affinity-beside-a-small-node
+nodes:
+  - offers: {cpu: "1"}
+  - offers: {openshift.io/fast: "2"}
+    vfs: [2, 8]
+    used: {cpu: "1"}
+limits: {openshift.io/fast: "1", cpu: "2"}
+spec:
+  affinity:
+    podAntiAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: sriov, labelSelector: {}}]
+said: ["anti-affinity", "!nodes lack cpu"]
+remedy: stop-pods
+---
+name: full-disk
+nodes:
+  - offers: {openshift.io/fast: "2"}
+    vfs: [2, 8]
+    spec: {taints: [{key: node.kubernetes.io/disk-pressure, effect: NoSchedule}]}
+limits: {openshift.io/fast: "1"}
+said: ["Repair n0", "!let it tolerate"]
+remedy: repair

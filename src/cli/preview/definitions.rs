@@ -1,16 +1,16 @@
 //! The networks to which the NetworkAttachmentDefinitions belong. A dump can have the definitions
 //! without their networks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 use serde_json::Value;
 
 use crate::{
-    api::annotations::OWNER_ANNOTATION,
+    api::annotations::{OWNER_ANNOTATION, RESOURCE_ANNOTATION},
     base::{
         object::ObjectTexts as _,
-        text::{MAX_LINE, shorten},
+        text::{MAX_LINE, ShortList, shorten},
     },
     rules::{
         network::{NetworkKind, NetworkRef},
@@ -31,41 +31,64 @@ pub(crate) struct Definition {
     pub(crate) network: Option<NetworkRef>,
     /// True if the operator deletes the definition after the apply.
     pub(crate) is_lost: bool,
-    /// The VLAN and the subnet of the stored version, and those of the last version.
-    segments: Option<[Box<str>; 2]>,
+    /// The segment of the stored version, and that of the last version.
+    segments: Option<[Segment; 2]>,
 }
 
+/// The resource, the VLAN, the trunk and the subnets, in which pods must agree to reach each other.
+type Segment = [Box<str>; 4];
+
 impl Definition {
-    /// Returns the old and the new segment, if new pods cannot reach the running ones.
-    pub(crate) fn changed_segment(&self) -> Option<&[Box<str>; 2]> {
-        self.segments
+    /// Returns the old and the new parts, if new pods can be separated from the running ones.
+    pub(crate) fn changed_segment(&self) -> Option<[String; 2]> {
+        let [old, new] = self
+            .segments
             .as_ref()
-            .filter(|[old, new]| old != new && !self.is_lost)
+            .filter(|[old, new]| old != new && !self.is_lost)?;
+        let changed = old.iter().zip(new).filter(|(old, new)| old != new);
+        let (old, new): (Vec<&str>, Vec<&str>) = changed.map(|(old, new)| (&**old, &**new)).unzip();
+        Some([old, new].map(|it| it.join(" and ")))
     }
 }
 
-/// Describes the parts of a CNI configuration in which pods must agree to reach each other.
-fn describe_segment(config: &str) -> Option<Box<str>> {
-    let config: Value = serde_json::from_str(config).ok()?;
+fn describe_segment(definition: &Value) -> Option<Segment> {
+    let config: Value = serde_json::from_str(definition["spec"]["config"].as_str()?).ok()?;
     let plugin = config["plugins"].get(0).unwrap_or(&config);
+    let resource = definition
+        .annotation(RESOURCE_ANNOTATION)
+        .and_then(|it| it.rsplit('/').next());
     let is_outer = plugin["vlanProto"]
         .as_str()
         .is_some_and(|it| it.eq_ignore_ascii_case("802.1ad"));
-    let mut parts = vec![match plugin["vlan"].as_u64() {
-        None | Some(0) => "no VLAN".to_owned(),
-        Some(id) if is_outer => format!("the 802.1ad VLAN {id}"),
-        Some(id) => format!("the VLAN {id}"),
-    }];
-    parts.extend(
-        plugin
-            .get("trunk")
-            .map(|trunk| format!("the trunk {trunk}")),
-    );
-    let ipam = &plugin["ipam"];
+    let vlan = plugin["vlan"].as_u64().filter(|id| *id > 0);
+    let mut subnets = BTreeSet::new();
+    add_subnets(&plugin["ipam"], &mut subnets);
+    let subnets: ShortList = subnets.into_iter().collect();
+    let parts = [
+        ("resource", resource.map(str::to_owned)),
+        (
+            "VLAN",
+            vlan.map(|id| format!("{id}{}", if is_outer { " with 802.1ad" } else { "" })),
+        ),
+        ("trunk", plugin.get("trunk").map(Value::to_string)),
+        ("subnet", (!subnets.is_empty()).then(|| subnets.join(", "))),
+    ];
+    Some(parts.map(|(noun, value)| match value {
+        Some(value) => format!("the {noun} {}", shorten(&value, MAX_LINE)).into(),
+        None => format!("no {noun}").into(),
+    }))
+}
+
+/// Adds the subnets of host-local and of Whereabouts, which can be in lists of ranges.
+fn add_subnets(ipam: &Value, subnets: &mut BTreeSet<IpNet>) {
     let range = ipam["range"].as_str().or(ipam["subnet"].as_str());
     let subnet = range.and_then(|it| it.rsplit('-').next()?.parse::<IpNet>().ok());
-    parts.extend(subnet.map(|it| format!("the subnet {}", it.trunc())));
-    Some(shorten(&parts.join(" and "), MAX_LINE).into())
+    subnets.extend(subnet.map(|it| it.trunc()));
+    for list in [ipam, &ipam["ranges"], &ipam["ipRanges"]] {
+        for range in list.as_array().into_iter().flatten() {
+            add_subnets(range, subnets);
+        }
+    }
 }
 
 /// The definitions by name and namespace, because a network has the name of its definition.
@@ -76,7 +99,7 @@ impl Definitions {
     pub(crate) fn insert(&mut self, namespace: &str, name: &str, object: &Value) {
         let key = (name.to_owned(), namespace.to_owned());
         let owner = object["metadata"]["annotations"][OWNER_ANNOTATION].as_str();
-        let segment = object["spec"]["config"].as_str().and_then(describe_segment);
+        let segment = describe_segment(object);
         let stored = self.0.remove(&key).and_then(|it| it.segments);
         let definition = Definition {
             network: owner

@@ -22,6 +22,7 @@ const MARGIN: SignedDuration = SignedDuration::from_secs(10);
 /// A user of a kubeconfig whose token comes from a plugin.
 pub(crate) struct ExecLogin {
     plugin: ExecConfig,
+    is_silent: bool,
     credential: Mutex<Credential>,
 }
 
@@ -41,8 +42,8 @@ struct Credential {
 
 impl ExecLogin {
     /// Runs the plugin of a user who has no other login. A client certificate goes into `user`, and
-    /// a token into the result.
-    pub(crate) fn start(user: &mut AuthInfo) -> Result<Option<Self>> {
+    /// a token into the result. A silent plugin does not get the terminal.
+    pub(crate) fn start(user: &mut AuthInfo, is_silent: bool) -> Result<Option<Self>> {
         let has_login = user.auth_provider.is_some()
             || user.password.is_some()
             || user.token.is_some()
@@ -53,7 +54,7 @@ impl ExecLogin {
         if has_login {
             return Ok(None);
         }
-        let credential = run(&plugin)?;
+        let credential = run(&plugin, is_silent)?;
         if let Some(certificate) = &credential.client_certificate_data
             && let Some(key) = &credential.client_key_data
         {
@@ -62,6 +63,7 @@ impl ExecLogin {
         }
         Ok(credential.token.is_some().then(|| Self {
             plugin,
+            is_silent,
             credential: Mutex::new(credential),
         }))
     }
@@ -71,8 +73,8 @@ impl ExecLogin {
         let mut credential = self.credential.lock().await;
         let end = credential.expiration_timestamp;
         if end.is_some_and(|end| end.duration_since(time::now()) < MARGIN) {
-            let plugin = self.plugin.clone();
-            *credential = tokio::task::spawn_blocking(move || run(&plugin)).await??;
+            let (plugin, is_silent) = (self.plugin.clone(), self.is_silent);
+            *credential = tokio::task::spawn_blocking(move || run(&plugin, is_silent)).await??;
         }
         let token = credential.token.as_deref().unwrap_or_default();
         let header = HeaderValue::try_from(format!("Bearer {token}"));
@@ -82,12 +84,12 @@ impl ExecLogin {
     }
 }
 
-fn run(plugin: &ExecConfig) -> Result<Credential> {
+fn run(plugin: &ExecConfig, is_silent: bool) -> Result<Credential> {
     let program = plugin
         .command
         .as_deref()
         .context("exec of the kubeconfig has no command")?;
-    let is_interactive = plugin.interactive_mode != Some(ExecInteractiveMode::Never);
+    let is_interactive = !is_silent && plugin.interactive_mode != Some(ExecInteractiveMode::Never);
     let mut request = json!({
         "apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": {"interactive": is_interactive},
     });
@@ -101,7 +103,11 @@ fn run(plugin: &ExecConfig) -> Result<Credential> {
         .envs(variables.filter_map(|it| it.get("name").zip(it.get("value"))))
         .env("KUBERNETES_EXEC_INFO", request.to_string())
         // A plugin without input can still ask the user to open a web page.
-        .stderr(Stdio::inherit());
+        .stderr(if is_silent {
+            Stdio::null()
+        } else {
+            Stdio::inherit()
+        });
     if is_interactive {
         command.stdin(Stdio::inherit());
     }

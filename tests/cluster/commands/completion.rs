@@ -1,7 +1,7 @@
 //! kubectl and the script for Bash complete the names in a cluster.
 
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::{net::TcpListener, process::Command};
 
 use crate::support::{
@@ -63,6 +63,14 @@ async fn names_are_completed_and_a_silent_cluster_gives_none() -> Result<()> {
     }
     let silent = TcpListener::bind((cluster.address(1), 0)).await?;
     let without_answer = format!("vfs --server https://{} w", silent.local_addr()?);
+    let mut kubeconfig: Value =
+        serde_json::from_slice(&std::fs::read(cluster.admin_kubeconfig())?)?;
+    let script = "echo open a browser >&2; sleep 20";
+    let plugin = json!({ "apiVersion": "client.authentication.k8s.io/v1", "command": "sh", "args": ["-c", script] });
+    kubeconfig["users"][0]["user"] = json!({ "exec": plugin });
+    let file = cluster.directory().join("login.kubeconfig");
+    std::fs::write(&file, kubeconfig.to_string())?;
+    let without_login = format!("vfs --kubeconfig {} w", file.display());
     let mut wrong = Vec::new();
     for (line, expected) in [
         ("vfs worker-0", "worker-0"),
@@ -83,6 +91,7 @@ async fn names_are_completed_and_a_silent_cluster_gives_none() -> Result<()> {
         ("explain -n kube-system pod/", ""),
         ("vfs --context missing w", ""),
         (&without_answer, ""),
+        (&without_login, ""),
     ] {
         let answers = complete(&cluster, line).await?;
         if answers != [expected; 2] {

@@ -25,6 +25,8 @@ use crate::cli::{leading_flags::move_behind_command, output};
 /// The variable with which a script names its shell.
 const SHELL_VARIABLE: &str = "SRIOV_OPERATOR_COMPLETE";
 const PROGRAM: &str = "sriov-operator";
+/// zsh runs a saved script for the first tab, which would otherwise only register the function.
+const ZSH_FIRST_CALL: &str = "[[ $funcstack[1] != _sriov-operator ]] || $_comps[sriov-operator]\n";
 
 /// Print a script that completes commands, flags and the names of objects in your shell.
 ///
@@ -52,6 +54,9 @@ fn script(shell: Shell) -> Result<String> {
     let completer = completer.with_context(|| format!("{shell} is not supported"))?;
     let mut script = Vec::new();
     completer.write_registration(SHELL_VARIABLE, PROGRAM, PROGRAM, PROGRAM, &mut script)?;
+    if shell == Shell::Zsh {
+        script.extend(ZSH_FIRST_CALL.bytes());
+    }
     Ok(String::from_utf8(script)?)
 }
 

@@ -1,12 +1,11 @@
 //! Finds the names that an argument can have. Each failure only gives fewer names.
 
-use std::{ffi::OsString, time::Duration};
+use std::{ffi::OsString, sync::mpsc, thread, time::Duration};
 
 use clap::{Args as _, Command, FromArgMatches as _};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Client;
-use tokio::time::timeout;
 
 use crate::{
     base::names::check_dns_label,
@@ -68,17 +67,20 @@ impl NameKind {
 /// Returns the completions of `typed`. `words` is the whole command line.
 pub(super) fn complete(kind: NameKind, words: &[OsString], typed: &str) -> Vec<String> {
     let (flags, others) = split_flags(words);
-    let mut names = Vec::new();
-    if let Some(flags) = flags
-        && let Ok(runtime) = process::runtime()
-    {
-        let finder = NameFinder { flags, others };
-        let found = runtime
-            .block_on(async { timeout(TIME_LIMIT, Box::pin(finder.find(kind, typed))).await });
-        // A lookup of a host name can still run.
-        runtime.shutdown_background();
-        names = found.ok().flatten().unwrap_or_default();
-    }
+    let (sender, receiver) = mpsc::channel();
+    let word = typed.to_owned();
+    // A login plugin can block this thread, which then ends with the process.
+    thread::spawn(move || {
+        let finder = NameFinder {
+            flags: flags?.silent(),
+            others,
+        };
+        let runtime = process::runtime().ok()?;
+        sender
+            .send(runtime.block_on(Box::pin(finder.find(kind, &word)))?)
+            .ok()
+    });
+    let mut names = receiver.recv_timeout(TIME_LIMIT).unwrap_or_default();
     let kinds = match kind {
         NameKind::PolicyOr(kinds) => kinds,
         NameKind::Explained => &EXPLAINED,

@@ -18,13 +18,13 @@ use crate::{
         preview::{
             api_server::{
                 Checker, FileFindings,
-                deletions::{PrunedObject, prune},
+                deletions::{PrunedObject, has_own_network, prune},
                 lost_networks,
             },
             state::ClusterState,
         },
     },
-    rules::rollout::change::in_use::orphaned_resources,
+    rules::rollout::{change::in_use::orphaned_resources, terms::WaitReason},
 };
 
 pub(super) const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
@@ -53,7 +53,9 @@ impl<'a> Draft<'a> {
     ) -> Result<Self> {
         let before = Baseline::new(&state);
         let has_input = command.deletes() || !documents.is_empty();
-        let pending = has_input.then(|| PlanReport::new(&state, &before));
+        // Both plans must have the same assumption.
+        state.may_lose_networks = command.prune && !has_own_network(&state, documents);
+        let pending = has_input.then(|| plan_pending(&mut state, &before, documents));
         let invalid = if command.deletes() {
             command.count_invalid(&state, documents)
         } else {
@@ -144,7 +146,10 @@ impl<'a> Draft<'a> {
 
     fn finish(self, mut report: PlanReport, pods: Option<&ListedPods>) -> PlanReport {
         let (mut state, documents) = (self.checker.state, self.documents);
-        report.pending = self.pending.map_or_default(|it| Pending::new(&it, &report));
+        let ends_use = !lost_networks::endangered(&state).is_empty();
+        report.pending = self
+            .pending
+            .map_or_default(|it| Pending::new(&it, &report, ends_use));
         let gaps = protections::find(&state, documents, &report.nodes);
         let of_pods = pod_warnings::find(&report, pods);
         let warnings = &mut report.warnings;
@@ -164,6 +169,26 @@ impl<'a> Draft<'a> {
         report.findings = self.findings;
         report
     }
+}
+
+/// Returns the plan without the files, with each warning that can appear without them.
+fn plan_pending(state: &mut ClusterState, before: &Baseline, documents: &[Document]) -> PlanReport {
+    let mut report = PlanReport::new(state, before);
+    let gaps = protections::find(state, documents, &report.nodes);
+    report.warnings.extend(gaps);
+    // The pods for which a node waits can have ended already.
+    if report
+        .held
+        .iter()
+        .any(|it| it.wait_reason() == WaitReason::ResourceInUse)
+    {
+        state.vf_users = Some(Arc::default());
+        report
+            .warnings
+            .extend(PlanReport::new(state, before).warnings);
+        state.vf_users = None;
+    }
+    report
 }
 
 fn find_nodes_with_orphans(state: &ClusterState) -> impl Iterator<Item = &str> {

@@ -20,6 +20,7 @@ pub(super) fn find(report: &PlanReport, pods: Option<&ListedPods>) -> Vec<String
         node.disturbs_pods && added.any(|it| it.nic.is_some() || it.effect != NodeEffect::Configure)
     });
     let mut warnings = describe_shrinking(report, pods, &drained);
+    warnings.extend(describe_moves(report, pods.is_some()));
     let staying = report.daemon_set_pods.iter();
     let restarting: ShortList = staying
         .filter(|it| it.outcome != PodOutcome::KeepsVf && disturbed.contains(&*it.node))
@@ -77,6 +78,32 @@ fn describe_shrinking(
         describe(&format!("the resource {} {verb}", row.resource), users)
     });
     warnings.collect()
+}
+
+/// Describes the VFs that leave a resource which does not shrink, as when two ranges are swapped.
+fn describe_moves(report: &PlanReport, knows_pods: bool) -> Option<String> {
+    let mut shrinking = HashSet::new();
+    for row in report.shrinking_resources.iter().filter(|it| it.is_certain) {
+        shrinking.extend(row.nodes.iter().map(|it| (&*it.name, &*row.resource)));
+    }
+    let is_added = |node: &str, resource: &str| {
+        !shrinking.contains(&(node, resource)) && !report.pending.has_move(node, resource)
+    };
+    let mut nodes = report.nodes.iter();
+    nodes.find(|node| {
+        node.moved_resources
+            .iter()
+            .any(|it| is_added(&node.name, it))
+    })?;
+    let pods = report
+        .moved_vf_pods
+        .iter()
+        .filter(|it| is_added(&it.node, it.resource_name()));
+    let names = pods.map(|it| format!("{}/{}", it.namespace, it.name));
+    describe(
+        "VFs leave their resource without a drain",
+        knows_pods.then(|| names.collect()),
+    )
 }
 
 /// Returns no warning if the harm is known to reach no pod.

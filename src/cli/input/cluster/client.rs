@@ -93,6 +93,12 @@ impl ClusterArgs {
         Ok(cluster)
     }
 
+    /// Keeps a login plugin away from the terminal.
+    pub(crate) fn silent(mut self) -> Self {
+        self.overrides.is_silent = true;
+        self
+    }
+
     /// Returns a client, and sends no request.
     pub(crate) async fn client(&self) -> Result<Client> {
         Ok(connect_with(&self.paths(), &self.overrides).await?.0)

@@ -73,14 +73,18 @@ pub(crate) fn prune(state: &mut ClusterState, documents: &[Document]) -> Vec<Pru
     pruned
 }
 
-/// Removes no network if the documents have none of the operator's namespace, because another
+/// Returns true if the documents have a network of the operator's namespace. Otherwise, another
 /// repository can have them all.
+pub(crate) fn has_own_network(state: &ClusterState, documents: &[Document]) -> bool {
+    let networks = lost_networks::in_files(state, documents);
+    networks.iter().any(|it| it.namespace == state.namespace)
+}
+
 fn prune_networks(state: &mut ClusterState, documents: &[Document]) -> Vec<PrunedObject> {
-    let kept = lost_networks::in_files(state, documents);
-    if kept.iter().all(|it| it.namespace != state.namespace) {
-        state.may_lose_networks = true;
+    if !has_own_network(state, documents) {
         return Vec::new();
     }
+    let kept = lost_networks::in_files(state, documents);
     let mut missing = known_networks(state);
     missing.retain(|it| it.namespace == state.namespace && !kept.contains(it));
     let mut pruned = Vec::new();

@@ -49,6 +49,10 @@ impl HeldGroup {
         format!("{count} of them ({names}): {}", self.text)
     }
 
+    pub(crate) fn wait_reason(&self) -> WaitReason {
+        self.wait.reason
+    }
+
     /// Returns the object for which the nodes wait, if the wait has this reason.
     pub(crate) fn object_of(&self, reason: WaitReason) -> Option<&str> {
         self.wait

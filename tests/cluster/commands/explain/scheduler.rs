@@ -49,6 +49,7 @@ enum Remedy {
     OfferVfs(u32),
     StopPods,
     Uncordon,
+    Repair,
     Tolerate,
     None,
 }
@@ -126,9 +127,13 @@ impl Situation {
                     .await?;
             }
             Remedy::StopPods => admin.delete(POD, &format!("default/{node}")).await?,
-            Remedy::Uncordon => {
+            Remedy::Uncordon | Remedy::Repair => {
                 admin
-                    .merge(NODE, &node, &json!({ "spec": { "unschedulable": null } }))
+                    .merge(
+                        NODE,
+                        &node,
+                        &json!({ "spec": { "unschedulable": null, "taints": null } }),
+                    )
                     .await?;
             }
             Remedy::Tolerate => {

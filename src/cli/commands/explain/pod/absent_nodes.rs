@@ -10,8 +10,8 @@ use crate::{
 pub(super) struct AbsentNodes {
     /// The reason, the fields and the next command.
     pub(super) answer: (String, Vec<Evidence>, String),
-    /// True if the first node would have enough free devices.
-    pub(super) has_room: bool,
+    /// True if the missing VFs are what keeps the pod from the first node.
+    pub(super) is_cause: bool,
 }
 
 /// Returns the nodes that should offer more VFs of the pod's resources than they do.
@@ -26,14 +26,16 @@ pub(super) fn find_without_vfs(
         .iter()
         .filter_map(|node| of_vfs().find_map(|it| Some((node, it, node.unmet(it)?))))
         .collect();
-    short.sort_by_key(|(node, ..)| {
-        (
-            !has_room(node, requested),
-            node.obstacle(&facts.pod).is_some(),
-        )
-    });
+    let is_cause = |node: &OfferingNode| {
+        node.obstacle(&facts.pod).is_none()
+            && !has_room(node, requested, |it| node.offer(it))
+            && has_room(node, requested, |it| {
+                node.unmet(it).unwrap_or_else(|| node.offer(it))
+            })
+    };
+    short.sort_by_key(|(node, ..)| !is_cause(node));
     let (first, resource, wanted) = *short.first()?;
-    let has_room = has_room(first, requested);
+    let is_cause = is_cause(first);
     let others: ShortList = short[1..].iter().map(|it| &it.0.name).collect();
     let mut text = format!(
         "The node {} should offer {wanted} of {resource}, but offers {}.",
@@ -43,7 +45,7 @@ pub(super) fn find_without_vfs(
     if !others.is_empty() {
         text = format!("{text} VFs are also missing on {}.", others.join(", "));
     }
-    if has_room {
+    if is_cause {
         text.push_str(" With its VFs, the node has enough free devices for the pod, so no other pod has to stop.");
     }
     let evidence = short.iter().map(|(node, resource, wanted)| {
@@ -52,7 +54,7 @@ pub(super) fn find_without_vfs(
     let next = format!("kubectl sriov explain node/{}", first.name);
     Some(AbsentNodes {
         answer: (text, evidence.collect(), next),
-        has_room,
+        is_cause,
     })
 }
 
@@ -67,7 +69,7 @@ pub(super) fn find_out_of_service(
         let obstacle = node
             .obstacle(&facts.pod)
             .filter(|it| Obstacle::is_passing(*it))?;
-        has_room(node, requested).then_some((node, obstacle))
+        has_room(node, requested, |it| node.offer(it)).then_some((node, obstacle))
     })?;
     let (name, reason) = (&node.name, obstacle.describe());
     Some((
@@ -80,13 +82,12 @@ pub(super) fn find_out_of_service(
     ))
 }
 
-/// Returns true if the node has enough free devices once it offers all its VFs.
-fn has_room(node: &OfferingNode, requested: &DeviceCounts) -> bool {
+/// Returns true if the node has enough free devices with these offers.
+fn has_room(node: &OfferingNode, requested: &DeviceCounts, offer: impl Fn(&str) -> i64) -> bool {
     let Some(used) = &node.used else {
         return false;
     };
     requested.iter().all(|(resource, count)| {
-        let all = node.unmet(resource).unwrap_or_else(|| node.offer(resource));
-        all - used.get(resource).copied().unwrap_or_default() >= *count
+        offer(resource) - used.get(resource).copied().unwrap_or_default() >= *count
     })
 }

@@ -97,6 +97,8 @@ pub(super) enum Obstacle<'a> {
     Taint(&'a str),
     NodeSelector,
     NodeAffinity,
+    /// A taint with which Kubernetes marks a fault of the node, such as a full disk.
+    Fault(&'a str),
     Down,
     Cordon,
 }
@@ -104,7 +106,7 @@ pub(super) enum Obstacle<'a> {
 impl Obstacle<'_> {
     /// Returns true if the node is meant for the pod, and is only out of service.
     pub(super) fn is_passing(self) -> bool {
-        matches!(self, Self::Down | Self::Cordon)
+        matches!(self, Self::Fault(_) | Self::Down | Self::Cordon)
     }
 
     pub(super) fn describe(self) -> String {
@@ -112,6 +114,7 @@ impl Obstacle<'_> {
             Self::Taint(key) => format!("the pod does not tolerate the taint {key}"),
             Self::NodeSelector => "spec.nodeSelector of the pod excludes the node".to_owned(),
             Self::NodeAffinity => "the node affinity of the pod excludes the node".to_owned(),
+            Self::Fault(key) => format!("the node has the taint {key}"),
             Self::Down => "the node is NotReady".to_owned(),
             Self::Cordon => "the node is cordoned".to_owned(),
         }
@@ -123,6 +126,7 @@ impl Obstacle<'_> {
             Self::NodeSelector | Self::NodeAffinity => {
                 "Correct the nodes that the pod selects, or give one of them VFs.".to_owned()
             }
+            Self::Fault(key) => format!("Repair {node}, which has the taint {key}."),
             Self::Down => format!("Repair {node}, which is NotReady."),
             Self::Cordon => format!("Wait for the work on {node}, or uncordon it if that is over."),
         }
@@ -243,21 +247,22 @@ impl OfferingNode {
         let (spec, node) = (pod.spec.as_ref()?, &self.summary);
         let tolerations = spec.tolerations.as_deref().unwrap_or_default();
         let selector = spec.node_selector.as_ref();
-        let mut taints = node.taints.iter().filter(|it| !it.allows(tolerations));
-        let is_out = node.is_down || node.is_cordoned() && !tolerates_cordon(spec);
-        // Kubernetes gives its own taints to a node that is out of service.
-        let taint = taints.find(|it| !(is_out && it.key().starts_with("node.kubernetes.io/")));
+        let taints = node.taints.iter().filter(|it| !it.allows(tolerations));
+        let (faults, taints): (Vec<_>, Vec<_>) =
+            taints.partition(|it| it.key().starts_with("node.kubernetes.io/"));
         Some(if selector.is_some_and(|it| !node.labels.has_all(it)) {
             Obstacle::NodeSelector
         } else if !has_node_affinity(spec, &self.name, node) {
             Obstacle::NodeAffinity
-        } else if let Some(taint) = taint {
+        } else if let Some(taint) = taints.first() {
             Obstacle::Taint(taint.key())
         } else if node.is_down {
             // The status of such a node still has the devices that the kubelet reported last.
             Obstacle::Down
+        } else if node.is_cordoned() && !tolerates_cordon(spec) {
+            Obstacle::Cordon
         } else {
-            return is_out.then_some(Obstacle::Cordon);
+            Obstacle::Fault(faults.first()?.key())
         })
     }
 

@@ -38,7 +38,8 @@ pub(super) fn explain(
         .collect();
     let (first, _) = examined.first()?;
     if let Some((free, _)) = examined.iter().find(|(_, shortage)| shortage.is_empty()) {
-        return explain_other_shortages(free, requested, message);
+        // With such rules, the shortages can be those of other nodes.
+        return explain_other_shortages(free, requested, message).filter(|_| !has_pod_rules(facts));
     }
     let short: BTreeSet<&String> = examined.iter().flat_map(|it| it.1.keys()).collect();
     let needs = short.iter().map(|it| format!("{} of {it}", requested[*it]));
@@ -213,12 +214,7 @@ fn advise<'a>(
         return format!("{first_way}, or add a NIC, because the NICs support no more VFs.");
     }
     // The scheduler checks these rules only for a node that has enough devices.
-    let has_rules = facts.pod.spec.as_ref().is_some_and(|spec| {
-        let affinity = spec.affinity.as_ref();
-        affinity.is_some_and(|it| it.pod_affinity.is_some() || it.pod_anti_affinity.is_some())
-            || spec.topology_spread_constraints.is_some()
-    });
-    let condition = if has_rules {
+    let condition = if has_pod_rules(facts) {
         " First check that the pod's affinity to other pods and its spread allow these nodes."
     } else {
         ""
@@ -227,4 +223,13 @@ fn advise<'a>(
         "Increase numVfs in the policy, and extend its range in pfNames if it has one. This \
          drains its nodes. Or {second_way}.{condition}"
     )
+}
+
+/// Returns true if other pods decide about the nodes of the pod.
+fn has_pod_rules(facts: &PodFacts) -> bool {
+    facts.pod.spec.as_ref().is_some_and(|spec| {
+        let affinity = spec.affinity.as_ref();
+        affinity.is_some_and(|it| it.pod_affinity.is_some() || it.pod_anti_affinity.is_some())
+            || spec.topology_spread_constraints.is_some()
+    })
 }

@@ -65,7 +65,7 @@ fn explain_devices(
         );
     }
     if let Some(nodes) = absent_nodes::find_without_vfs(facts, nodes, requested) {
-        if nodes.has_room {
+        if nodes.is_cause {
             answers.clear();
         }
         answers.push(nodes.answer);

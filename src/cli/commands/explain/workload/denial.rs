@@ -11,7 +11,7 @@ use crate::{
         },
         input::cluster::FactReader,
     },
-    k8s::collection::Collection,
+    k8s::{collection::Collection, event_time::last_seen},
 };
 
 const FAILED_CREATE: &str = "FailedCreate";
@@ -30,7 +30,9 @@ pub(super) async fn explain(
     let uid = workload.object["metadata"]["uid"].as_str()?;
     let events = Collection::of::<Event>(Some(workload.namespace));
     let events = read_events(reader, events.with_field("involvedObject.uid", uid)).await;
-    let event = last_event(&events, |it| it.reason.as_deref() == Some(FAILED_CREATE))?;
+    let last = |reason| last_event(&events, |it| it.reason.as_deref() == Some(reason));
+    let created_at = last("SuccessfulCreate").and_then(last_seen);
+    let event = last(FAILED_CREATE).filter(|it| last_seen(it) >= created_at)?;
     Some(describe(
         workload,
         "Event FailedCreate",

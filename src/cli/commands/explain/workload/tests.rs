@@ -250,3 +250,19 @@ async fn a_finished_deleted_or_foreign_pod_counts_only_if_it_keeps_the_workload_
         );
     }
 }
+
+#[tokio::test]
+async fn a_denial_has_ended_if_the_controller_has_created_a_pod_since() {
+    for (created_at, is_denied) in [("07:00", true), ("08:00", true), ("09:00", false)] {
+        let api = FakeApi::default();
+        for (reason, time) in [("FailedCreate", "08:00"), ("SuccessfulCreate", created_at)] {
+            let event = json!({
+                "metadata": {"name": reason}, "involvedObject": {"uid": "1"}, "reason": reason,
+                "message": messages::newest("missing-network"), "lastTimestamp": format!("2027-01-15T{time}:00Z"),
+            });
+            api.put("/api/v1/namespaces/ran/events", event);
+        }
+        let answers = answers(&api, WorkloadKind::StatefulSet, &json!({})).await;
+        assert_eq!(answers[0].is_problem, is_denied, "{answers:?}");
+    }
+}

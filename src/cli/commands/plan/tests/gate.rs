@@ -69,6 +69,8 @@ async fn each_harm_to_a_running_pod_is_a_warning_and_an_unused_network_gets_none
     let renamed = json!({"resourceName": "new"});
     let other = merged(network(&json!({})), &json!({"metadata": {"name": "other"}}));
     let subnet = json!({"ipam": r#"{"type": "host-local", "subnet": "10.0.0.0/24"}"#});
+    let ranges =
+        json!({"ipam": r#"{"type": "host-local", "ranges": [[{"subnet": "10.1.0.0/24"}]]}"#});
     let without_drain = config(&json!({}), json!({"disableDrain": true}));
     for (flags, files, said) in [
         (
@@ -107,6 +109,12 @@ async fn each_harm_to_a_running_pod_is_a_warning_and_an_unused_network_gets_none
             vec![network(&json!({"vlanProto": "802.1ad"}))],
             "802.1ad",
         ),
+        (
+            &[],
+            vec![network(&ranges)],
+            "the subnet 10.1.0.0/24, but running pods keep no subnet",
+        ),
+        (&[], vec![network(&renamed)], "get the resource new"),
         (&[], vec![network(&subnet)], "the subnet 10.0.0.0/24"),
         (
             &[],
@@ -159,6 +167,17 @@ async fn the_change_after_the_wait_for_a_resource_is_shown_and_counts_once() {
         found == [false, false] && text.contains("2 drain"),
         "{text}"
     );
+    let (found, text) = gate(waiting, &[], &[], &unrelated).await;
+    assert_eq!(found, [false, false], "{text}");
+    let selector = json!({"matchLabels": {"node-role.kubernetes.io/worker": ""}});
+    let pool = custom_resource_in(
+        NAMESPACE,
+        "SriovNetworkPoolConfig",
+        "workers",
+        json!({"nodeSelector": selector}),
+    );
+    let (found, text) = gate(waiting, &nodes, &["--prune"], &[pool]).await;
+    assert_eq!(found, [false, false], "{text}");
     let (found, text) = gate(waiting, &nodes, &["--delete", "network/net"], &[]).await;
     assert!(
         found == [true, true] && text.contains("default 2"),
@@ -175,12 +194,24 @@ async fn a_pending_change_fails_no_gate_unless_the_files_alter_or_release_it() {
             "SriovNetworkNodePolicy",
             &json!({"spec": {"numVfs": 2}}),
         );
+        let nowhere = json!({"nodeSelector": {"matchLabels": {"no": "node"}}});
+        items.push(custom_resource_in(
+            NAMESPACE,
+            "SriovNetworkPoolConfig",
+            "empty",
+            nowhere,
+        ));
         each(
             items,
             "SriovOperatorConfig",
             &json!({"metadata": {"annotations": paused("true")}}),
         );
     };
+    crate::base::time::set_now("2027-01-15T08:00:00Z".parse().unwrap());
+    let window = merged(
+        paused("false"),
+        &json!({"sriovnetwork.openshift.io/rollout-window": "22:00-23:00"}),
+    );
     let same = policy(&json!({"numVfs": 2}));
     for (files, expected) in [
         (vec![], [true, true]),
@@ -194,10 +225,31 @@ async fn a_pending_change_fails_no_gate_unless_the_files_alter_or_release_it() {
             vec![policy(&json!({"numVfs": 2, "mtu": 9000}))],
             [true, false],
         ),
+        (vec![config(&window, json!({}))], [true, true]),
         (vec![config(&paused("false"), json!({}))], [true, true]),
     ] {
         let (found, text) = gate(pending, &["worker-1"], &[], &files).await;
         assert_eq!(found, expected, "{files:?}: {text}");
         assert!(text.contains("numVfs: 4 -> "), "{text}");
+    }
+}
+
+#[test]
+fn a_pending_failure_hides_no_possible_reboot_and_a_swap_of_vfs_is_a_warning() {
+    use crate::rules::node::config_daemon::{NodeChange, NodeEffect};
+    let with = |changes: Vec<NodeChange>, moved: &[&str]| {
+        let mut report = harm::report(|_| {}, &[], &[]);
+        report.nodes[0].changes = changes;
+        report.nodes[0].moved_resources = moved.iter().map(ToString::to_string).collect();
+        report
+    };
+    let failure = NodeChange::of_node(NodeEffect::Fail, "a");
+    let reboot = NodeChange::of_node(NodeEffect::Restart, "b").uncertain();
+    let before = with(vec![failure.clone()], &["left"]);
+    for (moved, warnings) in [(&["left"][..], 0), (&["left", "right"], 1)] {
+        let mut after = with(vec![failure.clone(), reboot.clone()], moved);
+        after.pending = pending::Pending::new(&before, &after, false);
+        assert!(PlanFinding::Reboot.is_in(&after));
+        assert_eq!(pod_warnings::find(&after, None).len(), warnings);
     }
 }
