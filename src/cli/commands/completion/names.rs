@@ -226,7 +226,7 @@ impl NameFinder {
 async fn read_names(client: &Client, prefix: &str, all: Collection) -> Option<Vec<String>> {
     let mut names = Vec::new();
     let add = |page: Vec<RawObject>| {
-        names.extend(page.iter().map(|it| format!("{prefix}{}", it.key.name)))
+        names.extend(page.iter().map(|it| format!("{prefix}{}", it.key.name)));
     };
     all.metadata_only()
         .only_first(usize::MAX, 500)

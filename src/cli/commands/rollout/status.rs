@@ -197,7 +197,7 @@ impl RolloutStatusCommand {
             let named = policies
                 .iter()
                 .filter(|it| named.contains(&&*it.name_any()));
-            let awaited_config = Some(&config).filter(|_| !has_only_nodes);
+            let awaited_config = (!has_only_nodes).then_some(&config);
             report = RolloutReport::new(awaited_config, named, &[]).with_pauses_of(&pools);
             report.add_pause_of(&config);
             for target in &self.targets {

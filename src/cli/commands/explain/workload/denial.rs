@@ -41,7 +41,7 @@ pub(super) async fn explain(
 }
 
 /// The condition shows that a denial lasts, also during an update while the old pods still run. But
-/// it keeps the first error, so the cause comes from the Events of the ReplicaSets.
+/// it keeps the first error, so the cause comes from the Events of the `ReplicaSet`s.
 async fn explain_deployment(
     reader: &FactReader<'_>,
     workload: &Workload<'_>,

@@ -13,7 +13,7 @@ use crate::{
     k8s::collection::Collection,
 };
 
-/// Kubernetes shortens the name of a ReplicaSet to this length.
+/// Kubernetes shortens the name of a `ReplicaSet` to this length.
 const MAX_NAME: usize = 253;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,8 +117,8 @@ impl Workload<'_> {
         })
     }
 
-    /// Returns true if this is the name of a ReplicaSet of the Deployment. The name is enough, so
-    /// that a tenant needs no permission for ReplicaSets.
+    /// Returns true if this is the name of a `ReplicaSet` of the Deployment. The name is enough, so
+    /// that a tenant needs no permission for `ReplicaSet`s.
     pub(super) fn has_replica_set(&self, name: &str) -> bool {
         name.rsplit_once('-').is_some_and(|(prefix, _)| {
             prefix == self.name || name.len() == MAX_NAME && self.name.starts_with(prefix)
