@@ -28,8 +28,8 @@ pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
     draining.is_some_and(|it| it.reason == DRAIN_BLOCKED) || config.cordon_wait().is_some()
 }
 
-/// Describes the nodes whose reboots wait for their own cordons, and those whose cordons delay other
-/// nodes. One object has these names, so that an upgrade writes no node state for each node.
+/// Describes the nodes whose reboots wait for their own cordons, and those whose cordons delay
+/// other nodes. One object has these names, so that an upgrade writes no node state for each node.
 pub(super) fn describe_cordons(waiting: &[Box<str>], counted: &[Arc<str>]) -> Option<String> {
     let list = |names: &mut dyn Iterator<Item = &str>| names.collect::<ShortList>().join(", ");
     let reboots = waiting

@@ -17,7 +17,8 @@ use crate::{
     },
 };
 
-/// The interval at which the controller lists the pods of a node that somebody else may be draining.
+/// The interval at which the controller lists the pods of a node that somebody else may be
+/// draining.
 const POD_CHECK: Duration = Duration::from_secs(15);
 const POOL_UPDATE: &str = "the node is cordoned while its MachineConfigPool is being updated, so \
     its reboot waits for the end of that update";
@@ -105,8 +106,8 @@ impl DrainController {
         Ok(true)
     }
 
-    /// Leaves a node uncordoned if somebody has uncordoned it after its drain, and a pause holds it.
-    /// The node still counts toward `maxUnavailable`. Returns true for such a node.
+    /// Leaves a node uncordoned if somebody has uncordoned it after its drain, and a pause holds
+    /// it. The node still counts toward `maxUnavailable`. Returns true for such a node.
     pub(super) async fn stays_uncordoned(
         &self,
         name: &str,

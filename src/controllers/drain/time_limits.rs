@@ -32,8 +32,8 @@ impl DrainController {
         })
     }
 
-    /// Removes the start time of a drain that evicts no pod for now. Otherwise, its time limit could
-    /// expire, and delete pods before the first eviction.
+    /// Removes the start time of a drain that evicts no pod for now. Otherwise, its time limit
+    /// could expire, and delete pods before the first eviction.
     pub(super) async fn suspend_time_limit(
         &self,
         name: &str,

@@ -208,8 +208,8 @@ impl DrainWriter {
             DRAIN_REOPENED: "true",
             REBOOTS_STOPPED: stop.and_then(RebootStop::annotation),
         });
-        // The time limit of the first evictions can have expired long ago. But with this annotation,
-        // the cordon of an adopted drain would look foreign.
+        // The time limit of the first evictions can have expired long ago. But with this
+        // annotation, the cordon of an adopted drain would look foreign.
         if stop.is_none() || !state.has_adopted_drain() {
             annotations[DRAIN_STARTED] = time_now().into();
         }

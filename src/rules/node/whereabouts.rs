@@ -1,5 +1,5 @@
-//! The addresses that the IPAM plugin Whereabouts gives to pods. Unlike host-local, it does not skip
-//! the gateway.
+//! The addresses that the IPAM plugin Whereabouts gives to pods. Unlike host-local, it does not
+//! skip the gateway.
 //!
 //! This file follows `pkg/allocate/allocate.go` and `pkg/config/config.go` of Whereabouts.
 

@@ -296,9 +296,9 @@ fn external_vfs(interface: &Interface) -> i64 {
     }
 }
 
-/// Returns true if a user has taken a missing NIC out of all its policies, and the node has all NICs
-/// that they ask for. The first part alone is no proof, because a policy can list an alternative
-/// name.
+/// Returns true if a user has taken a missing NIC out of all its policies, and the node has all
+/// NICs that they ask for. The first part alone is no proof, because a policy can list an
+/// alternative name.
 fn is_given_up(
     interface: &Interface,
     stored: &SriovNetworkNodeStateSpec,

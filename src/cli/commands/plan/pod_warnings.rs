@@ -7,8 +7,8 @@ use super::{
 };
 use crate::{base::text::ShortList, rules::node::config_daemon::NodeEffect};
 
-/// Returns the warnings that the files add. `pods` is `None` if they are unknown, and each harm that
-/// no drain announces is then a warning.
+/// Returns the warnings that the files add. `pods` is `None` if they are unknown, and each harm
+/// that no drain announces is then a warning.
 pub(super) fn find(report: &PlanReport, pods: Option<&ListedPods>) -> Vec<String> {
     let nodes = |is_wanted: &dyn Fn(&PlannedNode) -> bool| -> HashSet<&str> {
         let all = report.nodes.iter().filter(|it| is_wanted(it));

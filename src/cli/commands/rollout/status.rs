@@ -62,9 +62,9 @@ const NOT_ENDED: u8 = 3;
   kubectl sriov rollout status node/worker-2
   kubectl sriov rollout status --watch=false --output json")]
 pub(super) struct RolloutStatusCommand {
-    /// Policies to wait for, or node/NAME or pool/NAME to wait only for these nodes. By default, the
-    /// command waits for all policies, pools and nodes. To wait only for the operator, the config
-    /// daemons and the device plugins, write config/default.
+    /// Policies to wait for, or node/NAME or pool/NAME to wait only for these nodes. By default,
+    /// the command waits for all policies, pools and nodes. To wait only for the operator, the
+    /// config daemons and the device plugins, write config/default.
     #[arg(value_name = "NAME", value_parser = Target::parse)]
     targets: Vec<Target>,
     /// Wait for the end of the rollout. With --watch=false, print its current state.
@@ -153,7 +153,8 @@ impl RolloutStatusCommand {
     }
 
     /// Reads the nodes only if they can change the result, so that a long rollout needs few small
-    /// requests for each report. With `searches`, a rollout that waits is searched for failed nodes.
+    /// requests for each report. With `searches`, a rollout that waits is searched for failed
+    /// nodes.
     async fn read(&self, cluster: &ConnectedCluster, searches: bool) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
         let reader = FactReader::new(cluster);

@@ -79,8 +79,8 @@ impl RolloutReport {
         }
     }
 
-    /// Adds a node that the user waits for, by itself or in its pool. Unlike in a whole rollout, the
-    /// node must be up and have reported.
+    /// Adds a node that the user waits for, by itself or in its pool. Unlike in a whole rollout,
+    /// the node must be up and have reported.
     pub(crate) fn add_chosen_node(
         &mut self,
         (name, node): (&str, &NodeSummary),

@@ -24,8 +24,8 @@ pub(crate) struct Orphan {
     pub(crate) lost_label: Option<String>,
 }
 
-/// Returns the resources of a node that have lost their last policy, or the label for it. An edit of
-/// a policy that still selects NICs is a decision, and leaves no such resource.
+/// Returns the resources of a node that have lost their last policy, or the label for it. An edit
+/// of a policy that still selects NICs is a decision, and leaves no such resource.
 pub(crate) fn orphaned_resources(
     node: &str,
     state: &NodeStateSummary,

@@ -27,8 +27,8 @@ pub(super) mod writes;
 /// A promise of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Check {
-    /// No pool has more nodes in a drain than it allows, also together with young cordons of others.
-    /// See `drains`.
+    /// No pool has more nodes in a drain than it allows, also together with young cordons of
+    /// others. See `drains`.
     Budget,
     /// A hold keeps its promises, and only the canaries get an unproven change. See `holds`,
     /// `drains`, `trials`.

@@ -117,7 +117,8 @@ impl Harm {
     }
 }
 
-/// Returns true if the administrator has cordoned a node, and its drain takes nothing from the pool.
+/// Returns true if the administrator has cordoned a node, and its drain takes nothing from the
+/// pool.
 fn is_parked(world: &World, server: &Server) -> bool {
     let pods = world.pods_on(&server.name);
     world.intent().cordoned.contains(&server.name)

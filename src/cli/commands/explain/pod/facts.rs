@@ -60,8 +60,8 @@ pub(crate) struct PodFacts {
     /// The problems of the other pods of its node, if the pod does not start. They can keep the VF
     /// that it has got.
     pub(super) neighbors: Vec<Explanation>,
-    /// The nodes that offer a device that the pod requests, or that its policy selects. Empty if the
-    /// pod has a node.
+    /// The nodes that offer a device that the pod requests, or that its policy selects. Empty if
+    /// the pod has a node.
     pub(super) nodes: Readable<Vec<OfferingNode>>,
 }
 

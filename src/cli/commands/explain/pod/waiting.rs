@@ -42,8 +42,8 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
     )]
 }
 
-/// Returns the reason, the fields and the next command of each answer. The advice to stop pods or to
-/// drain nodes is left out if the missing VFs of a node are enough.
+/// Returns the reason, the fields and the next command of each answer. The advice to stop pods or
+/// to drain nodes is left out if the missing VFs of a node are enough.
 fn explain_devices(
     facts: &PodFacts,
     nodes: &[OfferingNode],
