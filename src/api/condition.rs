@@ -25,14 +25,6 @@ pub(crate) const DRA_DUTY: &str = "configure the DRA driver";
 /// The condition of the config that says if the API server fails to call a webhook.
 pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
 
-impl super::SriovOperatorConfig {
-    /// Returns the condition [`WAITING_FOR_CORDONS`] if it is True.
-    pub(crate) fn cordon_wait(&self) -> Option<&Condition> {
-        self.condition(WAITING_FOR_CORDONS)
-            .filter(|it| it.status == "True")
-    }
-}
-
 /// The longest message of a condition.
 const MAX_MESSAGE_BYTES: usize = 2048;
 

@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 use serde_with::skip_serializing_none;
 
 use super::{
-    API_VERSION, DEFAULT_CONFIG_NAME, condition::Condition, features::Features,
+    API_VERSION, DEFAULT_CONFIG_NAME,
+    condition::{Condition, WAITING_FOR_CORDONS},
+    features::Features,
     resource::custom_resource,
 };
 
@@ -69,6 +71,14 @@ pub struct SriovOperatorConfigStatus {
     pub injector: Option<String>,
     /// Not used. The field exists for old objects.
     pub operator_webhook: Option<String>,
+}
+
+impl SriovOperatorConfig {
+    /// Returns the condition [`WAITING_FOR_CORDONS`] if it is True.
+    pub(crate) fn cordon_wait(&self) -> Option<&Condition> {
+        self.condition(WAITING_FOR_CORDONS)
+            .filter(|it| it.status == "True")
+    }
 }
 
 impl SriovOperatorConfigSpec {

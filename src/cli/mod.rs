@@ -6,7 +6,8 @@
 //! | `input` | reads files and clusters |
 //! | `preview` | predicts what files change in a cluster |
 //! | `reports` | the reports that several commands need |
-//! | `commands`, `leading_flags` | one file or folder for each command, and the flags before its name |
+//! | `leading_flags` | the flags before the name of a command |
+//! | `commands` | one file or folder for each command |
 //!
 //! The program looks at the name by which it is called. As `sriov-operator`, it has all commands.
 //! As `kubectl-sriov`, it is a plugin of kubectl with the commands for administrators, and as

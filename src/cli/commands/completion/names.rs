@@ -10,8 +10,10 @@ use kube::Client;
 use crate::{
     base::names::check_dns_label,
     cli::{
-        commands::explain::{ExplainTarget, WorkloadKind},
-        input::cluster::{ClusterArgs, ConnectedCluster, Part, installation::find_namespace},
+        input::{
+            cluster::{ClusterArgs, ConnectedCluster, Part, installation::find_namespace},
+            target::{ExplainTarget, WorkloadKind},
+        },
         leading_flags::find_flag,
         preview::definitions::NETWORK_KINDS,
     },

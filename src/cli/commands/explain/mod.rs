@@ -14,7 +14,6 @@ mod node;
 mod pod;
 mod pod_vfs;
 mod report;
-mod target;
 mod workload;
 
 use std::process::ExitCode;
@@ -26,8 +25,8 @@ use self::{
     pod::PodFacts,
     report::{ExplainReport, ExplainVerdict},
 };
-pub(crate) use self::{target::ExplainTarget, workload::WorkloadKind};
 use crate::{
+    cli::input::target::ExplainTarget,
     cli::{
         input::cluster::{ClusterArgs, ConnectedCluster, FactReader, misplaced},
         output::{self, ReportArgs},

@@ -1,11 +1,14 @@
 //! A cluster with the deletions and the files, from which the plan follows once its pods are known.
 
-use std::sync::Arc;
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use anyhow::Result;
 
 use super::{
-    PlanCommand, alternatives,
+    alternatives,
     listed_pods::{ListedPods, PodQuery},
     nodes::Baseline,
     pending::Pending,
@@ -17,7 +20,7 @@ use crate::{
         input::{cluster::FactReader, files::Document},
         preview::{
             api_server::{
-                Checker, FileFindings,
+                ApplyArgs, Checker, DeletionArgs, FileFindings,
                 deletions::{PrunedObject, has_own_network, prune},
                 lost_networks,
             },
@@ -30,6 +33,31 @@ use crate::{
 pub(super) const ONE_STEP: &str = "the files are valid only without the pruned objects. The plan assumes \
     that your tool deletes them first, and applies the files within 5 seconds, as Argo CD does \
     within one sync wave. With the operator webhook, Flux, Helm and PruneLast fail instead";
+
+/// The flags that say what the user deletes, and how the user applies the files.
+pub(super) struct ChangeFlags<'a> {
+    pub(super) deletions: &'a DeletionArgs,
+    pub(super) prune: bool,
+    pub(super) apply: &'a ApplyArgs,
+}
+
+impl ChangeFlags<'_> {
+    fn deletes(&self) -> bool {
+        self.prune || !self.deletions.is_empty()
+    }
+
+    fn count_invalid(&self, state: &ClusterState, documents: &[Document]) -> usize {
+        if documents.is_empty() {
+            return 0;
+        }
+        let mut checker = Checker::new(state.clone()).applying(self.apply);
+        checker
+            .check_all(documents)
+            .iter()
+            .filter(|it| !it.allowed)
+            .count()
+    }
+}
 
 pub(super) struct Draft<'a> {
     documents: &'a [Document],
@@ -47,37 +75,37 @@ pub(super) struct Draft<'a> {
 impl<'a> Draft<'a> {
     /// Fails if the cluster would deny one of the objects.
     pub(super) fn new(
-        command: &PlanCommand,
+        flags: &ChangeFlags<'_>,
         mut state: ClusterState,
         documents: &'a [Document],
     ) -> Result<Self> {
         let before = Baseline::new(&state);
-        let has_input = command.deletes() || !documents.is_empty();
+        let has_input = flags.deletes() || !documents.is_empty();
         // Both plans must have the same assumption.
-        state.may_lose_networks = command.prune && !has_own_network(&state, documents);
+        state.may_lose_networks = flags.prune && !has_own_network(&state, documents);
         let pending = has_input.then(|| plan_pending(&mut state, &before, documents));
-        let invalid = if command.deletes() {
-            command.count_invalid(&state, documents)
+        let invalid = if flags.deletes() {
+            flags.count_invalid(&state, documents)
         } else {
             0
         };
-        command.deletions.apply(&mut state)?;
-        let pruned = if command.prune {
+        flags.deletions.apply(&mut state)?;
+        let pruned = if flags.prune {
             prune(&mut state, documents)
         } else {
             Vec::new()
         };
         // If the cluster denies the files without the deletions, the user must delete first. The
         // config daemon then acts on the state between both steps, so the plan includes that state.
-        let needs_deletions = invalid > 0 && command.count_invalid(&state, documents) < invalid;
-        let between = (needs_deletions && !command.prune).then(|| state.clone());
+        let needs_deletions = invalid > 0 && flags.count_invalid(&state, documents) < invalid;
+        let between = (needs_deletions && !flags.prune).then(|| state.clone());
         let mut checker = Checker::new(state)
-            .applying(&command.apply)
+            .applying(flags.apply)
             .omitting_protections();
         let findings = checker.accept_all(documents)?;
         checker.nic_list.print();
         let mut notes = Vec::new();
-        if command.prune {
+        if flags.prune {
             notes.extend(needs_deletions.then(|| ONE_STEP.to_owned()));
             notes.extend(lost_networks::describe_unpruned(&checker.state, documents));
         }
@@ -149,7 +177,7 @@ impl<'a> Draft<'a> {
         let ends_use = !lost_networks::endangered(&state).is_empty();
         report.pending = self
             .pending
-            .map_or_default(|it| Pending::new(&it, &report, ends_use));
+            .map_or_default(|it| compare_plans(&it, &report, ends_use));
         let gaps = protections::find(&state, documents, &report.nodes);
         let of_pods = pod_warnings::find(&report, pods);
         let warnings = &mut report.warnings;
@@ -189,6 +217,53 @@ fn plan_pending(state: &mut ClusterState, before: &Baseline, documents: &[Docume
         state.vf_users = None;
     }
     report
+}
+
+/// Compares the plans before and after the files. If the files end the wait of a node, they
+/// cause all its changes. `ends_use` is true if a network of the cluster goes or changes.
+fn compare_plans(before: &PlanReport, after: &PlanReport, ends_use: bool) -> Pending {
+    let holds: HashMap<_, _> = holds_of(after).collect();
+    let is_released = |(node, reason): &(&str, WaitReason)| match (reason, holds.get(node)) {
+        // The pods can have ended by themselves.
+        (WaitReason::ResourceInUse, later) => ends_use && later != Some(reason),
+        (_, None) => true,
+        // A window or a trial ends without a person.
+        (_, Some(later)) => reason.is_pause() && !later.is_pause(),
+    };
+    let released: HashSet<&str> = holds_of(before)
+        .filter(is_released)
+        .map(|it| it.0)
+        .collect();
+    let nodes = before
+        .nodes
+        .iter()
+        .filter(|it| !released.contains(&*it.name));
+    let mut shrinking = HashSet::new();
+    for row in &before.shrinking_resources {
+        let nodes = row.nodes.iter().filter(|it| !released.contains(&*it.name));
+        shrinking.extend(nodes.map(|it| (row.resource.clone(), it.clone())));
+    }
+    Pending {
+        moved: nodes
+            .clone()
+            .map(|it| (it.name.clone(), it.moved_resources.clone()))
+            .collect(),
+        changes: nodes
+            .map(|it| (it.name.clone(), it.changes.clone()))
+            .collect(),
+        shrinking,
+        warnings: before.warnings.iter().cloned().collect(),
+    }
+}
+
+fn holds_of(report: &PlanReport) -> impl Iterator<Item = (&str, WaitReason)> {
+    let groups = report.held.iter();
+    groups.flat_map(|group| {
+        group
+            .nodes
+            .iter()
+            .map(|node| (&**node, group.wait_reason()))
+    })
 }
 
 fn find_nodes_with_orphans(state: &ClusterState) -> impl Iterator<Item = &str> {

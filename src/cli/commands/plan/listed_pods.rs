@@ -8,7 +8,7 @@ use kube::api::ObjectMeta;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::protected_pods::{Budgets, ListedBudget};
+use super::budgets::{Budgets, ListedBudget};
 use crate::{
     cli::{
         input::cluster::{FactReader, pod_networks::selected_networks},

@@ -6,6 +6,7 @@
 //! ```
 
 mod alternatives;
+mod budgets;
 mod daemon_set_pods;
 mod draft;
 mod evicted_pods;
@@ -30,7 +31,11 @@ use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result, ensure};
 
-use self::{draft::Draft, fail_on::PlanFinding, report::PlanReport};
+use self::{
+    draft::{ChangeFlags, Draft},
+    fail_on::PlanFinding,
+    report::PlanReport,
+};
 use crate::{
     cli::{
         input::{
@@ -39,7 +44,7 @@ use crate::{
         },
         output::{self, ReportArgs},
         preview::{
-            api_server::{ApplyArgs, Checker, DeletionArgs, kubectl_apply::use_context},
+            api_server::{ApplyArgs, DeletionArgs, kubectl_apply::use_context},
             source::{
                 flags::{SourceArgs, check_dump_has_nodes, kinds},
                 live,
@@ -175,30 +180,22 @@ impl PlanCommand {
             state.is_hosted = platform.is_ok_and(|it| it.is_hosted);
         }
         protections::read_misplaced_pools(cluster, &mut state).await;
-        let draft = Draft::new(self, state, documents)?;
+        let draft = Draft::new(&self.flags(), state, documents)?;
         Ok(Box::pin(draft.with_pods(&FactReader::new(cluster))).await)
     }
 
     /// Returns the plan for the deletions and these objects. Fails if the cluster would deny one of
     /// the objects.
     fn plan(&self, state: ClusterState, documents: &[Document]) -> Result<PlanReport> {
-        Ok(Draft::new(self, state, documents)?.without_pods())
+        Ok(Draft::new(&self.flags(), state, documents)?.without_pods())
     }
 
-    fn deletes(&self) -> bool {
-        self.prune || !self.deletions.is_empty()
-    }
-
-    fn count_invalid(&self, state: &ClusterState, documents: &[Document]) -> usize {
-        if documents.is_empty() {
-            return 0;
+    fn flags(&self) -> ChangeFlags<'_> {
+        ChangeFlags {
+            deletions: &self.deletions,
+            prune: self.prune,
+            apply: &self.apply,
         }
-        let mut checker = Checker::new(state.clone()).applying(&self.apply);
-        checker
-            .check_all(documents)
-            .iter()
-            .filter(|it| !it.allowed)
-            .count()
     }
 }
 

@@ -24,7 +24,7 @@ use crate::{
             installation,
             listed_state::ListedNodeState,
             misplaced,
-            node::{NameAndNode, NodesByName},
+            node::{NameAndNode, NodesByName, read_nodes},
             polling::Polling,
         },
         output::{ReportArgs, progress::ProgressLines},
@@ -243,14 +243,6 @@ async fn add_nodes(
         bail!(reason);
     }
     Ok(())
-}
-
-pub(super) async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
-    let mut nodes = NodesByName::new();
-    let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
-    let all = Collection::of::<Node>(None);
-    reader.scan(&all, |_| true, add).await.required()?;
-    Ok(nodes)
 }
 
 /// Reads the workloads in the order in which an upgrade changes them, so that it cannot pass

@@ -4,12 +4,11 @@ use anyhow::{Context as _, Result, bail};
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
 
-use super::status::read_nodes;
 use crate::{
     api::{SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig},
     base::time,
     cli::{
-        input::cluster::{FactReader, listed_state::ListedNodeState},
+        input::cluster::{FactReader, listed_state::ListedNodeState, node::read_nodes},
         reports::rollout::{RolloutReport, chosen_nodes::NodeSources},
     },
     k8s::collection::Collection,

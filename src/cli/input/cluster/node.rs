@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::{Node, Pod, PodSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::{FactReader, ReadError};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus,
@@ -36,6 +37,15 @@ impl TryFrom<Value> for NameAndNode {
         let name = String::deserialize(&node["metadata"]["name"])?;
         Ok(Self(name, NodeSummary::deserialize(node)?))
     }
+}
+
+/// Returns all Nodes, except for the malformed ones.
+pub(crate) async fn read_nodes(reader: &FactReader<'_>) -> Result<NodesByName, ReadError> {
+    let mut nodes = NodesByName::new();
+    let add = |_: &_, NameAndNode(name, node)| drop(nodes.insert(name, node));
+    let all = Collection::of::<Node>(None);
+    reader.scan(&all, |_| true, add).await.required()?;
+    Ok(nodes)
 }
 
 /// The steps for a NIC that is not in the list of supported NICs.

@@ -6,7 +6,10 @@ use std::{collections::BTreeSet, time::Duration};
 
 use jiff::Timestamp;
 
-use super::{DrainBudget, DrainGroup, DrainNode, SharedName};
+use super::{
+    DrainBudget, DrainGroup, DrainNode, SharedName,
+    cordon_facts::{CordonFacts, CountedCordon, SeenCordon},
+};
 use crate::{
     base::time::{after, span},
     rules::model::NodeSummary,
@@ -15,73 +18,6 @@ use crate::{
 /// The time for which a cordon still counts after its end. It bridges the gap to the next node of
 /// an upgrade.
 const AFTER_CORDON: Duration = Duration::from_mins(2);
-
-/// The facts that decide if the cordon of a node counts.
-#[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub(super) struct CordonFacts {
-    lasting: Option<Box<SeenCordon>>,
-    /// The time until which a cordon that has ended counts.
-    ended_counts_until: Option<Box<Timestamp>>,
-    has_settings: bool,
-    /// The upstream operator has begun the drain of the node, so its cordon is ours.
-    is_adopted: bool,
-    /// Only a drain brings the VFs of the node back, so no cordon delays it.
-    has_lost_vfs: bool,
-    is_marked_as_ours: bool,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct SeenCordon {
-    since: Timestamp,
-    has_joined: bool,
-    /// The cordon has lacked `cordoned-by` at some time.
-    was_foreign: bool,
-    /// `None` once the cordon is old.
-    counts_until: Option<Timestamp>,
-}
-
-impl CordonFacts {
-    fn is_foreign(&self) -> bool {
-        self.lasting.is_some() && !self.is_marked_as_ours && !self.is_adopted
-    }
-
-    /// A cordon that is handed over still counts, because the drain of its node can wait.
-    fn counts_while_lasting(&self) -> bool {
-        let is_young =
-            |it: &SeenCordon| it.was_foreign && !it.has_joined && it.counts_until.is_some();
-        self.has_settings && !self.is_adopted && self.lasting.as_deref().is_some_and(is_young)
-    }
-
-    fn counts(&self) -> bool {
-        self.counts_while_lasting() || self.ended_counts_until.is_some()
-    }
-
-    pub(super) fn counted<'a>(
-        &self,
-        node: &'a SharedName,
-        is_only_reason: bool,
-    ) -> Option<CountedCordon<'a>> {
-        self.counts().then(|| CountedCordon {
-            node,
-            is_only_reason,
-            is_handed_over: self.is_handed_over(),
-        })
-    }
-
-    fn is_handed_over(&self) -> bool {
-        self.lasting.is_some() && self.is_marked_as_ours
-    }
-}
-
-/// A cordon that counts in a group.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct CountedCordon<'a> {
-    pub(super) node: &'a SharedName,
-    /// True if the node counts for no other reason.
-    pub(super) is_only_reason: bool,
-    is_handed_over: bool,
-}
 
 impl DrainGroup<'_> {
     /// Returns the cordons that count against the drain of a node. Nodes that are handed over would

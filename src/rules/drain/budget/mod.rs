@@ -4,6 +4,7 @@
 //! from all nodes. This takes less than a millisecond for ten thousand nodes, while a drain takes
 //! minutes.
 
+mod cordon_facts;
 mod cordons;
 mod node_result;
 
@@ -15,7 +16,7 @@ use std::{
 
 use jiff::Timestamp;
 
-use self::cordons::{CordonFacts, CountedCordon};
+use self::cordon_facts::{CordonFacts, CountedCordon};
 use super::foreign_cordon::describe_counted;
 use crate::{
     base::field_error::FieldError,

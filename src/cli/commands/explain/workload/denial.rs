@@ -2,8 +2,9 @@
 
 use k8s_openapi::api::core::v1::Event;
 
-use super::object::{Workload, WorkloadKind};
+use super::object::Workload;
 use crate::{
+    cli::input::target::WorkloadKind,
     cli::{
         commands::explain::{
             events::{last_event, read_events},

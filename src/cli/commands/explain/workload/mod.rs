@@ -13,12 +13,13 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use self::object::Workload;
-pub(crate) use self::object::WorkloadKind;
 use super::{
     explanation::Explanation,
     pod::{self, PodFacts},
 };
-use crate::{cli::input::cluster::FactReader, k8s::collection::Collection};
+use crate::{
+    cli::input::cluster::FactReader, cli::input::target::WorkloadKind, k8s::collection::Collection,
+};
 
 /// Returns the answers about a workload. Fails if it does not exist, or if the user may not read it.
 pub(super) async fn explain(

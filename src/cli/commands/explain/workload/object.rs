@@ -1,48 +1,16 @@
 //! The object that creates the pods, and what its status says about them.
 
-use k8s_openapi::api::{
-    apps::v1::{DaemonSet, Deployment, StatefulSet},
-    batch::v1::Job,
-    core::v1::Pod,
-};
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde_json::Value;
 
-use crate::{
-    cli::commands::explain::explanation::{Evidence, Explanation},
-    k8s::collection::Collection,
+use crate::cli::{
+    commands::explain::explanation::{Evidence, Explanation},
+    input::target::WorkloadKind,
 };
 
 /// Kubernetes shortens the name of a `ReplicaSet` to this length.
 const MAX_NAME: usize = 253;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WorkloadKind {
-    Deployment,
-    StatefulSet,
-    DaemonSet,
-    Job,
-}
-
-impl WorkloadKind {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Deployment => "Deployment",
-            Self::StatefulSet => "StatefulSet",
-            Self::DaemonSet => "DaemonSet",
-            Self::Job => "Job",
-        }
-    }
-
-    pub(crate) fn collection(self, namespace: &str) -> Collection {
-        match self {
-            Self::Deployment => Collection::of::<Deployment>(Some(namespace)),
-            Self::StatefulSet => Collection::of::<StatefulSet>(Some(namespace)),
-            Self::DaemonSet => Collection::of::<DaemonSet>(Some(namespace)),
-            Self::Job => Collection::of::<Job>(Some(namespace)),
-        }
-    }
-}
 
 pub(super) struct Workload<'a> {
     pub(super) kind: WorkloadKind,

@@ -49,7 +49,7 @@ async fn gate(
         .iter()
         .map(|it| Document::new("test", it.clone()))
         .collect();
-    let draft = Draft::new(&command(flags).unwrap(), state, &documents).unwrap();
+    let draft = Draft::new(&command(flags).unwrap().flags(), state, &documents).unwrap();
     let cluster = ConnectedCluster::fake(&api);
     let report = Box::pin(draft.with_pods(&FactReader::new(&cluster))).await;
     let lists = api.requests("/pods?");

@@ -1,11 +1,45 @@
-//! The object that the user asks about.
+//! The object that the user names for `explain`.
 
 use std::fmt;
 
 use anyhow::{Result, anyhow, bail};
+use k8s_openapi::api::{
+    apps::v1::{DaemonSet, Deployment, StatefulSet},
+    batch::v1::Job,
+};
 
-use super::workload::WorkloadKind;
-use crate::base::{names::check_dns_subdomain, text::quote};
+use crate::{
+    base::{names::check_dns_subdomain, text::quote},
+    k8s::collection::Collection,
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WorkloadKind {
+    Deployment,
+    StatefulSet,
+    DaemonSet,
+    Job,
+}
+
+impl WorkloadKind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Deployment => "Deployment",
+            Self::StatefulSet => "StatefulSet",
+            Self::DaemonSet => "DaemonSet",
+            Self::Job => "Job",
+        }
+    }
+
+    pub(crate) fn collection(self, namespace: &str) -> Collection {
+        match self {
+            Self::Deployment => Collection::of::<Deployment>(Some(namespace)),
+            Self::StatefulSet => Collection::of::<StatefulSet>(Some(namespace)),
+            Self::DaemonSet => Collection::of::<DaemonSet>(Some(namespace)),
+            Self::Job => Collection::of::<Job>(Some(namespace)),
+        }
+    }
+}
 
 /// The object that the user asks about.
 #[derive(Clone, Debug, PartialEq, Eq)]
