@@ -19,10 +19,14 @@ use crate::{
     base::time,
     caches::Caches,
     controllers::{ControllerContext, ControllerInputs, Queue, shared::node_table::VerdictChange},
-    k8s::cache::{Cache, CacheChange},
+    k8s::{
+        apply::LiveObject,
+        cache::{Cache, CacheChange},
+    },
     rules::{
         drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
+        render::CONFIG_DAEMON,
         rollout::{
             hold::{CurrentHolds, rollout_settings},
             stored::{NodeStateSummary, StoredPool},
@@ -38,6 +42,7 @@ pub(crate) struct DrainCaches {
     pub(crate) states: Cache<NodeStateSummary>,
     pub(crate) config: Cache<SriovOperatorConfig>,
     pub(crate) pools: Cache<StoredPool>,
+    daemon_sets: Cache<LiveObject>,
     /// The nodes whose drain waits for an administrator, or for a new spec.
     pub(crate) held: Mutex<BTreeSet<Box<str>>>,
     /// The nodes whose request is older than the settings of their config daemon.
@@ -129,6 +134,7 @@ impl DrainCaches {
             states,
             config,
             pools,
+            daemon_sets: inputs.read(caches.daemon_sets()),
             openshift: is_openshift.then(|| OpenShiftCaches::new(caches, inputs)),
             budget,
             queue: inputs.queue().clone(),
@@ -171,6 +177,13 @@ impl DrainCaches {
     pub(super) fn is_uninstalled(&self, node: &NodeSummary) -> bool {
         self.config.installed().is_none()
             && (self.had_config.load(Ordering::Relaxed) || node.allocation().step.is_some())
+    }
+
+    /// Returns true if a new config has no config daemon yet. Until then, its controller resets the
+    /// completed drains of schedulable nodes, which a backup can contain.
+    pub(super) fn awaits_config_daemon(&self, namespace: &str) -> bool {
+        self.config.installed().is_some()
+            && self.daemon_sets.get(namespace, CONFIG_DAEMON).is_none()
     }
 
     /// Records that the drain of a node cannot begin. The node needs neither a share of the drain

@@ -45,6 +45,7 @@ impl DrainController {
             || view.external
             || view.is_stale
             || self.caches.is_uninstalled(node)
+            || self.caches.awaits_config_daemon(&self.namespace)
             || node.daemon_request().is_none()
             || self.cluster.read(Cluster::daemon_settings).disables_drain
         {
