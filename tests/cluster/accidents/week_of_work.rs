@@ -73,16 +73,16 @@ async fn the_revert_of_a_held_change_announces_no_drain() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_renamed_nic_has_a_deadline() -> Result<()> {
+async fn a_renamed_nic_is_named_and_needs_no_drain() -> Result<()> {
     let scene = configured(&json!({})).await?;
     let admin = scene.admin();
     let mut status = admin.must_get(NODE_STATE, "worker-0").await?["status"].take();
     status["interfaces"][0]["name"] = "ens4f0".into();
     let report = json!({ "interfaces": status["interfaces"] });
     admin.merge_status(NODE_STATE, "worker-0", &report).await?;
-    let said = ["worker-0: ens1f0 is now ens4f0", "lose VFs at about 20"];
-    prints(&scene, "status", 0, &said).await?;
-    prints(&scene, "plan --fail-on drain", 3, &said).await
+    let said = ["worker-0 (ens1f0 is now ens4f0)", "add the new name"];
+    prints_soon(&scene, "status", 0, &said).await?;
+    prints(&scene, "plan --fail-on drain", 0, &["0 drain"]).await
 }
 
 #[tokio::test]

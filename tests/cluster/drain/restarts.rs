@@ -217,6 +217,11 @@ async fn a_new_leader_with_a_stale_watch_keeps_the_limit() -> Result<()> {
     // The previous leader drains the other node, and ends.
     gateway.make(Trouble::StaleWatch(&["nodes", "sriovnetworknodestates"]));
     set_drain_request(&admin, "b", DRAIN).await?;
+    let cordon = json!({
+        "metadata": { "annotations": { CORDONED_BY: "sriov-operator" } },
+        "spec": { "unschedulable": true },
+    });
+    admin.merge(NODE, "b", &cordon).await?;
     let drained = json!({ "metadata": { "annotations": { CURRENT: COMPLETE } } });
     admin.merge(NODE_STATE, "b", &drained).await?;
     admin.delete(LEASE, "sriov-operator").await?;

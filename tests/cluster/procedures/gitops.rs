@@ -155,10 +155,10 @@ impl GitCluster {
             commands("test:plan-pull-request")?
         );
         let renamed = objects("faster", 4);
-        // The pods keep their VFs until the network goes too.
+        // The pods keep their VFs until the network goes too, and the drains follow.
         for (files, drains, says) in [
             (&renamed[..], " 0 drain", ""),
-            (&renamed[..2], " 0 drain", "the change waits until you"),
+            (&renamed[..2], " 2 drain", "the change waits until you"),
             (&renamed[..1], " 2 drain", "because the files have none"),
         ] {
             self.argocd.write(files)?;

@@ -124,7 +124,9 @@ async fn a_resource_in_use_outlasts_its_last_policy() -> Result<()> {
     let plan = cli::run(&kubeconfig, &["plan", "--delete", "fast", "-o=json"]).await?;
     let plan: Value = serde_json::from_str(&plan.succeeded()?)?;
     ensure!(plan["held"].to_string().contains(says), "{plan:#}");
-    ensure!(plan["summary"]["drain"] == 1, "{plan:#}");
+    // The drain of the held node follows its wait.
+    ensure!(plan["held"][0]["nodes"] == json!([NODES[0]]), "{plan:#}");
+    ensure!(plan["summary"]["drain"] == 2, "{plan:#}");
 
     rollout.admin.delete(POLICY, "fast").await?;
     rollout.until_specs(&[4, 0]).await?;

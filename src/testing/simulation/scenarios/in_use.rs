@@ -66,7 +66,13 @@ fn the_commands_show_the_wait_and_the_deletion_of_the_network_ends_it() {
                 .plan(&["--delete", POLICY], Vec::new())
                 .await
                 .unwrap();
-            assert_eq!(plan["nodes"], json!([]), "{plan:#}");
+            // Each node waits, and its drain follows.
+            assert_eq!(plan["summary"]["drain"], 2, "{plan:#}");
+            let held = plan["held"].as_array().unwrap().iter();
+            let held: Vec<_> = held
+                .flat_map(|it| it["nodes"].as_array().unwrap())
+                .collect();
+            assert_eq!(held, ["n0", "n1"], "{plan:#}");
             delete_policy(world).await;
             let commands = commands(world);
             for report in [

@@ -118,7 +118,13 @@ async fn pause_and_resume_write_before_they_read_for_a_warning() -> Result<()> {
         let asked = gateway.asked();
         let write = asked.iter().position(|it| it.method == "PATCH");
         let before = &asked[..write.context("nothing was written")?];
-        ensure!(before.iter().all(|it| is_needed(&it.uri)), "{before:#?}");
+        // The pause of a deleted config must end first, or the operator could pause again.
+        let is_kept_pause = |uri: &str| line == "resume" && uri.ends_with("/sriov-operator-trials");
+        let mut uris = before.iter().map(|it| &it.uri);
+        ensure!(
+            uris.all(|it| is_needed(it) || is_kept_pause(it)),
+            "{line}: {before:#?}"
+        );
     }
     Ok(())
 }
