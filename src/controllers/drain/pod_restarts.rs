@@ -55,7 +55,11 @@ impl DrainController {
         });
         let is_due = is_due && self.may_restart_pods(node, state);
         let mut restarts = match before_reboot {
-            _ if is_due => self.open_restarts(name),
+            _ if is_due => {
+                let mut restarts = self.open_restarts(name);
+                restarts.pods.recall(state.completed_drain());
+                restarts
+            }
             Some(pods) if !pods.is_empty() && node.drain_request() == Some(IDLE) => Restarts {
                 pods: RestartedPods::after_reboot(pods),
                 ..Restarts::default()

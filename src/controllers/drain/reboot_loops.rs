@@ -46,7 +46,10 @@ impl DrainController {
         let Some(judged) = judged.filter(|_| !settings.disables_drain) else {
             return Ok(ReconcileOutcome::Done);
         };
-        let since = judged.verdict.since.max(state.drain_completed());
+        let since = judged
+            .verdict
+            .since
+            .max(state.completed_drain().map(|it| it.at));
         let events = read_reboot_events(&self.client, &self.namespace, name).await?;
         let last = events.into_iter().filter_map(|(at, _)| at).max();
         if last.is_none() || last < since {

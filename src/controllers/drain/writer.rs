@@ -35,8 +35,9 @@ use crate::{
     },
     rules::{
         drain::{
-            CordonAction, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, MachinePool, pause,
-            reboot_stop::RebootStop, reboots::full_drain_annotations, restart_duty::RestartDuty,
+            CordonAction, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, MachinePool,
+            node_vfs::NodeVfs, pause, reboot_stop::RebootStop, reboots::full_drain_annotations,
+            restart_duty::RestartDuty,
         },
         model::{CORDONED_BY_OPERATOR, NodeSummary},
         rollout::stored::NodeStateSummary,
@@ -240,12 +241,18 @@ impl DrainWriter {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<(), Error> {
+        // The next leader may see only the report after the change. No cache has the single VFs.
+        let vfs = self
+            .read_state(name)
+            .await?
+            .as_ref()
+            .map_or_default(NodeVfs::new);
         let annotations = json!({
             CURRENT_STATE: DRAIN_COMPLETE,
             DRAIN_DOUBT: null,
             DRAIN_REOPENED: null,
             REBOOTS_STOPPED: null,
-            RESTART_DUE: RestartDuty::new(time::now(), []).to_string(),
+            RESTART_DUE: RestartDuty::new(time::now(), vfs.destroyed_resources()).to_string(),
         });
         self.patch_state(name, state, annotations).await
     }

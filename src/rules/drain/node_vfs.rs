@@ -97,27 +97,30 @@ impl NodeVfs {
         destroyed.filter_map(|vf| vf.resource.as_deref()).collect()
     }
 
+    /// Returns true if the spec gives a VF to this resource.
+    pub(crate) fn has_resource(&self, name: &str) -> bool {
+        self.0
+            .values()
+            .any(|vf| vf.resource.as_deref() == Some(name))
+    }
+
     /// Returns the resources of which a pod has VFs that Multus does not name.
     pub(crate) fn unnamed_resources<'a>(&self, pod: &'a DrainedPod) -> Vec<&'a str> {
         pod.unnamed_resources(|address| self.0.get(address)?.resource.as_deref())
     }
 
     /// Returns true if `test` is true for a VF that the pod can have. An unnamed VF can be each VF
-    /// of its resource. If that resource has left the spec, it can be each VF without a resource.
+    /// of its resource. If that resource has left the spec, for example by a rename, it can be
+    /// each VF.
     fn has_vf_of(&self, pod: &DrainedPod, test: impl Fn(&str, &NodeVf) -> bool) -> bool {
         let known = |address: &str| self.0.get_key_value(address);
         let mut named = pod.addresses.iter().filter_map(|it| known(it));
         let has_unnamed = |name: &str| {
-            let is_in_spec = |name: &&str| {
-                self.0
-                    .values()
-                    .any(|vf| vf.resource.as_deref() == Some(name))
-            };
-            let resource = Some(name).filter(is_in_spec);
+            let resource = Some(name).filter(|it| self.has_resource(it));
             let mut own = self
                 .0
                 .iter()
-                .filter(|(_, vf)| vf.resource.as_deref() == resource);
+                .filter(|(_, vf)| resource.is_none() || vf.resource.as_deref() == resource);
             own.any(|(address, vf)| test(address, vf))
         };
         named.any(|(address, vf)| test(address, vf))

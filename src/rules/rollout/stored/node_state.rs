@@ -289,9 +289,9 @@ impl NodeStateSummary {
         stop.filter(|_| self.is_reopened())
     }
 
-    /// Returns the time when the operator last completed a drain whose restarts are open.
-    pub(crate) fn drain_completed(&self) -> Option<Timestamp> {
-        Some(self.drain.restart_duty.as_ref()?.at)
+    /// Returns the record of the last completed drain whose restarts are open.
+    pub(crate) fn completed_drain(&self) -> Option<&RestartDuty> {
+        self.drain.restart_duty.as_deref()
     }
 
     /// Returns true if the upstream operator or an external drainer has begun the present drain.
@@ -306,7 +306,7 @@ impl NodeStateSummary {
 
     /// Returns the restarts that a drain has left open. During a drain, that drain decides.
     pub(crate) fn restart_duty(&self) -> Option<&RestartDuty> {
-        let duty = self.drain.restart_duty.as_deref();
+        let duty = self.completed_drain();
         duty.filter(|_| !is_draining_or_drained(self.drain_progress()))
     }
 

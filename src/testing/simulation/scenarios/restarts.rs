@@ -118,6 +118,10 @@ async fn end_first_drain(world: &World) -> &Rc<Server> {
     let drained = || world.servers.iter().find(|it| is_drained(world, it));
     wait_for(world, "a drain", || drained().is_some()).await;
     let server = drained().unwrap();
+    // The next leader needs the resource also if it starts only after the change.
+    let state = world.state(server);
+    let duty = state.annotation("sriovnetwork.openshift.io/restart-due");
+    assert!(duty.ends_with(" fast"), "{duty}");
     wait_for(world, "the uncordon", || is_idle(world, server)).await;
     assert_eq!(world.state(server)["status"]["syncStatus"], "InProgress");
     server

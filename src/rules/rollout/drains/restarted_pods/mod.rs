@@ -51,9 +51,16 @@ impl RestartedPods {
         }
     }
 
+    /// Takes the record of the completed drain, unless this leader has seen the old VFs.
+    pub(crate) fn recall(&mut self, completed: Option<&RestartDuty>) {
+        self.inherited = completed.filter(|_| self.before.is_none()).cloned();
+    }
+
     /// Returns the record for the next leader, unless no pod has to restart any more.
     pub(crate) fn duty(&self, ended_at: Timestamp) -> Option<RestartDuty> {
         let resources = self.before.iter().flat_map(NodeVfs::destroyed_resources);
+        let inherited = self.inherited.iter().flat_map(|it| &it.resources);
+        let resources = resources.chain(inherited.map(|it| &**it));
         (!self.is_done).then(|| RestartDuty::new(ended_at, resources))
     }
 
@@ -145,7 +152,12 @@ impl RestartedPods {
         let before = self.before.clone().unwrap_or_default();
         let has_lost_vf = before.find_losses(state);
         let after = NodeVfs::new(state);
-        let is_destroyed = |name| self.inherited.iter().any(|it| it.has_resource(name));
+        // The record has the new name of a renamed resource.
+        let is_destroyed = |name| {
+            self.inherited.iter().any(|it| {
+                it.has_resource(name) || !it.resources.is_empty() && !after.has_resource(name)
+            })
+        };
         older.retain(|pod| {
             has_lost_vf(pod) || after.unnamed_resources(pod).into_iter().any(is_destroyed)
         });

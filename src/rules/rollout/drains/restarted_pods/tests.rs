@@ -294,3 +294,46 @@ fn the_next_leader_restarts_the_older_pods_of_a_destroyed_resource() {
         assert_eq!(next.choose_lost(&pods).len(), restarts, "{case}");
     }
 }
+
+/// Returns a pod whose VF belongs to no network.
+fn pod_without_network() -> DrainedPod {
+    pod("a", &annotated(NETWORK_STATUS, Value::Null))
+}
+
+fn renamed(state: &SriovNetworkNodeState) -> SriovNetworkNodeState {
+    serde_json::from_str(&json!(state).to_string().replace("fast", "faster")).unwrap()
+}
+
+#[test]
+fn a_pod_with_a_vf_of_a_renamed_resource_restarts_if_the_change_destroys_a_vf() {
+    let vfio = json!({"driver": "vfio-pci"});
+    let pods = [pod_without_network()];
+    for (wanted, restarts) in [(2, false), (4, true)] {
+        let before = NodeVfs::new(&renamed(&state("InProgress", wanted, 2, &vfio)));
+        assert_eq!(before.is_blocked_by(&pods[0]), restarts, "{wanted}");
+        let first = RestartedPods {
+            before: Some(before),
+            ..RestartedPods::default()
+        };
+        let next = RestartedPods::resume(first.duty(Timestamp::MAX).unwrap());
+        for mut leader in [first, next] {
+            leader.judge(&pods, &renamed(&state("Succeeded", wanted, wanted, &vfio)));
+            assert_eq!(
+                leader.choose_lost(&pods).len(),
+                usize::from(restarts),
+                "{wanted}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_leader_that_has_missed_the_change_uses_the_record_of_the_completed_drain() {
+    let completed = RestartDuty::parse("2027-01-01T00:00:30Z fast").unwrap();
+    let mut leader = RestartedPods::default();
+    leader.recall(Some(&completed));
+    assert_eq!(leader.duty(completed.at), Some(completed));
+    let pods = [pod_without_network()];
+    leader.judge(&pods, &state("Succeeded", 4, 4, &json!({})));
+    assert_eq!(leader.choose_lost(&pods).len(), 1);
+}
