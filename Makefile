@@ -103,7 +103,7 @@ deny: tools ## check the licenses, sources and advisories of the dependencies
 generate: tools ## write all generated files: the CRDs, the expected objects of the templates, the rights, the manifests and parts of the pages
 	$(CARGO) test --quiet --no-run --test suite
 	"$${CARGO_TARGET_DIR:-target}/debug/sriov-operator" crds --directory deploy/crds
-	GENERATE=1 $(CARGO) test --quiet --lib -- rules::render::tests::golden the_manual_lists_each_error the_table_of_waits
+	GENERATE=1 $(CARGO) test --quiet --lib -- rules::render::tests::golden the_manual_lists_each_error the_table_of_waits the_pages_show_a_real_plan
 	GENERATE=1 $(CARGO) test --quiet --test suite -- chart::object_rights chart::documents::the_readme_lists
 	GENERATE=1 $(CARGO) test --quiet --test suite -- docs::generated docs::custom_resources docs::examples
 	@$(call set_up,etcd kube-apiserver,test --quiet --no-run --test suite); \

@@ -6,12 +6,11 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
 
 use super::pages::{Page, fenced};
 use super::workloads::workload_examples;
 use crate::support::generated;
-use crate::support::manifests::{read_yaml, root};
+use crate::support::manifests::root;
 use crate::support::operator::binary;
 
 const CHECK: [&str; 4] = ["check", "--cluster-state", "tests/data/seed.yaml", "-"];
@@ -41,34 +40,6 @@ fn every_admission_rule_has_the_shown_output() -> Result<()> {
     }
     ensure!(seen >= 20, "only {seen} examples were found");
     Ok(())
-}
-
-#[test]
-fn the_plan_has_the_shown_output() -> Result<()> {
-    let plan = ["plan", "--cluster-state", "tests/data/rollout.yaml", "-f=-"];
-    let seen = settle_examples("docs/operate/preview.md", &plan)?;
-    ensure!(seen == 1, "{seen} examples were found");
-    Ok(())
-}
-
-/// The README shows the example of the page about previews, for the two nodes that have VFs.
-#[test]
-fn the_readme_shows_a_real_plan() -> Result<()> {
-    let mut objects = read_yaml(&root().join("tests/data/rollout.yaml"))?;
-    objects.retain(|object| object["metadata"]["name"] != "worker-2");
-    let list = json!({ "apiVersion": "v1", "kind": "List", "items": objects });
-    let cluster = tempfile::NamedTempFile::new()?;
-    std::fs::write(&cluster, list.to_string())?;
-    let first = |page: &Page, language: &str| {
-        let mut blocks = page.blocks()?.into_iter();
-        let block = blocks.find(|block| block.info == language);
-        block.with_context(|| format!("{} has no {language}", page.path.display()))
-    };
-    let policy = first(&Page::read("docs/operate/preview.md")?, "yaml")?;
-    let cluster = cluster.path().display().to_string();
-    let plan = output_for(&policy.text, &["plan", "--cluster-state", &cluster, "-f=-"])?;
-    let mut readme = Page::read("README.md")?;
-    readme.settle_lines(first(&readme, "text")?.lines, &plan)
 }
 
 #[test]

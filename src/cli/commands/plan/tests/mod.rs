@@ -8,6 +8,7 @@ mod harm;
 mod kept_fields;
 mod missing_config;
 mod networks;
+mod pages;
 mod pods;
 mod pools;
 mod pruning;
