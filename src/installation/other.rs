@@ -86,7 +86,7 @@ async fn find_owner_of_nodes(
     let labeled = Collection::of::<Node>(None)
         .selected_by(DEVICE_PLUGIN_LABEL.to_owned())
         .metadata_only()
-        .only_first(1, 1);
+        .only_first(1);
     if list_by_name(client, labeled, |_, _| ()).await?.is_empty() {
         return Ok(None);
     }

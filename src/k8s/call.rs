@@ -9,12 +9,15 @@
 //! message. A controller that can have hundreds of calls at once sends them through [`CallSlots`].
 
 use std::{
+    error::Error,
     fmt::{Debug, Display},
+    io, iter,
     sync::Arc,
     time::Duration,
 };
 
 use http::{HeaderValue, header::ACCEPT};
+use http_body_util::LengthLimitError;
 use kube::{
     Api, Resource, ResourceExt,
     api::{DeleteParams, Patch, PatchParams, Preconditions},
@@ -31,6 +34,11 @@ use crate::base::text::{error_chain, one_line};
 
 /// The time limit of a call. The API server's own limit is 60 s.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time without data after which the client of a command ends a request.
+pub(super) const MAX_SILENCE: Duration = Duration::from_secs(30);
+/// The inflated bytes after which the client of a command ends a request. The largest object needs
+/// a third of them.
+pub(super) const MAX_ANSWER: usize = 32 << 20;
 
 /// Sends a request and waits for the answer, at most [`CALL_TIMEOUT`].
 ///
@@ -54,6 +62,27 @@ pub(crate) async fn call_within<T>(
         Ok(answer) => answer.map_err(|error| CallError::new(verb, object, error)),
         Err(_) => Err(CallError::timed_out(verb, object, limit)),
     }
+}
+
+/// Like [`call`], for the client of a command. The answer can take any time, because the link can
+/// be slow. The client ends the request after [`MAX_SILENCE`] or [`MAX_ANSWER`].
+pub(super) async fn call_while_data_arrives<T>(
+    verb: &'static str,
+    object: impl Display,
+    request: impl Future<Output = Result<T, kube::Error>>,
+) -> Result<T, CallError> {
+    request.await.map_err(|error| {
+        let mut kinds = causes(&error).filter_map(|it| it.downcast_ref().map(io::Error::kind));
+        if kinds.any(|kind| kind == io::ErrorKind::TimedOut) {
+            return CallError::timed_out(verb, object, MAX_SILENCE);
+        }
+        drop(kinds);
+        CallError::new(verb, object, error)
+    })
+}
+
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    iter::successors(Some(error), |&it| it.source())
 }
 
 /// Limits the time of several calls together, such as the pages of a list.
@@ -116,7 +145,14 @@ pub(crate) struct CallError {
     message: String,
     /// The answer of the API server, if there is one.
     status: Option<Box<Status>>,
-    has_timed_out: bool,
+    limit: Option<ReachedLimit>,
+}
+
+/// The limit of the caller that has ended a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ReachedLimit {
+    Time,
+    Size,
 }
 
 impl CallError {
@@ -129,7 +165,9 @@ impl CallError {
                 object: object.to_string(),
                 message: error_chain(&other),
                 status: None,
-                has_timed_out: false,
+                limit: causes(&other)
+                    .any(<dyn Error>::is::<LengthLimitError>)
+                    .then_some(ReachedLimit::Size),
             },
         }
     }
@@ -140,7 +178,7 @@ impl CallError {
             object: object.to_string(),
             message: format!("no answer within {limit:?}"),
             status: None,
-            has_timed_out: true,
+            limit: Some(ReachedLimit::Time),
         }
     }
 
@@ -151,7 +189,7 @@ impl CallError {
             object: object.to_string(),
             message: message_of(&status),
             status: Some(status),
-            has_timed_out: false,
+            limit: None,
         }
     }
 
@@ -220,7 +258,12 @@ impl CallError {
 
     /// The time limit of the caller or of the API server has ended the call.
     pub(crate) fn is_timeout(&self) -> bool {
-        self.has_timed_out || self.has_status(|status| status.code == 504)
+        self.limit == Some(ReachedLimit::Time) || self.has_status(|status| status.code == 504)
+    }
+
+    /// The answer has more bytes than the client accepts.
+    pub(super) fn is_too_large(&self) -> bool {
+        self.limit == Some(ReachedLimit::Size)
     }
 
     /// The API server has not answered, so the next call will probably fail too.

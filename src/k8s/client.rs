@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use anyhow::Result;
-use http::{HeaderValue, Request, header::AUTHORIZATION};
+use http::{HeaderValue, Request, Response, header::AUTHORIZATION};
+use http_body_util::Limited;
 use kube::{
     Client, Config,
     client::{AuthError, Body, ConfigExt, retry::RetryPolicy},
 };
 use tower::{BoxError, ServiceBuilder, filter::AsyncFilterLayer, retry::RetryLayer};
+use tower_http::decompression::DecompressionLayer;
 
 use super::{
     not_found::NameMissingKind,
@@ -33,8 +35,12 @@ impl Login {
 }
 
 /// Creates a client whose requests and responses are decodable, whatever text a user has put into
-/// an object. It can send the token of a login.
-pub(crate) fn create_client(config: &Config, login: Option<Login>) -> Result<Client> {
+/// an object. It can send the token of a login. A response fails after `max_bytes` inflated bytes.
+pub(crate) fn create_client(
+    config: &Config,
+    login: Option<Login>,
+    max_bytes: usize,
+) -> Result<Client> {
     let retry = RetryLayer::new(RetryPolicy::server_retry());
     let login = login.map(Arc::new).map(|login| {
         AsyncFilterLayer::new(move |mut request: Request<Body>| {
@@ -54,6 +60,8 @@ pub(crate) fn create_client(config: &Config, login: Option<Login>) -> Result<Cli
         .layer_fn(NameMissingKind)
         .map_err(without_command)
         .map_response(clean_response)
+        .map_response(move |it: Response<_>| it.map(|body| Limited::new(body, max_bytes)))
+        .layer(DecompressionLayer::new().gzip(!config.disable_compression))
         .map_request(escape_apply)
         .layer(config.base_uri_layer())
         .option_layer(config.default_retry.then_some(retry))

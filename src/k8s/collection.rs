@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::{
-    call::{CallError, call, call_within, found},
+    call::{CallError, MAX_ANSWER, call, call_while_data_arrives, call_within, found},
     object::{ListPage, RawObject, parse_event},
 };
 
@@ -24,6 +24,8 @@ const PAGE_SIZE: u32 = 100;
 /// The page size for objects that untrusted users can create, because each can have more than a
 /// megabyte.
 const SMALL_PAGE: u32 = 20;
+/// The page size of a command, as with kubectl.
+const LARGE_PAGE: u32 = 500;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// After a page that takes less time, a reduced page size doubles again.
 const FAST_PAGE: Duration = Duration::from_secs(2);
@@ -133,17 +135,21 @@ impl Collection {
     /// Lists few objects at a time. Use this if users can create large objects, because a page is
     /// held in memory.
     #[must_use]
-    pub(crate) fn in_small_pages(mut self) -> Self {
-        self.page_size = SMALL_PAGE;
+    pub(crate) fn in_small_pages(self) -> Self {
+        self.in_pages_of(SMALL_PAGE)
+    }
+
+    /// Lists only about the first `count` objects. Do not use this for a cache.
+    #[must_use]
+    pub(crate) fn only_first(mut self, count: usize) -> Self {
+        self.enough = count;
         self
     }
 
-    /// Lists only about the first `count` objects, in pages of `page_size`. Do not use this for a
-    /// cache.
+    /// Lists this number of objects at a time.
     #[must_use]
-    pub(crate) fn only_first(mut self, count: usize, page_size: u32) -> Self {
-        self.enough = count;
-        self.page_size = page_size;
+    pub(crate) fn in_pages_of(mut self, size: u32) -> Self {
+        self.page_size = size;
         self
     }
 
@@ -189,38 +195,15 @@ impl Collection {
     pub(crate) async fn list(
         &self,
         client: &Client,
-        mut take: impl FnMut(Vec<RawObject>),
+        take: impl FnMut(Vec<RawObject>),
     ) -> Result<u64, CallError> {
-        let mut size = self.page_size;
-        let mut continue_token = None;
-        let mut missing = self.enough;
-        loop {
-            let started = Instant::now();
-            let page = self.page(client, size, continue_token.clone());
-            let page = match call_within(PAGE_TIMEOUT, "list", &self.name, page).await {
-                // A user can create objects that the API server needs seconds to send. The same
-                // page would never arrive.
-                Err(error)
-                    if self.page_size == SMALL_PAGE
-                        && size > 1
-                        && started.elapsed() >= PAGE_TIMEOUT =>
-                {
-                    size = (size / 4).max(1);
-                    warn!(%error, size, "continuing the list with smaller pages");
-                    continue;
-                }
-                page => page?,
-            };
-            if started.elapsed() < FAST_PAGE {
-                size = self.page_size.min(size * 2);
-            }
-            missing = missing.saturating_sub(page.items.len());
-            take(page.items);
-            continue_token = page.metadata.next.filter(|token| !token.is_empty());
-            if continue_token.is_none() || missing == 0 {
-                return Ok(page.metadata.resource_version);
-            }
-        }
+        Pages::new(self.clone(), client, false).for_each(take).await
+    }
+
+    /// Returns the list for the client of a command. Its pages are large, because each request
+    /// crosses the link of the user.
+    pub(crate) fn large_pages(&self, client: &Client) -> Pages {
+        Pages::new(self.clone().in_pages_of(LARGE_PAGE), client, true)
     }
 
     async fn page(
@@ -301,6 +284,87 @@ impl Collection {
     }
 }
 
+/// A list that is under way. It reduces the size of its pages while they are too slow or too large.
+pub(crate) struct Pages {
+    all: Collection,
+    client: Client,
+    is_for_command: bool,
+    size: u32,
+    /// The first page, if it was read ahead.
+    first: Option<Result<ListPage, CallError>>,
+}
+
+impl Pages {
+    fn new(mut all: Collection, client: &Client, is_for_command: bool) -> Self {
+        all.page_size = all.page_size.min(all.enough.try_into().unwrap_or(u32::MAX));
+        Self {
+            size: all.page_size,
+            all,
+            client: client.clone(),
+            is_for_command,
+            first: None,
+        }
+    }
+
+    /// Reads the first page, so that several lists can wait for their answers together.
+    pub(crate) async fn read_ahead(mut self) -> Self {
+        self.first = Some(self.read(None).await);
+        self
+    }
+
+    /// Passes each page to `take`, and returns the version of the list.
+    pub(crate) async fn for_each(
+        mut self,
+        mut take: impl FnMut(Vec<RawObject>),
+    ) -> Result<u64, CallError> {
+        let mut continue_token = None;
+        let mut missing = self.all.enough;
+        loop {
+            let page = match self.first.take() {
+                Some(first) => first?,
+                None => self.read(continue_token).await?,
+            };
+            missing = missing.saturating_sub(page.items.len());
+            take(page.items);
+            continue_token = page.metadata.next.filter(|token| !token.is_empty());
+            if continue_token.is_none() || missing == 0 {
+                return Ok(page.metadata.resource_version);
+            }
+        }
+    }
+
+    async fn read(&mut self, continue_token: Option<String>) -> Result<ListPage, CallError> {
+        let all = &self.all;
+        loop {
+            let started = Instant::now();
+            let page = Box::pin(all.page(&self.client, self.size, continue_token.clone()));
+            let page = if self.is_for_command {
+                call_while_data_arrives("list", &all.name, page).await
+            } else {
+                call_within(PAGE_TIMEOUT, "list", &all.name, page).await
+            };
+            // A user can create objects that the API server needs seconds to send. The same page
+            // would never arrive.
+            let is_slow = all.page_size == SMALL_PAGE && started.elapsed() >= PAGE_TIMEOUT;
+            match page {
+                Err(error) if self.size > 1 && error.is_too_large() => {}
+                Err(error) if self.size > 1 && is_slow && !self.is_for_command => {
+                    warn!(%error, "continuing the list with smaller pages");
+                }
+                page => {
+                    let items = page.iter().flat_map(|it| &it.items);
+                    let bytes: usize = items.map(|it| it.text.len()).sum();
+                    if started.elapsed() < FAST_PAGE && bytes < MAX_ANSWER / 4 {
+                        self.size = all.page_size.min(self.size * 2);
+                    }
+                    return page;
+                }
+            }
+            self.size = (self.size / 4).max(1);
+        }
+    }
+}
+
 /// Returns the request for the same page as a table, in which each row contains a whole object.
 fn as_table(list: &http::Request<Vec<u8>>) -> kube::Result<http::Request<Vec<u8>>> {
     http::Request::get(format!("{}&includeObject=Object", list.uri()))
@@ -356,7 +420,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_list_can_end_early() {
         let mut sizes = Vec::new();
-        let collection = Collection::new("/api/v1/pods").only_first(5, 2);
+        let collection = Collection::new("/api/v1/pods").only_first(5).in_pages_of(2);
         let listed = collection
             .list(&slow_server(), |page| sizes.push(page.len()))
             .await;

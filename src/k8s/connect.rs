@@ -10,7 +10,7 @@ use kube::{
 use tracing::warn;
 
 use super::{
-    call::call_within,
+    call::{MAX_ANSWER, MAX_SILENCE, call_within},
     client::{Login, create_client},
     overrides::Overrides,
     transport::{exec::ExecLogin, kubeconfig, oidc::OidcLogin, proxy::find_proxy},
@@ -55,12 +55,13 @@ impl Clients {
 /// Returns a client for these kubeconfig files, merged as kubectl does. Without files, the client
 /// uses the ServiceAccount of the pod.
 pub(crate) async fn connect(kubeconfig: &[PathBuf]) -> Result<Client> {
-    Ok(connect_with(kubeconfig, &Overrides::default()).await?.0)
+    let target = Target::find(kubeconfig, &Overrides::default()).await?;
+    target.into_operator_client()
 }
 
-/// Returns a client like [`connect`], with the flags of kubectl. Also returns the server and the
+/// Returns the client of a command, with the flags of kubectl. Also returns the server and the
 /// context, for messages.
-pub(crate) async fn connect_with(
+pub(crate) async fn connect_command(
     kubeconfig: &[PathBuf],
     flags: &Overrides,
 ) -> Result<(Client, String)> {
@@ -75,7 +76,7 @@ pub(crate) async fn connect_with(
     if let Some(context) = &target.context {
         name = format!("{name} of the context {context}");
     }
-    Ok((target.into_client()?, name))
+    Ok((target.into_command_client()?, name))
 }
 
 /// Returns a client that does not retry requests. The API server denies an eviction with 429, as it
@@ -83,7 +84,7 @@ pub(crate) async fn connect_with(
 pub(crate) async fn connect_without_retry(kubeconfig: &[PathBuf]) -> Result<Client> {
     let mut target = Target::find(kubeconfig, &Overrides::default()).await?;
     target.config.default_retry = false;
-    target.into_client()
+    target.into_operator_client()
 }
 
 /// An API server, and the credentials for it.
@@ -162,8 +163,20 @@ impl Target {
         })
     }
 
-    fn into_client(self) -> Result<Client> {
-        let client = create_client(&self.config, self.login);
+    /// Inside the cluster, gzip would only cost the CPU time of the API server.
+    fn into_operator_client(mut self) -> Result<Client> {
+        self.config.disable_compression = true;
+        self.into_client(usize::MAX)
+    }
+
+    /// A command opens no watch, so each of its answers can have these limits.
+    fn into_command_client(mut self) -> Result<Client> {
+        self.config.read_timeout = Some(MAX_SILENCE);
+        self.into_client(MAX_ANSWER)
+    }
+
+    fn into_client(self, max_bytes: usize) -> Result<Client> {
+        let client = create_client(&self.config, self.login, max_bytes);
         client.context("failed to create the client for the API server")
     }
 }
@@ -381,7 +394,7 @@ mod tests {
             }
         });
         let config = Config::new(format!("http://{address}").parse().unwrap());
-        let client = create_client(&limit_silence(config), None).unwrap();
+        let client = create_client(&limit_silence(config), None, usize::MAX).unwrap();
         let asked = Instant::now();
         assert!(client.apiserver_version().await.is_err());
         assert!(asked.elapsed() >= READ_TIMEOUT);

@@ -8,7 +8,10 @@ use super::fake_api::FakeApi;
 use crate::{
     cli::{
         commands::{explain, plan::PlanCommand, rollout},
-        input::{cluster::ConnectedCluster, files::Document},
+        input::{
+            cluster::{ConnectedCluster, FactReader},
+            files::Document,
+        },
         output::Report as _,
         reports::status::StatusReport,
     },
@@ -45,7 +48,7 @@ impl Commands {
             operator: "operator-webhook-cert".to_owned(),
             injector: "network-resources-injector-cert".to_owned(),
         };
-        Box::pin(StatusReport::read(&self.0, &secrets)).await
+        Box::pin(StatusReport::read(&FactReader::new(&self.0), &secrets)).await
     }
 
     pub(crate) async fn explain_node(&self, name: &str) -> Value {

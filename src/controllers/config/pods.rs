@@ -316,7 +316,7 @@ impl ComponentPods {
     ) -> Option<String> {
         let selector = format!("{fields},involvedObject.name={name},type=Warning");
         let events = Collection::of::<Event>(Some(&self.namespace)).with_fields(selector);
-        let events = events.only_first(MAX_EVENTS, EVENTS_PER_PAGE);
+        let events = events.only_first(MAX_EVENTS).in_pages_of(EVENTS_PER_PAGE);
         let mut warnings = Vec::new();
         let listed = events.list(&self.client, |page| {
             let events = page

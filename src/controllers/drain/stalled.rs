@@ -179,7 +179,7 @@ impl StalledNodeFinder {
         // node.
         let placed = self.pods.clone().with_field("spec.nodeName", node);
         let unplaced = self.pods.clone().with_field("spec.nodeName", "");
-        for pods in [placed.only_first(1, 1), unplaced] {
+        for pods in [placed.only_first(1), unplaced] {
             let mut pod = None;
             let listed = pods.list(&self.client, |page| {
                 let mut pods = page.iter().filter_map(|pod| decode_limited(&pod.text).ok());

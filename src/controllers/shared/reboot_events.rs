@@ -32,7 +32,7 @@ pub(crate) async fn read_reboot_events(
     );
     let events = Collection::of::<Event>(Some(namespace)).with_fields(selector);
     let mut found = Vec::new();
-    let events = events.only_first(MAX_EVENTS, EVENTS_PER_PAGE);
+    let events = events.only_first(MAX_EVENTS).in_pages_of(EVENTS_PER_PAGE);
     let listed = events.list(client, |page| {
         let events = page
             .iter()

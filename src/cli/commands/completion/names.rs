@@ -231,8 +231,8 @@ async fn read_names(client: &Client, prefix: &str, all: Collection) -> Option<Ve
         names.extend(page.iter().map(|it| format!("{prefix}{}", it.key.name)));
     };
     all.metadata_only()
-        .only_first(usize::MAX, 500)
-        .list(client, add)
+        .large_pages(client)
+        .for_each(add)
         .await
         .ok()?;
     Some(names)

@@ -63,8 +63,11 @@ impl DiffCluster {
         apply: &ApplyArgs,
         documents: &[Document],
     ) -> Result<Self> {
-        let reader =
-            FactReader::keeping(connected, &[Part::ConfigDaemon, Part::PluginConfig]).await;
+        let (reader, plugin_volume, version) = tokio::join!(
+            FactReader::keeping(connected, &[Part::ConfigDaemon, Part::PluginConfig]),
+            Box::pin(live::read_plugin_volume(connected)),
+            live::read_version(connected),
+        );
         let mut cluster = Self {
             daemon: reader.one(Part::ConfigDaemon).await.required()?,
             plugins: reader.all(Part::PluginConfig).await.required()?,
@@ -76,7 +79,7 @@ impl DiffCluster {
             findings: FileFindings::default(),
             live: BTreeMap::new(),
         };
-        cluster.state.plugin_volume = live::read_plugin_volume(connected).await;
+        cluster.state.plugin_volume = plugin_volume;
         // A check of pods needs all `NetworkAttachmentDefinition`s.
         let kinds = ResourceKind::ALL.map(ResourceKind::as_str);
         let mut parts = Part::for_kinds(&kinds.into_iter().chain(["Pod"]).collect());
@@ -91,7 +94,7 @@ impl DiffCluster {
         if cluster.state.settings.components.cluster_type == ClusterType::OpenShift {
             cluster.platform = read_platform(&reader).await?;
         }
-        live::read_version(connected, &mut cluster.state).await;
+        cluster.state.set_version(version);
         cluster.state.knows_config = true;
         deletions.apply(&mut cluster.state)?;
         let mut checker = Checker::new(cluster.state).applying(apply);

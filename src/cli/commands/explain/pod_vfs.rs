@@ -99,7 +99,7 @@ pub(super) async fn read(
     let add = |_: &_, pod: PodFields| {
         problems.extend(AttachedPod::new(&pod).and_then(|it| explain_attached(&it, state, &node)));
     };
-    let listed = reader.scan(&pods.in_small_pages(), has_device, add).await;
+    let listed = reader.scan(&pods, has_device, add).await;
     listed.read().map(|()| problems)
 }
 

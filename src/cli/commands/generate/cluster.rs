@@ -57,21 +57,35 @@ impl KnownCluster {
         request: &NetworkRequest,
     ) -> Result<Self> {
         let reader = FactReader::new(cluster);
-        let groups = reader.api_groups().await?;
-        let mut known = Self::new(ClusterState::new(
-            operator_settings::read(cluster, given).await?,
-        ));
-        known.has_whereabouts = Some(groups.contains(WHEREABOUTS_GROUP));
-        cluster
-            .client
-            .default_namespace()
-            .clone_into(&mut known.user_namespace);
         let kinds = [
             ResourceKind::NodePolicy,
             ResourceKind::Network,
             ResourceKind::IbNetwork,
         ];
-        for part in Part::for_kinds(&BTreeSet::from(kinds.map(ResourceKind::as_str))) {
+        let parts = Part::for_kinds(&BTreeSet::from(kinds.map(ResourceKind::as_str)));
+        let user_namespace = cluster.client.default_namespace();
+        let namespace = request
+            .network_namespace
+            .as_deref()
+            .unwrap_or(user_namespace);
+        let namespaces = Collection::of::<Namespace>(None);
+        let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
+        let name = request.name();
+        let (groups, settings, (), found, nad) = tokio::join!(
+            reader.api_groups(),
+            operator_settings::read(cluster, given),
+            reader.read_ahead(&parts),
+            reader.get::<IgnoredAny>(&namespaces, namespace),
+            reader.get(&nads, &name),
+        );
+        let mut known = Self {
+            has_whereabouts: Some(groups?.contains(WHEREABOUTS_GROUP)),
+            user_namespace: user_namespace.to_owned(),
+            lacks_namespace: matches!(found, Readable::Read(None)),
+            nad,
+            ..Self::new(ClusterState::new(settings?))
+        };
+        for part in parts {
             let mut listed = reader.for_each_of(&[part], |it| known.insert(&it)).await;
             if let (Part::Everywhere(kind), Some(reason)) = (part, listed.reason()) {
                 print_warning(format_args!("other networks were not compared: {reason}"));
@@ -85,16 +99,6 @@ impl KnownCluster {
             }
             listed.required()?;
         }
-        let namespace = request
-            .network_namespace
-            .as_ref()
-            .unwrap_or(&known.user_namespace);
-        let found = reader
-            .get::<IgnoredAny>(&Collection::of::<Namespace>(None), namespace)
-            .await;
-        known.lacks_namespace = matches!(found, Readable::Read(None));
-        let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(namespace));
-        known.nad = reader.get(&nads, &request.name()).await;
         Ok(known)
     }
 

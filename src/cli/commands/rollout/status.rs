@@ -20,8 +20,7 @@ use crate::{
     base::time,
     cli::{
         input::cluster::{
-            ClusterArgs, ConnectedCluster, FactReader, ReadError, Readable, UnreadableCause,
-            installation,
+            ClusterArgs, ConnectedCluster, FactReader, Part, ReadError, Readable, installation,
             listed_state::ListedNodeState,
             misplaced,
             node::{NameAndNode, NodesByName, read_nodes},
@@ -144,7 +143,7 @@ impl RolloutStatusCommand {
                     (lasted, report) = (read_at.saturating_duration_since(since), next);
                 }
                 // A rollout can reboot the node of the API server.
-                Err(error) if error.downcast_ref().is_some_and(is_temporary) => {
+                Err(error) if error.downcast_ref().is_some_and(ReadError::is_temporary) => {
                     failure = Some(format!("trying again: {error}"));
                 }
                 Err(error) => return Err(error),
@@ -158,19 +157,18 @@ impl RolloutStatusCommand {
     async fn read(&self, cluster: &ConnectedCluster, searches: bool) -> Result<RolloutReport> {
         let namespace = &cluster.namespace;
         let reader = FactReader::new(cluster);
-        let config = reader
-            .get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME)
-            .await;
+        let (config, policies, pools) = tokio::join!(
+            reader.get_own::<SriovOperatorConfig>(DEFAULT_CONFIG_NAME),
+            reader.list_own::<SriovNetworkNodePolicy>(),
+            reader.list_own::<SriovNetworkPoolConfig>(),
+        );
         let config = config.required()?.with_context(|| {
             format!(
                 "there is no SriovOperatorConfig {DEFAULT_CONFIG_NAME} in namespace \
                 {namespace}. Create it, or name the namespace of the operator with --namespace"
             )
         })?;
-        let policies = reader
-            .list_own::<SriovNetworkNodePolicy>()
-            .await
-            .required()?;
+        let policies = policies.required()?;
 
         let named: Vec<&str> = self.targets.iter().filter_map(Target::policy).collect();
         for name in &named {
@@ -179,7 +177,6 @@ impl RolloutStatusCommand {
                 "there is no SriovNetworkNodePolicy {name} in namespace {namespace}"
             );
         }
-        let pools = reader.list_own::<SriovNetworkPoolConfig>().await;
         let has_only_nodes = !self.targets.is_empty() && self.targets.iter().all(Target::has_nodes);
         let mut report;
         if self.targets.is_empty() {
@@ -210,7 +207,7 @@ impl RolloutStatusCommand {
         if !has_only_nodes && report.prepare_for_updates() {
             match add_updates(&mut report, &reader).await {
                 // The permissions for the DaemonSets and the pods are optional.
-                Err(error) if !is_temporary(&error) => {
+                Err(error) if !error.is_temporary() => {
                     report.add_unchecked_daemons(&error.to_string());
                 }
                 added => added?,
@@ -283,7 +280,7 @@ async fn add_updates(report: &mut RolloutReport, reader: &FactReader<'_>) -> Res
     if workloads.has_update() {
         report.add_updates(Workloads {
             nodes: Some(&read_nodes(reader).await?),
-            states: &reader.list_node_states().await.required()?,
+            states: &reader.all(Part::NodeStates).await.required()?,
             ..workloads
         });
     }
@@ -293,7 +290,7 @@ async fn add_updates(report: &mut RolloutReport, reader: &FactReader<'_>) -> Res
 /// Treats a part that the user may not read as absent.
 fn if_permitted<T: Default>(part: Readable<T>) -> Result<T, ReadError> {
     match part.required() {
-        Err(error) if !is_temporary(&error) => Ok(T::default()),
+        Err(error) if !error.is_temporary() => Ok(T::default()),
         result => result,
     }
 }
@@ -310,10 +307,6 @@ async fn read_draining(cluster: &ConnectedCluster) -> NodesByName {
     };
     FactReader::new(cluster).for_each(&cordoned, add).await;
     nodes
-}
-
-fn is_temporary(error: &ReadError) -> bool {
-    error.cause == UnreadableCause::Temporary
 }
 
 /// Returns the report of `rollout status --watch=false`.

@@ -11,7 +11,7 @@ use anyhow::Result;
 
 use crate::{
     cli::{
-        input::cluster::{ClusterArgs, ConnectedCluster, polling::Polling},
+        input::cluster::{ClusterArgs, FactReader, polling::Polling},
         output::{
             self, ReportArgs, ReportFormat, print_error, print_to_stderr, progress::ProgressLines,
         },
@@ -21,8 +21,8 @@ use crate::{
     settings::{SecretNames, duration, format_duration},
 };
 
-/// The time between two requests of `--watch`.
-const WATCH_PERIOD: Duration = Duration::from_secs(2);
+/// The time between the two healthy reports that end `--wait`.
+const CONFIRMATION_DELAY: Duration = Duration::from_secs(2);
 /// Exit code if something is wrong.
 const PROBLEM: u8 = 1;
 /// Exit code if the command cannot tell.
@@ -31,7 +31,7 @@ const UNREADABLE: u8 = 2;
 /// Show the status of the installation, its problems and how to fix them.
 ///
 /// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read
-/// the main objects. The command changes nothing, and names the parts that you may not read.
+/// the main objects, or if a read times out. The command changes nothing, and names the parts that you may not read.
 /// --output wide shows all nodes, policies, networks and certificates.
 ///
 /// The exit code is 0 if the command can read the cluster, even if there are problems, and 1
@@ -82,15 +82,16 @@ impl StatusCommand {
     /// Returns the last verdict.
     async fn show(&self) -> Result<StatusVerdict> {
         let cluster = self.cluster.connect().await?;
+        let reader = FactReader::new(&cluster);
+        let mut polling = Polling::start(Duration::ZERO);
         let mut shown = if self.wait {
-            self.wait_until_healthy(&cluster).await
+            self.wait_until_healthy(&reader).await
         } else {
-            StatusReport::read(&cluster, &self.secrets).await
+            StatusReport::read(&reader, &self.secrets).await
         };
         let mut has_reader = self.print(&shown)?;
-        while self.watch && has_reader {
-            tokio::time::sleep(WATCH_PERIOD).await;
-            let report = StatusReport::read(&cluster, &self.secrets).await;
+        while self.watch && has_reader && polling.delay().await {
+            let report = StatusReport::read(&reader, &self.secrets).await;
             if !report.is_same(&shown) {
                 has_reader = self.print(&report)?;
                 shown = report;
@@ -101,12 +102,12 @@ impl StatusCommand {
 
     /// Returns the second healthy report in a row, or the last one. The first can be older than the
     /// reaction to a new label of a node.
-    async fn wait_until_healthy(&self, cluster: &ConnectedCluster) -> StatusReport {
+    async fn wait_until_healthy(&self, reader: &FactReader<'_>) -> StatusReport {
         let mut polling = Polling::start(self.timeout);
         let mut progress = ProgressLines::start();
         let mut was_healthy = false;
         loop {
-            let report = StatusReport::read(cluster, &self.secrets).await;
+            let report = StatusReport::read(reader, &self.secrets).await;
             let lacks_permission =
                 report.verdict == StatusVerdict::Unknown && !report.has_failed_read;
             let is_healthy = report.verdict == StatusVerdict::Healthy;
@@ -115,7 +116,7 @@ impl StatusCommand {
             }
             was_healthy = is_healthy;
             if is_healthy {
-                tokio::time::sleep(WATCH_PERIOD).await;
+                tokio::time::sleep(CONFIRMATION_DELAY).await;
                 continue;
             }
             progress.show(format!("waiting: {}", report.summary));

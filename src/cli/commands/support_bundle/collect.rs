@@ -39,7 +39,6 @@ use crate::{
 
 /// The most Events of each list.
 const MAX_EVENTS: usize = 10_000;
-const EVENT_PAGE: u32 = 100;
 /// The number of logs that are read at the same time.
 const PARALLEL_LOGS: usize = 4;
 
@@ -79,6 +78,12 @@ impl<'a, W: Write> Collector<'a, W> {
     ) -> Result<BundleContents> {
         let mut progress = ProgressLines::start();
         progress.show("reading the nodes and the custom resources");
+        // The status needs the largest lists too.
+        let cluster = self.reader.cluster;
+        let [nodes, states] =
+            [Part::Nodes, Part::NodeStates].map(|it| it.collection(&cluster.namespace));
+        let lists = [nodes, states, cluster.collection::<Pod>()];
+        self.reader = self.reader.and_lists(&lists).await;
         self.add_cluster_state().await?;
         progress.show("reading the workloads and the Events");
         let pods = self.add_workloads().await?;
@@ -88,7 +93,6 @@ impl<'a, W: Write> Collector<'a, W> {
         let (sources, omitted) = logs::choose(&pods, nodes, &troubled);
         self.not_read.extend(omitted);
         let step = format!("reading {} logs", sources.len());
-        let cluster = self.reader.cluster;
         let read = sources.iter().map(async |it| (it, it.read(cluster).await));
         let mut read = stream::iter(read).buffered(PARALLEL_LOGS);
         progress.show(&step);
@@ -116,6 +120,7 @@ impl<'a, W: Write> Collector<'a, W> {
         parts.extend(ResourceKind::ALL.map(Part::Everywhere));
         parts.extend([Part::Nads, Part::ControlSwitches]);
         parts.extend([Part::ConfigDaemon, Part::PluginConfig, Part::Trials]);
+        self.reader.read_ahead(&parts).await;
         parts.reverse();
         while let Some(part) = parts.pop() {
             let add = |object| list.push(&self.redactor.clean_object(object));
@@ -190,7 +195,7 @@ impl<'a, W: Write> Collector<'a, W> {
             ),
             ("events/nodes.json", about_nodes),
         ] {
-            let events = events.only_first(MAX_EVENTS, EVENT_PAGE);
+            let events = events.only_first(MAX_EVENTS);
             let mut list = ObjectList::new();
             let mut count = 0;
             let add = |_: &_, event: Value| {
@@ -211,7 +216,7 @@ impl<'a, W: Write> Collector<'a, W> {
 
     /// Adds the output of `status`. Returns the nodes that have not finished.
     async fn add_status(&mut self, secrets: &SecretNames) -> Result<BTreeSet<String>> {
-        let report = StatusReport::read(self.reader.cluster, secrets).await;
+        let report = StatusReport::read(&self.reader, secrets).await;
         let wide = TextStyle {
             is_wide: true,
             ..TextStyle::default()

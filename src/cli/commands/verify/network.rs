@@ -195,7 +195,7 @@ async fn find_nad(
         Readable::Read(None) => format!("there is no network {name} in namespace {namespace}"),
         Readable::Unreadable(unreadable) => unreadable.to_string(),
     };
-    let everywhere = nad_collection().named(name).in_small_pages();
+    let everywhere = nad_collection().named(name);
     if let Readable::Read(mut nads) = FactReader::new(cluster).list::<Value>(&everywhere).await {
         if wanted.namespace.is_none() && nads.len() == 1 {
             return Ok(nads.remove(0));
@@ -220,7 +220,7 @@ async fn read_networks(cluster: &ConnectedCluster, name: &str) -> Vec<NamedNetwo
     let mut found = Vec::new();
     for kind in NetworkKind::ALL {
         let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
-        let named = all.named(name).in_small_pages();
+        let named = all.named(name);
         let networks = FactReader::new(cluster).list::<NetworkFields>(&named).await;
         for object in networks.required().unwrap_or_default() {
             let namespace = object.metadata.namespace.clone().unwrap_or_default();

@@ -13,6 +13,7 @@ mod tests;
 use std::{
     collections::{BTreeMap, BTreeSet},
     process::ExitCode,
+    slice,
 };
 
 use anyhow::Result;
@@ -42,9 +43,6 @@ use crate::{
     },
     settings::{DEFAULT_RESOURCE_PREFIX, GivenSettings},
 };
-
-/// The number of pods in a page, as with kubectl.
-const POD_PAGE: u32 = 500;
 
 /// List the capacity and the use of VFs, and their pods, for each resource, namespace and node.
 ///
@@ -124,7 +122,7 @@ impl VfsCommand {
 
 impl VfQuery {
     async fn read(&self, cluster: &ConnectedCluster, format: ReportFormat) -> Result<VfReport> {
-        let reader = FactReader::new(cluster);
+        let mut reader = FactReader::new(cluster);
         let filter = &self.filter;
         let prefix = format!("{}/", self.prefix(&reader).await);
         let mut nodes = BTreeMap::new();
@@ -137,6 +135,11 @@ impl VfQuery {
             cluster.collection::<SriovNetworkNodeState>(),
             "metadata.name",
         );
+        // The PFs come from the node states, once the pods are known. The default text shows none.
+        let shows_pfs = format != ReportFormat::Text;
+        if shows_pfs {
+            reader = reader.and_lists(slice::from_ref(&states)).await;
+        }
         let policies = cluster.collection::<SriovNetworkNodePolicy>();
         let all_pods = self.pods();
         let mention = format!("\"{prefix}");
@@ -174,8 +177,7 @@ impl VfQuery {
             pod.lost.take_if(|key| !lost.contains(key));
         }
         claims::add_claimed_vfs(&reader, &states, &prefix, &mut pods).await;
-        // The default text shows no PF, so it saves the second list of the node states.
-        if format != ReportFormat::Text {
+        if shows_pfs {
             pfs::add_pfs(&reader, &states, &prefix, &mut pods).await;
         }
         let tally = VfTally {
@@ -196,8 +198,7 @@ impl VfQuery {
             [node] => format!("spec.nodeName={node},{HOLDING_PODS}"),
             _ => HOLDING_PODS.to_owned(),
         };
-        let pods = Collection::of::<Pod>(None).with_fields(fields);
-        pods.only_first(usize::MAX, POD_PAGE)
+        Collection::of::<Pod>(None).with_fields(fields)
     }
 
     async fn prefix(&self, reader: &FactReader<'_>) -> String {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures::future::join_all;
 use kube::Client;
 use serde::Deserialize;
 
@@ -46,11 +47,12 @@ pub(crate) async fn read_vfs(
         let listed = reader.scan(&claims::claims(None), is_wanted, add).await;
         return listed.or_absent().map(|()| vfs);
     }
-    for key in wanted {
-        match reader
-            .get(&claims::claims(Some(&key.namespace)), &key.name)
-            .await
-        {
+    let reads = wanted.iter().map(async |key| {
+        let all = claims::claims(Some(&key.namespace));
+        (key, reader.get(&all, &key.name).await)
+    });
+    for (key, claim) in join_all(reads).await {
+        match claim {
             Readable::Read(Some(claim)) => add(key, claim),
             Readable::Read(None) => {}
             unknown => return unknown.map(|_| vfs),

@@ -8,7 +8,7 @@ use kube::Client;
 use super::{ConnectedCluster, FactReader, Part, installation};
 use crate::k8s::{
     call::call_within,
-    connect::{CONNECT_TIMEOUT, connect_with, is_pod, merge},
+    connect::{CONNECT_TIMEOUT, connect_command, is_pod, merge},
     overrides::Overrides,
 };
 
@@ -80,7 +80,7 @@ impl ClusterArgs {
     /// Connects for a command whose `--namespace` can have another meaning. Without a namespace,
     /// looks for the operator.
     pub(crate) async fn connect_to(&self, namespace: Option<&str>) -> Result<ConnectedCluster> {
-        let (client, server) = connect_with(&self.paths(), &self.overrides).await?;
+        let (client, server) = connect_command(&self.paths(), &self.overrides).await?;
         let request = client.apiserver_version();
         call_within(CONNECT_TIMEOUT, "reach", server, request).await?;
         let mut cluster = ConnectedCluster {
@@ -101,7 +101,7 @@ impl ClusterArgs {
 
     /// Returns a client, and sends no request.
     pub(crate) async fn client(&self) -> Result<Client> {
-        Ok(connect_with(&self.paths(), &self.overrides).await?.0)
+        Ok(connect_command(&self.paths(), &self.overrides).await?.0)
     }
 
     /// Returns the names of the contexts in the kubeconfig.

@@ -141,7 +141,7 @@ pub(crate) async fn ensure_owns_nodes(cluster: &ConnectedCluster) -> Result<()> 
         // Somebody can have applied a second config to the wrong namespace.
         Readable::Read(mut found) => {
             for sign in [configs(), operators(None)] {
-                let others = namespaces(&reader, sign.in_small_pages()).await;
+                let others = namespaces(&reader, sign).await;
                 found.extend(others.read().into_iter().flatten().cloned());
             }
             for other in found.iter().filter(|other| *other != namespace) {
@@ -208,10 +208,10 @@ async fn search(reader: &FactReader<'_>) -> Readable<BTreeSet<String>> {
         }
         signs.with_config.extend(metadata.namespace);
     };
-    let all = configs().in_small_pages().metadata_only();
+    let all = configs().metadata_only();
     let listed = reader.for_each(&all, add).await.or_absent();
     if signs.reconciled.is_empty() || signs.reconciled != signs.with_config {
-        let running = namespaces(reader, operators(None).in_small_pages()).await;
+        let running = namespaces(reader, operators(None)).await;
         signs.with_deployment = running.required().unwrap_or_default();
     }
     // A Deployment is enough for a user who may not list the configs.
@@ -235,7 +235,7 @@ async fn has_config(reader: &FactReader<'_>) -> Readable<bool> {
 }
 
 async fn has_any(reader: &FactReader<'_>, all: Collection) -> Readable<bool> {
-    let first = all.metadata_only().only_first(1, 1);
+    let first = all.metadata_only().only_first(1);
     let found = reader.list::<IgnoredAny>(&first).await;
     found.map(|found| !found.is_empty())
 }

@@ -23,7 +23,7 @@ pub(crate) const ALL_KINDS: &[ResourceKind] = &[OperatorConfig, NodePolicy, Pool
 /// A plan names the misplaced pools itself, if it changes a node that they can be meant for.
 pub(crate) const KINDS_WITHOUT_POOLS: &[ResourceKind] = &[OperatorConfig, NodePolicy];
 /// The most objects of a kind that are read, because a warning names only a few.
-const MAX_OBJECTS: u8 = 20;
+const MAX_OBJECTS: usize = 20;
 
 /// An object that the operator ignores.
 #[derive(Clone, Debug)]
@@ -90,7 +90,7 @@ async fn read_kind(
     let mut candidates = Part::Everywhere(kind)
         .collection(own)
         .metadata_only()
-        .only_first(MAX_OBJECTS.into(), MAX_OBJECTS.into());
+        .only_first(MAX_OBJECTS);
     if kind != OperatorConfig {
         candidates = candidates.with_fields(format!("metadata.namespace!={own}"));
     }

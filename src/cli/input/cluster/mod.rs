@@ -21,6 +21,7 @@ pub(crate) mod pod_networks;
 pub(crate) mod polling;
 pub(crate) mod readable;
 pub(crate) mod reader;
+mod source;
 pub(crate) mod unused_nics;
 
 pub(crate) use self::{

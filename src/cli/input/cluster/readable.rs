@@ -22,8 +22,11 @@ pub(crate) enum UnreadableCause {
     Forbidden,
     /// The CRD is not installed.
     UnknownKind,
-    /// The API server has not answered, or is overloaded.
-    Temporary,
+    /// The answer has not arrived, or the API server is overloaded. This says nothing about the
+    /// health of the cluster, because the link of the user can be the cause.
+    Unanswered,
+    /// The API server has answered with an error of its own.
+    ServerError,
     /// The request failed for another reason.
     Failure,
 }
@@ -35,6 +38,16 @@ pub(crate) struct ReadError {
     pub(crate) unreadable: String,
     #[serde(skip)]
     pub(crate) cause: UnreadableCause,
+}
+
+impl ReadError {
+    /// Returns true if the same request can succeed later.
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(
+            self.cause,
+            UnreadableCause::Unanswered | UnreadableCause::ServerError
+        )
+    }
 }
 
 /// A list is unknown if one of its items is.
@@ -59,8 +72,11 @@ impl<T> Readable<T> {
             (reason, UnreadableCause::Forbidden)
         } else if error.is_unknown_kind() {
             (failed(error.message()), UnreadableCause::UnknownKind)
-        } else if error.is_result_unknown() || error.is_expired() || is_throttled {
-            (failed(error.message()), UnreadableCause::Temporary)
+        } else if error.is_unanswered() || error.is_timeout() || error.is_expired() || is_throttled
+        {
+            (failed(error.message()), UnreadableCause::Unanswered)
+        } else if error.is_result_unknown() {
+            (failed(error.message()), UnreadableCause::ServerError)
         } else {
             (failed(error.message()), UnreadableCause::Failure)
         };
@@ -121,11 +137,17 @@ impl<T> Readable<T> {
     /// CRD is missing.
     pub(crate) fn failure(&self) -> Option<&str> {
         let error = self.as_result().err()?;
-        matches!(
-            error.cause,
-            UnreadableCause::Failure | UnreadableCause::Temporary
-        )
-        .then_some(&error.unreadable)
+        (error.is_temporary() || error.cause == UnreadableCause::Failure)
+            .then_some(&error.unreadable)
+    }
+
+    /// Returns the [`Self::failure`] if it shows a fault of the cluster, such as a malformed object.
+    pub(crate) fn fault(&self) -> Option<&str> {
+        self.failure().filter(|_| !self.is_unanswered())
+    }
+
+    pub(crate) fn is_unanswered(&self) -> bool {
+        matches!(self, Self::Unreadable(it) if it.cause == UnreadableCause::Unanswered)
     }
 
     /// Returns whether the part cannot be read because its CRD is not installed.

@@ -4,7 +4,7 @@
 //! A malformed object is unknown too. A loop continues with the other objects, and a list as a
 //! whole is unknown.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc};
 
 use futures::future::join_all;
 use kube::{Client, Resource};
@@ -12,23 +12,21 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Part, Readable, listed_state::ListedNodeState};
+use super::{
+    Part, Readable,
+    source::{BegunRead, Source},
+};
 use crate::{
-    api::SriovNetworkNodePolicy,
     base::text::json_error,
     k8s::{
-        call::{CallError, call, limit_time},
+        call::{CallError, call},
         collection::Collection,
         object::RawObject,
     },
-    rules::render::plugin_volume::{PLUGIN_MAPS, is_marked},
 };
 
-/// The time limit for a whole list of a report, because users can create any number of objects.
-const LIST_TIMEOUT: Duration = Duration::from_secs(30);
-/// The most objects of [`FactReader::list_first`], and the number in one of its pages.
+/// The most objects of [`FactReader::list_first`].
 const MAX_OBJECTS: usize = 1000;
-const PAGE_SIZE: u32 = 20;
 /// The most reasons that a report names.
 const MAX_REASONS: usize = 100;
 
@@ -49,7 +47,8 @@ impl ConnectedCluster {
 /// Reads objects with the permissions of the user.
 pub(crate) struct FactReader<'a> {
     pub(crate) cluster: &'a ConnectedCluster,
-    kept: Vec<(Part, Readable<Vec<RawObject>>)>,
+    kept: Vec<Arc<(Source, Readable<Vec<RawObject>>)>>,
+    begun: Mutex<Vec<(Source, BegunRead)>>,
     /// The reason for each part that could not be read.
     unreadable: Mutex<BTreeSet<String>>,
 }
@@ -59,6 +58,7 @@ impl<'a> FactReader<'a> {
         Self {
             cluster,
             kept: Vec::new(),
+            begun: Mutex::default(),
             unreadable: Mutex::default(),
         }
     }
@@ -66,10 +66,39 @@ impl<'a> FactReader<'a> {
     /// Reads the parts that a command uses several times. All uses then see the same objects, so
     /// that a report does not mix moments.
     pub(crate) async fn keeping(cluster: &'a ConnectedCluster, parts: &[Part]) -> Self {
-        let mut reader = Self::new(cluster);
-        let kept = parts.iter().map(async |it| (*it, reader.fetch(*it).await));
-        reader.kept = join_all(kept).await;
-        reader
+        Self::new(cluster).and_parts(parts).await
+    }
+
+    /// Also keeps these parts.
+    pub(crate) async fn and_parts(self, parts: &[Part]) -> Self {
+        let sources = parts.iter().map(|it| self.source(*it)).collect();
+        self.keep(sources).await
+    }
+
+    /// Also keeps these lists. Untrusted users must not be able to create their objects.
+    pub(crate) async fn and_lists(self, lists: &[Collection]) -> Self {
+        self.keep(lists.iter().map(Source::of_list).collect()).await
+    }
+
+    /// Returns a reader with the same kept objects, and with its own reasons.
+    pub(crate) fn share(&self) -> Self {
+        Self {
+            kept: self.kept.clone(),
+            ..Self::new(self.cluster)
+        }
+    }
+
+    /// Requests the first page of all these parts together, for their next use.
+    pub(crate) async fn read_ahead(&self, parts: &[Part]) {
+        let mut sources: Vec<Source> = Vec::new();
+        for source in parts.iter().map(|it| self.source(*it)) {
+            let has_begun = self.begun.lock().iter().any(|(it, _)| *it == source);
+            if !has_begun && self.kept(&source).is_none() && !sources.contains(&source) {
+                sources.push(source);
+            }
+        }
+        let begun = join_all(sources.iter().map(|it| it.begin(&self.cluster.client))).await;
+        self.begun.lock().extend(sources.into_iter().zip(begun));
     }
 
     /// Returns what could not be read, and why.
@@ -118,25 +147,7 @@ impl<'a> FactReader<'a> {
     /// Returns all objects of a collection. If untrusted users can create them, `T` must keep only
     /// a small part of each.
     pub(crate) async fn list<T: DeserializeOwned>(&self, all: &Collection) -> Readable<Vec<T>> {
-        self.list_within(all, Some(LIST_TIMEOUT)).await
-    }
-
-    /// Lists the node states. Only each page has a time limit, because their number is that of the
-    /// nodes, and thousands of them take seconds to decode.
-    pub(crate) async fn list_node_states(&self) -> Readable<Vec<ListedNodeState>> {
-        let all = Part::NodeStates.collection(&self.cluster.namespace);
-        self.list_within(&all, None).await
-    }
-
-    async fn list_within<T: DeserializeOwned>(
-        &self,
-        all: &Collection,
-        limit: Option<Duration>,
-    ) -> Readable<Vec<T>> {
-        let mut objects = Vec::new();
-        let add = |object: &RawObject| objects.push(self.decode(all, object));
-        let listed = self.pages(all, limit, add).await;
-        listed.and_then(|()| objects.into_iter().collect())
+        self.collect(&Source::of_list(all)).await
     }
 
     /// Lists the objects of a kind in the namespace of the operator.
@@ -152,7 +163,7 @@ impl<'a> FactReader<'a> {
         &self,
         all: Collection,
     ) -> Readable<Vec<T>> {
-        let first = all.only_first(MAX_OBJECTS, PAGE_SIZE);
+        let first = all.only_first(MAX_OBJECTS);
         let listed = self.list(&first).await;
         if listed.read().is_some_and(|it| it.len() >= MAX_OBJECTS) {
             let request = first.right("list");
@@ -169,13 +180,11 @@ impl<'a> FactReader<'a> {
         all: &Collection,
         mut add: impl FnMut(T),
     ) -> Readable<()> {
-        let add = |object: &RawObject| drop(self.decode(all, object).map(&mut add));
-        self.pages(all, Some(LIST_TIMEOUT), add).await
+        self.scan(all, |_| true, |_, object| add(object)).await
     }
 
     /// Passes the wanted objects of a collection to `add`, with their names. `is_wanted` is much
-    /// faster than decoding an object. Only each page has a time limit, because the collection can
-    /// contain all pods of a large cluster.
+    /// faster than decoding an object.
     pub(crate) async fn scan<T: DeserializeOwned>(
         &self,
         all: &Collection,
@@ -187,18 +196,12 @@ impl<'a> FactReader<'a> {
                 self.decode(all, object).map(|decoded| add(object, decoded));
             }
         };
-        self.pages(all, None, add).await
+        self.read(&Source::of_list(all), add).await
     }
 
     /// Returns the objects of a part.
     pub(crate) async fn all<T: DeserializeOwned>(&self, part: Part) -> Readable<Vec<T>> {
-        let all = part.collection(&self.cluster.namespace);
-        let decode =
-            |objects: &Vec<RawObject>| objects.iter().map(|it| self.decode(&all, it)).collect();
-        match self.kept(part) {
-            Some(kept) => kept.as_ref().and_then(decode),
-            None => self.fetch(part).await.as_ref().and_then(decode),
-        }
+        self.collect(&self.source(part)).await
     }
 
     /// Returns the object of a part that has at most one.
@@ -213,17 +216,14 @@ impl<'a> FactReader<'a> {
         parts: &[Part],
         mut add: impl FnMut(Value),
     ) -> Readable<()> {
+        self.read_ahead(parts).await;
         for part in parts {
-            let all = part.collection(&self.cluster.namespace);
-            let mut add = |object: &RawObject| {
-                self.decode(&all, object).map(|it| add(part.with_kind(it)));
+            let source = self.source(*part);
+            let add = |object: &RawObject| {
+                let object = self.decode(&source.all, object);
+                object.map(|it| add(part.with_kind(it)));
             };
-            let listed = match self.kept(*part) {
-                Some(kept) => kept.as_ref().map(|it| it.iter().for_each(&mut add)),
-                None if part.name().is_none() => self.pages(&all, None, add).await,
-                None => self.fetch(*part).await.map(|it| it.iter().for_each(add)),
-            };
-            let listed = listed.or_absent();
+            let listed = self.read(&source, add).await.or_absent();
             if listed.read().is_none() && !(part.is_optional() && listed.failure().is_none()) {
                 return listed;
             }
@@ -238,60 +238,49 @@ impl<'a> FactReader<'a> {
         Ok(groups.into_iter().map(|group| group.name).collect())
     }
 
-    fn kept(&self, part: Part) -> Option<&Readable<Vec<RawObject>>> {
-        let kept = self.kept.iter().find(|(kept, _)| *kept == part);
-        kept.map(|(_, objects)| objects)
+    fn source(&self, part: Part) -> Source {
+        Source::of_part(part, &self.cluster.namespace)
     }
 
-    async fn fetch(&self, part: Part) -> Readable<Vec<RawObject>> {
-        let all = part.collection(&self.cluster.namespace);
-        let Some(name) = part.name() else {
+    async fn keep(mut self, mut sources: Vec<Source>) -> Self {
+        sources.retain(|it| self.kept(it).is_none());
+        let kept = sources.into_iter().map(async |source| {
             let mut objects = Vec::new();
-            let add = |object: &RawObject| objects.push(shrink(part, object.clone()));
-            let listed = self.pages(&all, Some(LIST_TIMEOUT), add).await;
-            return listed.map(|()| objects);
-        };
-        let first = self.fetch_named(&all, name).await;
-        if part != Part::PluginConfig || !first.read().is_some_and(|it| has_further_maps(it)) {
-            return first;
-        }
-        let mut maps = vec![first];
-        for name in &PLUGIN_MAPS[1..] {
-            maps.push(self.fetch_named(&all, name).await);
-        }
-        let maps: Readable<Vec<Vec<RawObject>>> = maps.into_iter().collect();
-        maps.map(|maps| maps.into_iter().flatten().collect())
+            let add = |object: &RawObject| objects.push(shrink(&source.all, object.clone()));
+            let listed = self.read(&source, add).await;
+            Arc::new((source, listed.map(|()| objects)))
+        });
+        let kept = join_all(kept).await;
+        self.kept.extend(kept);
+        self
     }
 
-    async fn fetch_named(&self, all: &Collection, name: &str) -> Readable<Vec<RawObject>> {
-        let object = all.get::<Value>(&self.cluster.client, name).await;
-        let objects = object.and_then(|object| {
-            let objects: Result<Vec<RawObject>, _> = object
-                .iter()
-                .map(|it| RawObject::parse(&it.to_string()))
-                .collect();
-            objects.map_err(|error| CallError::new("decode", name, kube::Error::SerdeError(error)))
-        });
-        self.answer(&all.right("get"), objects)
+    fn kept(&self, source: &Source) -> Option<&Readable<Vec<RawObject>>> {
+        let kept = self.kept.iter().find(|kept| kept.0 == *source);
+        kept.map(|kept| &kept.1)
     }
 
-    async fn pages(
-        &self,
-        all: &Collection,
-        limit: Option<Duration>,
-        mut add: impl FnMut(&RawObject),
-    ) -> Readable<()> {
-        // The operator treats such a policy as deleted.
-        let has_policies = all.name() == SriovNetworkNodePolicy::plural(&());
-        let exists = |object: &&RawObject| !(has_policies && object.is_deleted_in_foreground());
-        let listed = all.list(&self.cluster.client, |page| {
-            page.iter().filter(exists).for_each(&mut add);
-        });
-        let listed = match limit {
-            Some(limit) => limit_time(limit, "list", all.name(), listed).await,
-            None => listed.await,
+    async fn collect<T: DeserializeOwned>(&self, source: &Source) -> Readable<Vec<T>> {
+        let mut objects = Vec::new();
+        let add = |object: &RawObject| objects.push(self.decode(&source.all, object));
+        let listed = self.read(source, add).await;
+        listed.and_then(|()| objects.into_iter().collect())
+    }
+
+    async fn read(&self, source: &Source, add: impl FnMut(&RawObject)) -> Readable<()> {
+        if let Some(kept) = self.kept(source) {
+            return kept.as_ref().map(|it| it.iter().for_each(add));
+        }
+        let begun = self
+            .begun
+            .lock()
+            .extract_if(.., |it| it.0 == *source)
+            .next();
+        let begun = match begun {
+            Some((_, begun)) => begun,
+            None => Box::pin(source.begin(&self.cluster.client)).await,
         };
-        self.answer(&all.right("list"), listed.map(drop))
+        self.answer(&source.permission(), source.finish(begun, add).await)
     }
 
     fn decode<T: DeserializeOwned>(&self, all: &Collection, object: &RawObject) -> Readable<T> {
@@ -311,16 +300,9 @@ impl<'a> FactReader<'a> {
     }
 }
 
-/// Returns true if the first ConfigMap of the device plugin says that further ones can exist.
-fn has_further_maps(first: &[RawObject]) -> bool {
-    first
-        .iter()
-        .any(|object| serde_json::from_str(&object.text).is_ok_and(|map| is_marked(&map)))
-}
-
 /// Removes the largest fields of a Node, which no command uses.
-fn shrink(part: Part, mut object: RawObject) -> RawObject {
-    if part == Part::Nodes
+fn shrink(all: &Collection, mut object: RawObject) -> RawObject {
+    if all.name() == "nodes"
         && let Ok(mut node) = serde_json::from_str::<Value>(&object.text)
     {
         let unused = json!({"metadata": {"managedFields": null}, "status": {"images": null}});
@@ -332,7 +314,10 @@ fn shrink(part: Part, mut object: RawObject) -> RawObject {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use k8s_openapi::api::core::v1::Pod;
+    use tokio::time::Instant;
 
     use super::*;
     use crate::testing::fake_api::FakeApi;
@@ -375,32 +360,53 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_node_states_of_a_large_cluster_can_take_longer_than_other_lists() {
+    async fn a_list_that_receives_data_does_not_time_out() {
         let api = FakeApi::default();
-        let path = "/apis/sriovnetwork.openshift.io/v1/namespaces/sriov/sriovnetworknodestates";
-        for number in 0..500 {
-            let metadata = json!({"name": format!("node-{number}"), "namespace": "sriov"});
-            api.put(path, json!({"metadata": metadata, "spec": {}}));
+        for number in 0..1200 {
+            api.put(PODS, json!({"metadata": {"name": format!("pod-{number}")}}));
         }
-        api.set_delay(LIST_TIMEOUT / 3);
+        api.set_delay(Duration::from_secs(25));
         let cluster = ConnectedCluster::fake(&api);
-        let listed = FactReader::new(&cluster).list_node_states().await;
-        assert!(api.requests(path).len() > 3);
-        assert_eq!(listed.required().unwrap().len(), 500);
+        let pods = Collection::new(PODS);
+        let listed = FactReader::new(&cluster).list::<Pod>(&pods).await;
+        assert_eq!(listed.required().unwrap().len(), 1200);
+        assert_eq!(api.requests(PODS).len(), 3);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn many_slow_pages_do_not_delay_a_report() {
+    async fn parts_are_requested_together_and_used_in_their_order() {
         let api = FakeApi::default();
-        for number in 0..100 {
-            api.put(PODS, json!({"metadata": {"name": format!("pod-{number}")}}));
+        for number in 0..600 {
+            api.put(
+                "/api/v1/nodes",
+                json!({"metadata": {"name": format!("n{number}")}}),
+            );
         }
-        api.set_delay(LIST_TIMEOUT / 3);
+        api.put("/api/v1/namespaces", json!({"metadata": {"name": "a"}}));
+        let trip = Duration::from_secs(1);
+        api.set_delay(trip);
         let cluster = ConnectedCluster::fake(&api);
-        let pods = Collection::new(PODS);
-        let listed = FactReader::new(&cluster)
-            .list::<Pod>(&pods.in_small_pages())
-            .await;
-        assert!(listed.failure().unwrap().contains("no answer within"));
+        let (began, mut kinds) = (Instant::now(), Vec::new());
+        let parts = [Part::Nodes, Part::Config, Part::POOLS, Part::Namespaces];
+        let add = |it: Value| kinds.push(it["kind"].clone());
+        let listed = FactReader::new(&cluster).for_each_of(&parts, add).await;
+        listed.required().unwrap();
+        assert_eq!((kinds.len(), &kinds[600]), (601, &json!("Namespace")));
+        assert_eq!(began.elapsed(), 2 * trip);
+    }
+
+    #[tokio::test]
+    async fn a_kept_list_is_read_once() {
+        let api = FakeApi::default();
+        api.put(PODS, json!({"metadata": {"name": "a"}}));
+        let cluster = ConnectedCluster::fake(&api);
+        let pods = [Collection::new(PODS)];
+        let reader = FactReader::new(&cluster).and_lists(&pods).await;
+        let reader = reader.share().and_lists(&pods).await;
+        assert_eq!(
+            reader.list::<Pod>(&pods[0]).await.required().unwrap().len(),
+            1
+        );
+        assert_eq!(api.requests(PODS).len(), 1);
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use futures::{StreamExt, stream};
 use k8s_openapi::api::apps::v1::DaemonSet;
 use serde_json::Value;
 
@@ -32,6 +33,8 @@ use crate::{
 
 /// The API group of the IPAM plugin Whereabouts.
 pub(crate) const WHEREABOUTS_GROUP: &str = "whereabouts.cni.cncf.io";
+/// The number of single objects that are read at the same time.
+const PARALLEL_READS: usize = 16;
 
 /// Reads the cluster state that is needed to apply these documents, and to check objects of these
 /// kinds.
@@ -41,28 +44,34 @@ pub(crate) async fn read(
     kinds: &BTreeSet<&str>,
     documents: &[Document],
 ) -> Result<ClusterState> {
-    let found = Box::pin(FoundSettings::read(cluster, given)).await?;
-    let mut state = ClusterState::of_operator(found, documents);
     let reader = FactReader::new(cluster);
     let parts = Part::for_kinds(kinds);
+    let has_workload = documents.iter().any(|it| is_workload(&it.object));
+    let mut for_warnings = Part::for_warnings(kinds, has_workload);
+    for_warnings.retain(|it| !parts.contains(it));
+    let all_parts = [&*parts, &for_warnings].concat();
+    let (found, (), plugin_volume, version) = tokio::join!(
+        Box::pin(FoundSettings::read(cluster, given)),
+        reader.read_ahead(&all_parts),
+        Box::pin(read_plugin_volume(cluster)),
+        read_version(cluster),
+    );
+    let mut state = ClusterState::of_operator(found?, documents);
     let listed = reader.for_each_of(&parts, |it| state.insert(&it)).await;
     listed.required()?;
     state.ignored.extend(reader.unreadable());
     state.knows_config =
         state.stored_config().is_some() || reader.one::<Value>(Part::Config).await.read().is_some();
     // The user needs no permission for these parts, so the report does not name them.
-    let has_workload = documents.iter().any(|it| is_workload(&it.object));
-    for part in Part::for_warnings(kinds, has_workload) {
-        if !parts.contains(&part) {
-            let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
-            if part == Part::Nads && listed.read().is_none() {
-                state.unread_definitions = listed.reason().map(str::to_owned);
-                read_workload_networks(cluster, documents, &mut state).await;
-            }
+    for part in for_warnings {
+        let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
+        if part == Part::Nads && listed.read().is_none() {
+            state.unread_definitions = listed.reason().map(str::to_owned);
+            read_workload_networks(cluster, documents, &mut state).await;
         }
     }
-    state.plugin_volume = read_plugin_volume(cluster).await;
-    read_version(cluster, &mut state).await;
+    state.plugin_volume = plugin_volume;
+    state.set_version(version);
     Ok(state)
 }
 
@@ -74,10 +83,11 @@ pub(crate) async fn read_networks(
     state: &mut ClusterState,
 ) {
     let reader = FactReader::new(cluster);
-    for kind in NETWORK_KINDS {
-        if kinds.contains(kind.as_str()) {
-            continue;
-        }
+    let mut unread = NETWORK_KINDS.to_vec();
+    unread.retain(|kind| !kinds.contains(kind.as_str()));
+    let lists: Vec<Part> = unread.iter().copied().map(Part::Everywhere).collect();
+    reader.read_ahead(&lists).await;
+    for kind in unread {
         for part in [Part::Everywhere(kind), Part::Own(kind)] {
             let listed = reader.for_each_of(&[part], |it| state.insert(&it)).await;
             if listed.read().is_some() {
@@ -100,9 +110,14 @@ pub(crate) async fn read_workload_networks(
         networks.extend(networks_of(&template.pod(), multus_namespace));
     }
     let reader = FactReader::new(cluster);
-    for (namespace, name) in networks {
+    let reads = networks.into_iter().map(async |(namespace, name)| {
         let nads = Collection::new(Kind::NETWORK_ATTACHMENT_DEFINITION.path(&namespace));
-        match reader.get::<Value>(&nads, &name).await.or_absent() {
+        let nad = reader.get::<Value>(&nads, &name).await;
+        (namespace, name, nad)
+    });
+    let mut reads = stream::iter(reads).buffered(PARALLEL_READS);
+    while let Some((namespace, name, nad)) = reads.next().await {
+        match nad {
             Readable::Read(Some(nad)) => state.insert(&nad),
             Readable::Read(None) => {}
             Readable::Unreadable(unreadable) => {
@@ -114,14 +129,9 @@ pub(crate) async fn read_workload_networks(
     }
 }
 
-/// Reads the version of Kubernetes, which decides if a node can use the DRA driver. Without it, the
-/// last decision of the operator stays.
-pub(crate) async fn read_version(cluster: &ConnectedCluster, state: &mut ClusterState) {
-    if state.node_state_names().next().is_some() {
-        let mut installation = state.cluster.installation().clone();
-        installation.kubernetes_minor = check_version(&cluster.client).await.ok().flatten();
-        state.cluster.set_installation(installation);
-    }
+/// Reads the minor version of Kubernetes.
+pub(crate) async fn read_version(cluster: &ConnectedCluster) -> Option<u32> {
+    check_version(&cluster.client).await.ok().flatten()
 }
 
 /// Reads the volume of the device plugin. An unknown volume counts as that of the built-in
@@ -134,6 +144,16 @@ pub(crate) async fn read_plugin_volume(cluster: &ConnectedCluster) -> PluginVolu
 }
 
 impl ClusterState {
+    /// Sets the version of Kubernetes, which decides if a node can use the DRA driver. Without it,
+    /// the last decision of the operator stays.
+    pub(crate) fn set_version(&mut self, minor: Option<u32>) {
+        if self.node_state_names().next().is_some() {
+            let mut installation = self.cluster.installation().clone();
+            installation.kubernetes_minor = minor;
+            self.cluster.set_installation(installation);
+        }
+    }
+
     /// Returns an empty state for applying these documents. It names the settings that are only
     /// assumed, and those that the documents change.
     pub(crate) fn of_operator(found: FoundSettings, documents: &[Document]) -> Self {

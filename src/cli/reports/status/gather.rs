@@ -78,7 +78,7 @@ pub(crate) struct StatusObjects {
     /// All Nodes, by name.
     pub(crate) nodes: Readable<NodesByName>,
     /// The Secrets with the serving certificates and the CA, by name.
-    pub(crate) secrets: BTreeMap<String, Readable<Option<Secret>>>,
+    pub(crate) secrets: SecretsByName,
     pub(crate) configurations: BTreeMap<WebhookConfiguration, Readable<Option<Value>>>,
     pub(crate) webhook_test: Option<WebhookTestStatus>,
     pub(crate) missing_admission_policies: Readable<Vec<&'static str>>,
@@ -95,6 +95,8 @@ pub(crate) struct StatusObjects {
     /// The nodes whose changes wait.
     pub(crate) held_nodes: Readable<Vec<HeldGroup>>,
 }
+
+type SecretsByName = BTreeMap<String, Readable<Option<Secret>>>;
 
 /// The name of a part, and the result of reading it.
 type NamedPart = (&'static str, Readable<()>);
@@ -145,23 +147,16 @@ fn named<T>(name: &'static str, part: &Readable<T>) -> NamedPart {
     (name, part.as_ref().map(drop).or_absent())
 }
 
-/// Reads all objects that the report needs.
-pub(crate) async fn gather(
-    cluster: &ConnectedCluster,
-    secret_names: &SecretNames,
-) -> StatusObjects {
-    let reader = &FactReader::new(cluster);
-    let deployments: Readable<Vec<Deployment>> = reader.list_own().await;
-    let secret_names = secret_names.or_deployed(|name| find_variable(deployments.read()?, name));
-    let secrets = [&*secret_names.operator, &*secret_names.injector, CA_SECRET];
-    let secrets = secrets.map(async |name| (name.to_owned(), reader.get_own(name).await));
+/// Reads the objects that the report needs, except for those that `known` has kept.
+pub(crate) async fn gather(known: &FactReader<'_>, secret_names: &SecretNames) -> StatusObjects {
+    let (cluster, reader) = (known.cluster, &known.share());
     let configurations = WebhookConfiguration::ALL.map(async |configuration| {
         let all = Collection::new(configuration.kind().path(""));
         (configuration, reader.get(&all, configuration.name()).await)
     });
     let networks = NetworkKind::ALL.map(async |kind| {
         let path = format!("/apis/{API_VERSION}/{}", kind.plural());
-        let all = Collection::new(path).in_small_pages();
+        let all = Collection::new(path);
         (kind, reader.list(&all).await)
     });
     let nads = nad_collection().metadata_only();
@@ -181,7 +176,7 @@ pub(crate) async fn gather(
         network_policies,
         budgets,
         services,
-        secrets,
+        (deployments, secret_names, secrets),
         configurations,
         missing_admission_policies,
         networks,
@@ -189,16 +184,17 @@ pub(crate) async fn gather(
         machine_pools,
         machine_configs,
         cleanup_jobs,
+        misplaced,
     ) = tokio::join!(
-        FactReader::keeping(cluster, &parts),
-        reader.list_node_states(),
+        known.share().and_parts(&parts),
+        reader.all(Part::NodeStates),
         read_lease(reader),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
         reader.list_own(),
-        join_all(secrets),
+        read_secrets(reader, secret_names),
         join_all(configurations),
         admission_policies::read_missing(reader),
         join_all(networks),
@@ -206,19 +202,25 @@ pub(crate) async fn gather(
         reader.list(&pools),
         reader.list(&machine_configs),
         CleanupJob::list_hooks(cluster),
+        misplaced::read(cluster, misplaced::ALL_KINDS),
     );
     let nodes = kept.all::<NameAndNode>(Part::Nodes).await;
     let nodes = nodes.map(|nodes| nodes.into_iter().map(|node| (node.0, node.1)).collect());
     let now = current_time(&lease);
     let judged = judge(&node_states, &nodes, now);
-    let held_nodes = read_holds(&kept, &judged, &nodes).await;
     let config = kept.one(Part::Config).await;
+    let (held_nodes, webhook_test, daemon_logs, replica_nodes) = tokio::join!(
+        read_holds(&kept, &judged, &nodes),
+        dry_run::run(cluster, &configurations, &config),
+        read_logs(cluster, &judged, &pods),
+        replicas::read_nodes(reader, &deployments, &pods),
+    );
     StatusObjects {
         now,
-        webhook_test: dry_run::run(cluster, &configurations, &config).await,
-        daemon_logs: read_logs(cluster, &judged, &pods).await,
+        webhook_test,
+        daemon_logs,
         nodes,
-        replica_nodes: replicas::read_nodes(reader, &deployments, &pods).await,
+        replica_nodes,
         namespace: cluster.namespace.clone(),
         secret_names,
         config,
@@ -231,22 +233,36 @@ pub(crate) async fn gather(
         services,
         policies: kept.all(Part::POLICIES).await,
         pools: kept.all(Part::POOLS).await,
-        misplaced: misplaced::read(cluster, misplaced::ALL_KINDS).await,
+        misplaced,
         cleanup_jobs,
         node_states,
         supported_nics: kept.one(Part::SupportedNics).await,
-        secrets: secrets.into_iter().collect(),
+        secrets,
         configurations: configurations.into_iter().collect(),
         missing_admission_policies,
         networks: networks.into_iter().collect(),
         nads,
         machine_pools,
         machine_configs,
-        held_nodes: match held_nodes {
+        held_nodes: match held_nodes.map_err(anyhow::Error::downcast) {
             Ok(held) => Readable::Read(held),
-            Err(error) => Readable::from_failure(format!("{error:#}")),
+            Err(Ok(unreadable)) => Readable::Unreadable(unreadable),
+            Err(Err(error)) => Readable::from_failure(format!("{error:#}")),
         },
     }
+}
+
+/// Reads the Deployments, and then the Secrets that they name.
+async fn read_secrets(
+    reader: &FactReader<'_>,
+    given: &SecretNames,
+) -> (Readable<Vec<Deployment>>, SecretNames, SecretsByName) {
+    let deployments: Readable<Vec<Deployment>> = reader.list_own().await;
+    let names = given.or_deployed(|name| find_variable(deployments.read()?, name));
+    let secrets = [&*names.operator, &*names.injector, CA_SECRET];
+    let secrets = secrets.map(async |name| (name.to_owned(), reader.get_own(name).await));
+    let secrets = join_all(secrets).await.into_iter().collect();
+    (deployments, names, secrets)
 }
 
 /// Returns the time for the report. With a wrong local clock, valid certificates would seem to be
@@ -350,7 +366,11 @@ mod tests {
             client: api.client(),
             namespace: "sriov".to_owned(),
         };
-        Box::pin(gather(&cluster, &Defaults::parse_from(["status"]).names)).await
+        Box::pin(gather(
+            &FactReader::new(&cluster),
+            &Defaults::parse_from(["status"]).names,
+        ))
+        .await
     }
 
     #[tokio::test]

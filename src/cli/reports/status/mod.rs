@@ -37,12 +37,13 @@ mod wide;
 use self::gather::{StatusObjects, gather};
 pub(crate) use self::report::{StatusReport, StatusVerdict};
 use crate::{
-    api::causes::IGNORED_ANNOTATION, cli::input::cluster::ConnectedCluster, settings::SecretNames,
+    api::causes::IGNORED_ANNOTATION, cli::input::cluster::FactReader, settings::SecretNames,
 };
 
 impl StatusReport {
-    pub(crate) async fn read(cluster: &ConnectedCluster, secrets: &SecretNames) -> Self {
-        Self::new(&Box::pin(gather(cluster, secrets)).await)
+    /// Reads the report. The objects that `known` has kept are not read again.
+    pub(crate) async fn read(known: &FactReader<'_>, secrets: &SecretNames) -> Self {
+        Self::new(&Box::pin(gather(known, secrets)).await)
     }
 
     fn new(gathered: &StatusObjects) -> Self {

@@ -30,7 +30,9 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
             return (StatusVerdict::Unhealthy, summary);
         }
     }
-    for (name, part) in gathered.main_parts() {
+    let others = gathered.other_parts().into_iter();
+    let unanswered = others.filter(|(_, part)| part.is_unanswered());
+    for (name, part) in gathered.main_parts().into_iter().chain(unanswered) {
         if let Readable::Unreadable(unreadable) = part {
             let summary = format!("failed to check {name}: {unreadable}");
             return (StatusVerdict::Unknown, short(&summary));

@@ -49,7 +49,7 @@ pub(super) async fn read(reader: &FactReader<'_>, facts: &NodeFacts) -> Vec<Drai
             pods.push((pod, claims));
         }
     };
-    reader.scan(&all.in_small_pages(), |_| true, add).await;
+    reader.scan(&all, |_| true, add).await;
     drop_pods_without_vfs(reader, &mut pods).await;
     pods.into_iter().map(|(pod, _)| pod).collect()
 }

@@ -294,9 +294,7 @@ async fn count_vfs(reader: &FactReader<'_>, node: &str) -> Option<(DeviceCounts,
 /// Returns the devices that the pods of a node use.
 async fn used_devices(reader: &FactReader<'_>, node: &str) -> Option<DeviceCounts> {
     let fields = format!("spec.nodeName={node},{HOLDING_PODS}");
-    let pods = Collection::of::<Pod>(None)
-        .with_fields(fields)
-        .in_small_pages();
+    let pods = Collection::of::<Pod>(None).with_fields(fields);
     let mut used = DeviceCounts::new();
     let add = |pod: PodFields| {
         if let Some((_, held)) = pod.held_devices() {

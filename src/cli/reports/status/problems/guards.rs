@@ -6,7 +6,7 @@ use crate::cli::reports::status::report::MirrorPod;
 impl Problems<'_> {
     pub(super) fn check_mirror_pods(&mut self) {
         // A compromised node can hide its pods with a time that cannot be decoded.
-        if let Some(failure) = self.report.mirror_pods.failure() {
+        if let Some(failure) = self.report.mirror_pods.fault() {
             self.add(
                 failure,
                 format!(

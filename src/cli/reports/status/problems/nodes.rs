@@ -5,7 +5,7 @@ use crate::cli::reports::status::node_findings::has_daemon_errors;
 
 impl Problems<'_> {
     pub(super) fn check_nodes(&mut self) {
-        if let Some(failure) = self.report.offered_resources.failure() {
+        if let Some(failure) = self.report.offered_resources.fault() {
             self.add(failure, "kubectl get nodes");
         }
         if let Some(nodes) = self.report.nodes.read() {

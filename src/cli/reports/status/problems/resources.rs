@@ -78,10 +78,7 @@ impl Problems<'_> {
     }
 
     pub(super) fn check_networks(&mut self) {
-        let failures = [
-            self.report.networks.failure(),
-            self.report.nad_list.failure(),
-        ];
+        let failures = [self.report.networks.fault(), self.report.nad_list.fault()];
         for failure in failures.into_iter().flatten() {
             self.add(
                 failure,
