@@ -16,6 +16,7 @@
 //! write_ratio  compares the time to write all specs with that of a plain client
 //! held         measures a policy that holds all nodes
 //! live_commands measures the commands in a small and a large cluster with pods
+//! link         compares the commands with kubectl over a slow link
 //! released     compares the CPU time for a changed node with that of a release
 //! written      counts the writes of the operator
 //! fill         creates the generated objects
@@ -27,9 +28,9 @@
 //! ```
 //!
 //! `BENCH_QUICK=1` omits the large clusters. `cargo bench --bench bench -- fleet 1000` runs only
-//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- held`, `-- commands`, `-- endpoints`
-//! and `-- instructions` run only these parts, and `-- offline` the parts without an API server.
-//! Only `-- released PROGRAM` compares with a release.
+//! the part `fleet`, with 1000 nodes. `-- gpu-fleet 1000`, `-- held`, `-- commands`, `-- link`,
+//! `-- endpoints` and `-- instructions` run only these parts, and `-- offline` the parts without an
+//! API server. Only `-- released PROGRAM` compares with a release.
 
 #![allow(clippy::disallowed_methods, reason = "real processes run in real time")]
 
@@ -52,6 +53,7 @@ mod gpu_fleet;
 mod held;
 mod instructions;
 mod leases;
+mod link;
 mod live_commands;
 mod load;
 mod operator;
@@ -90,6 +92,7 @@ fn main() -> ExitCode {
         ["released", program, ..] => bench(&Part::Released(program.into())),
         ["held", ..] => bench(&Part::Held),
         ["commands", ..] => bench(&Part::Commands),
+        ["link", ..] => bench(&Part::Link),
         ["endpoints", ..] => bench(&Part::Endpoints),
         ["instructions", ..] => bench(&Part::Instructions),
         ["offline", ..] => bench(&Part::Offline),
@@ -116,6 +119,8 @@ enum Part {
     Held,
     /// The commands that read a cluster, in two clusters of different size.
     Commands,
+    /// The commands and kubectl over a slow link.
+    Link,
     /// The comparison with the program of a release.
     Released(PathBuf),
     /// The endpoints whose cost does not depend on the cluster.
@@ -153,6 +158,7 @@ fn bench(part: &Part) -> Result<bool> {
                 fleet::measure(&mut report, extent.fleet, extent.idle).await?;
                 held::measure(&mut report, extent.fleet).await?;
                 live_commands::measure(&mut report, extent.fleet).await?;
+                link::measure(&mut report, extent.fleet).await?;
                 gpu_fleet::measure(&mut report, extent.fleet).await
             }
             Part::Offline | Part::Instructions => Ok(()),
@@ -164,6 +170,7 @@ fn bench(part: &Part) -> Result<bool> {
             }
             Part::Held => held::measure(&mut report, extent.fleet).await,
             Part::Commands => live_commands::measure(&mut report, extent.fleet).await,
+            Part::Link => link::measure(&mut report, extent.fleet).await,
             Part::Released(program) => released::measure(&mut report, program).await,
             Part::Endpoints => {
                 let mut scene = sizes::scene().await?;

@@ -269,6 +269,7 @@ mod tests {
     use tokio::{net::TcpListener, time::Instant};
 
     use super::*;
+    use crate::k8s::collection::Collection;
 
     #[tokio::test]
     async fn missing_files_in_a_list_of_kubeconfigs_are_skipped() {
@@ -341,7 +342,9 @@ mod tests {
                 "must begin with https://",
             ),
         ] {
-            let client = find("", cluster, user).await.and_then(Target::into_client);
+            let client = find("", cluster, user)
+                .await
+                .and_then(Target::into_operator_client);
             let error = format!("{:#}", client.err().unwrap());
             assert!(
                 error.contains(said) && !error.contains("planted"),
@@ -363,7 +366,7 @@ mod tests {
                 panic!("the plugin has not run");
             };
             assert_eq!(login.authorization().await.unwrap(), "Bearer planted");
-            target.into_client().unwrap();
+            target.into_operator_client().unwrap();
             assert_eq!(std::fs::read(&log).unwrap().len(), runs);
         }
     }
@@ -399,6 +402,16 @@ mod tests {
         assert!(client.apiserver_version().await.is_err());
         assert!(asked.elapsed() >= READ_TIMEOUT);
         assert!(asked.elapsed() < READ_TIMEOUT * 2);
+
+        let command = find("", &format!("server: 'http://{address}'"), "").await;
+        let client = command.unwrap().into_command_client().unwrap();
+        let (asked, pods) = (Instant::now(), Collection::new("/api/v1/pods"));
+        let error = pods.large_pages(&client).for_each(drop).await.unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "failed to list pods: no answer within 30s"
+        );
+        assert!(asked.elapsed() < MAX_SILENCE * 2);
         silent.abort();
     }
 }

@@ -6,14 +6,15 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use serde_json::Value;
+use kube::config::Kubeconfig;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::assets;
 use super::audit::{self, Call};
 use super::control_plane::ControlPlane;
 pub(crate) use super::control_plane::client;
-use super::gateway::Gateway;
+use super::gateway::{Gateway, Trouble};
 use super::operator::Operator;
 use super::pki::Pki;
 use super::pool::{Content, Loan};
@@ -111,8 +112,27 @@ impl Cluster {
 
     /// Starts a gateway to the API server that can cause failures.
     pub(crate) async fn gateway(&self, number: u8) -> Result<Gateway> {
-        let kubeconfig = std::fs::read_to_string(self.admin_kubeconfig())?;
-        Gateway::start(&kubeconfig, self.plane.addresses.replica(number)).await
+        let mut config = self.admin_config()?;
+        config["users"][0]["user"] = json!({});
+        Gateway::start(&config, self.plane.addresses.replica(number)).await
+    }
+
+    /// Starts a gateway with a slow link, and returns the kubeconfig of an administrator behind it.
+    /// The gateway has the credentials, because kubectl sends none without TLS.
+    pub(crate) async fn slow_link(&self, number: u8) -> Result<(Gateway, PathBuf)> {
+        let mut config = self.admin_config()?;
+        let gateway = Gateway::start(&config, self.plane.addresses.replica(number)).await?;
+        gateway.make(Trouble::SlowLink);
+        config["users"][0]["user"] = json!({});
+        config["clusters"][0]["cluster"] = json!({ "server": gateway.url() });
+        let path = self.directory().join("slow-link.kubeconfig");
+        std::fs::write(&path, config.to_string())?;
+        Ok((gateway, path))
+    }
+
+    fn admin_config(&self) -> Result<Value> {
+        let text = std::fs::read_to_string(self.admin_kubeconfig())?;
+        Ok(serde_json::to_value(Kubeconfig::from_yaml(&text)?)?)
     }
 
     /// Returns the process IDs of the API server and etcd.

@@ -1,5 +1,5 @@
-//! A gateway between the operator and the API server that can cause failures. It accepts plain
-//! HTTP, passes the token of the operator on, and counts the requests.
+//! A gateway between the operator or a command and the API server that can cause failures. It
+//! accepts plain HTTP, passes the token of the caller on, and counts the requests.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -7,20 +7,21 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
+use futures::StreamExt as _;
 use http::{Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Full, combinators::UnsyncBoxBody};
-use hyper::body::{Bytes, Incoming};
+use hyper::body::{Bytes, Frame, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use kube::Client;
-use kube::config::Kubeconfig;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::cluster::client;
+use super::link::{Link, Traffic};
 
 type Body = UnsyncBoxBody<Bytes, Box<dyn std::error::Error + Send + Sync>>;
 
@@ -45,6 +46,8 @@ pub(crate) enum Trouble {
     SlowList(&'static str, u64),
     /// Responds with 500.
     Broken,
+    /// Requests and their answers cross a [`Link`]. Watches do not work.
+    SlowLink,
 }
 
 /// A received request.
@@ -61,6 +64,7 @@ pub(crate) struct Gateway {
     address: SocketAddrV4,
     trouble: watch::Sender<Trouble>,
     asked: Arc<Mutex<Vec<Asked>>>,
+    link: Link,
     _tasks: JoinSet<()>,
 }
 
@@ -70,19 +74,21 @@ struct Handler {
     maker: watch::Sender<Trouble>,
     trouble: watch::Receiver<Trouble>,
     asked: Arc<Mutex<Vec<Asked>>>,
+    link: Link,
 }
 
 impl Gateway {
-    /// Listens on `ip` for the API server of the kubeconfig.
-    pub(crate) async fn start(kubeconfig: &str, ip: Ipv4Addr) -> Result<Self> {
-        let mut config = serde_json::to_value(Kubeconfig::from_yaml(kubeconfig)?)?;
-        config["users"][0]["user"] = json!({});
+    /// Listens on `ip` for the API server of the kubeconfig. Its user sends each request without a
+    /// token.
+    pub(crate) async fn start(config: &Value, ip: Ipv4Addr) -> Result<Self> {
         let client = client(&config.to_string()).await?;
         let address = SocketAddrV4::new(ip, 18_001);
         let listener = TcpListener::bind(address).await?;
         let (trouble, receiver) = watch::channel(Trouble::None);
         let asked = Arc::default();
+        let link = Link::default();
         let handler = Handler {
+            link: link.clone(),
             client,
             maker: trouble.clone(),
             trouble: receiver,
@@ -94,6 +100,7 @@ impl Gateway {
             address,
             trouble,
             asked,
+            link,
             _tasks: tasks,
         })
     }
@@ -114,6 +121,11 @@ impl Gateway {
         *self.trouble.borrow() == Trouble::Silence
     }
 
+    /// Returns the traffic of [`Trouble::SlowLink`] since the last call.
+    pub(crate) fn take_traffic(&self) -> Traffic {
+        self.link.take_traffic()
+    }
+
     /// Returns all requests since the last call.
     pub(crate) fn asked(&self) -> Vec<Asked> {
         std::mem::take(&mut *lock(&self.asked))
@@ -123,6 +135,8 @@ impl Gateway {
 async fn accept(listener: TcpListener, handler: Handler) {
     let mut connections = JoinSet::new();
     while let Ok((stream, _)) = listener.accept().await {
+        // Otherwise, the kernel would delay the last chunk of an answer.
+        let _ = stream.set_nodelay(true);
         let handler = handler.clone();
         connections.spawn(async move {
             let service = service_fn(move |request| {
@@ -164,6 +178,7 @@ impl Handler {
                 self.silence().await
             }
             Trouble::Silence => self.silence().await,
+            Trouble::SlowLink => self.cross_link(request).await,
             Trouble::TooManyRequests(seconds) => status(
                 StatusCode::TOO_MANY_REQUESTS,
                 "TooManyRequests",
@@ -183,6 +198,14 @@ impl Handler {
             | Trouble::SlowList(..)
             | Trouble::StaleWatch(_) => self.pass_on(request, is_watch).await,
         }
+    }
+
+    async fn cross_link(self, request: Request<Incoming>) -> Response<Body> {
+        let (link, began) = (self.link.clone(), Link::send_request().await);
+        let (head, body) = self.pass_on(request, false).await.into_parts();
+        let body = body.collect().await.unwrap_or_default().to_bytes();
+        let frames = link.send_answer(began, body).map(|it| Ok(Frame::data(it)));
+        Response::from_parts(head, http_body_util::StreamBody::new(frames).boxed_unsync())
     }
 
     /// Waits until the failure ends. After that, the connection breaks.

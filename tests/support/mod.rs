@@ -53,6 +53,7 @@ pub(crate) mod generated;
 pub(crate) mod helm;
 pub(crate) mod issuer;
 pub(crate) mod kinds;
+pub(crate) mod link;
 pub(crate) mod load;
 pub(crate) mod loopback;
 pub(crate) mod manifests;

@@ -20,6 +20,7 @@ mod reader;
 mod released_fields;
 mod screens;
 mod situations;
+mod slow_link;
 mod status;
 mod tenant;
 mod tools;

@@ -221,7 +221,7 @@ fn plan_pending(state: &mut ClusterState, before: &Baseline, documents: &[Docume
 
 /// Compares the plans before and after the files. If the files end the wait of a node, they
 /// cause all its changes. `ends_use` is true if a network of the cluster goes or changes.
-fn compare_plans(before: &PlanReport, after: &PlanReport, ends_use: bool) -> Pending {
+pub(super) fn compare_plans(before: &PlanReport, after: &PlanReport, ends_use: bool) -> Pending {
     let holds: HashMap<_, _> = holds_of(after).collect();
     let is_released = |(node, reason): &(&str, WaitReason)| match (reason, holds.get(node)) {
         // The pods can have ended by themselves.

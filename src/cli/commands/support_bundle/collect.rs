@@ -80,9 +80,12 @@ impl<'a, W: Write> Collector<'a, W> {
         progress.show("reading the nodes and the custom resources");
         // The status needs the largest lists too.
         let cluster = self.reader.cluster;
-        let [nodes, states] =
-            [Part::Nodes, Part::NodeStates].map(|it| it.collection(&cluster.namespace));
-        let lists = [nodes, states, cluster.collection::<Pod>()];
+        let part = |it: Part| it.collection(&cluster.namespace);
+        let lists = [
+            part(Part::Nodes),
+            part(Part::NodeStates),
+            cluster.collection::<Pod>(),
+        ];
         self.reader = self.reader.and_lists(&lists).await;
         self.add_cluster_state().await?;
         progress.show("reading the workloads and the Events");

@@ -248,7 +248,7 @@ fn a_pending_failure_hides_no_possible_reboot_and_a_swap_of_vfs_is_a_warning() {
     let before = with(vec![failure.clone()], &["left"]);
     for (moved, warnings) in [(&["left"][..], 0), (&["left", "right"], 1)] {
         let mut after = with(vec![failure.clone(), reboot.clone()], moved);
-        after.pending = pending::Pending::new(&before, &after, false);
+        after.pending = draft::compare_plans(&before, &after, false);
         assert!(PlanFinding::Reboot.is_in(&after));
         assert_eq!(pod_warnings::find(&after, None).len(), warnings);
     }

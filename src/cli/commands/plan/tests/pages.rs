@@ -49,7 +49,7 @@ async fn the_pages_show_a_real_plan() {
     for (path, has_new_node) in [(README, false), (PREVIEW, true)] {
         let is_shown = |it: &Value| has_new_node || it["metadata"]["name"] != "worker-2";
         let (_, state) = dump_with(|items| items.retain(is_shown)).unwrap();
-        let draft = Draft::new(&command(&[]).unwrap(), state, &documents).unwrap();
+        let draft = Draft::new(&command(&[]).unwrap().flags(), state, &documents).unwrap();
         let report = Box::pin(draft.with_pods(&FactReader::new(&cluster))).await;
         let plan = report.text(false).unwrap();
         assert!(plan.contains("evicted pods, which"), "{plan}");

@@ -3,6 +3,7 @@
 use proptest::{prelude::*, sample::subsequence, test_runner::RngSeed};
 
 use super::*;
+use crate::cli::preview::api_server::Checker;
 use crate::testing::pod_with_networks;
 
 const POLICY: &str = "SriovNetworkNodePolicy";

@@ -42,6 +42,36 @@ fn only_a_finished_installation_that_could_be_read_is_healthy() {
 }
 
 #[test]
+fn a_read_that_times_out_is_unknown_and_no_fault() {
+    fn failed<T>(cause: UnreadableCause) -> Readable<T> {
+        let unreadable = "failed to list".to_owned();
+        Readable::Unreadable(crate::cli::input::cluster::ReadError { unreadable, cause })
+    }
+    let parts: [fn(&mut StatusObjects, UnreadableCause); 4] = [
+        |world, cause| world.pods = failed(cause),
+        |world, cause| world.nodes = failed(cause),
+        |world, cause| world.nads = failed(cause),
+        |world, cause| {
+            world
+                .networks
+                .values_mut()
+                .for_each(|it| *it = failed(cause))
+        },
+    ];
+    for fail in parts {
+        for (cause, verdict) in [
+            (UnreadableCause::Unanswered, "Unknown"),
+            (UnreadableCause::ServerError, "Unhealthy"),
+        ] {
+            let mut world = world();
+            world.policies = Readable::Read(Vec::new());
+            fail(&mut world, cause);
+            assert_verdict(&world, verdict, "failed to list");
+        }
+    }
+}
+
+#[test]
 fn the_reason_decides_if_a_config_that_is_not_ready_is_in_progress() {
     let mut world = world();
     world.policies = Readable::Read(Vec::new());
