@@ -93,7 +93,10 @@ const CASES: [Case; 20] = [
     timed("vfs -o wide", PODS),
     case("diff", PREVIEW),
     case("nics", NODES),
-    case("generate --nic ens1f2 --vfs 4 --ipam host-local", PREVIEW),
+    case(
+        "generate --nic ens1f2 --vfs 4 --subnet 10.0.0.0/16 --ipam host-local",
+        PREVIEW,
+    ),
     case("explain node/node-00000", INSTALLATION),
     case("explain pod/default/user-0", PODS),
     case("explain daemonset/default/agent", PODS),
