@@ -15,20 +15,12 @@ use tokio::process::Command;
 
 use crate::{
     fill::{create, wait_until_idle},
-    fleet::EVERYWHERE,
-    held::settled_scene,
     load::count,
     report::{Limit, Report},
     sizes,
     support::{
-        NAMESPACE, assets,
-        gateway::Gateway,
-        kinds::{DAEMON_SET, POLICY},
-        link::Traffic,
-        operator::binary,
-        ready_pods::DaemonSetPods,
-        scene::Scene,
-        wait::within,
+        NAMESPACE, assets, gateway::Gateway, kinds::DAEMON_SET, link::Traffic, operator::binary,
+        ready_pods::DaemonSetPods, scene::Scene, wait::within,
     },
     world,
 };
@@ -38,6 +30,7 @@ const LARGE: usize = 1_000;
 /// The config daemon and the device plugin are the other two pods of a node.
 const USER_PODS_PER_NODE: usize = 10;
 const MOST_BYTES: f64 = 1.2;
+const POLICY: &str = "fast";
 
 // The arguments of the baselines.
 const NODES: &str = "nodes,sriovnetworknodestates,sriovnetworknodepolicies -A";
@@ -75,7 +68,7 @@ const fn timed(line: &'static str, baseline: &'static str) -> Case {
 }
 
 const CASES: [Case; 20] = [
-    timed("status", INSTALLATION),
+    timed("status --exit-code", INSTALLATION),
     Case {
         most_trips: Some(12.0),
         ..timed("check all-nodes.json", PREVIEW)
@@ -94,7 +87,7 @@ const CASES: [Case; 20] = [
     case("diff", PREVIEW),
     case("nics", NODES),
     case(
-        "generate --nic ens1f2 --vfs 4 --subnet 10.0.0.0/16 --ipam host-local",
+        "generate --nic ens1f0 --vfs 4 --subnet 10.0.0.0/16 --ipam host-local",
         PREVIEW,
     ),
     case("explain node/node-00000", INSTALLATION),
@@ -117,7 +110,7 @@ pub(crate) async fn measure(report: &mut Report, most_nodes: usize) -> Result<()
         report.section(&format!("Commands over a slow link with {nodes} nodes"));
         let scene = fill(nodes).await?;
         let directory = tempfile::tempdir()?;
-        write_policies(&scene, directory.path()).await?;
+        write_policies(directory.path())?;
         let (gateway, kubeconfig) = scene.cluster.slow_link(21).await?;
         let user = RemoteUser {
             gateway,
@@ -173,8 +166,17 @@ fn add_figures(report: &mut Report, case: &Case, own: Run, baseline: Run, has_li
 
 /// Returns a settled cluster with its pods and budgets.
 async fn fill(nodes: usize) -> Result<Scene> {
-    let (scene, _) = settled_scene(nodes).await?;
-    let admin = scene.admin();
+    let mut scene = sizes::scene().await?;
+    let admin = &scene.admin().clone();
+    create(admin, (0..nodes).map(node)).await?;
+    admin.create(&policy()).await?;
+    scene.configure(&json!({})).await?;
+    scene.operator.start()?;
+    // The config daemons report their NICs, get their specs, and then report their success.
+    for sync_status in ["InProgress", "Succeeded"] {
+        create(admin, (0..nodes).map(|it| state(it, sync_status))).await?;
+        wait_until_idle(&scene).await?;
+    }
     let kubelets = DaemonSetPods::start(admin);
     within(
         Duration::from_mins(10),
@@ -205,6 +207,29 @@ async fn fill(nodes: usize) -> Result<Scene> {
     Ok(scene)
 }
 
+/// Returns the policy for three of the four NICs of each node.
+fn policy() -> Value {
+    let mut policy = world::policy_for(POLICY, &json!({ "kubernetes.io/os": "linux" }), "");
+    policy["spec"]["numVfs"] = 8.into();
+    policy["spec"]["nicSelector"]["pfNames"] = json!(["ens1f1", "ens1f2", "ens1f3"]);
+    policy
+}
+
+fn node(number: usize) -> Value {
+    let mut node = world::node(number, 1);
+    node["status"]["conditions"] = json!([{ "type": "Ready", "status": "True" }]);
+    node["status"]["capacity"] = json!({ format!("openshift.io/{POLICY}"): 24 });
+    node
+}
+
+fn state(number: usize, sync_status: &str) -> Value {
+    let mut state = world::state(number);
+    state["status"]["syncStatus"] = sync_status.into();
+    let unused = json!({ "numVfs": null, "Vfs": null });
+    json_patch::merge(&mut state["status"]["interfaces"][0], &unused);
+    state
+}
+
 /// Two pods of each node have a VF, and one belongs to a DaemonSet. Each budget has nine pods.
 fn user_pod(number: usize, nodes: usize) -> Value {
     let mut pod = world::pod(None);
@@ -213,7 +238,7 @@ fn user_pod(number: usize, nodes: usize) -> Value {
     pod["spec"]["nodeName"] = world::node_name(number % nodes).into();
     match number / nodes {
         0 | 1 => {
-            let limits = json!({ format!("openshift.io/{EVERYWHERE}"): 1 });
+            let limits = json!({ format!("openshift.io/{POLICY}"): 1 });
             pod["spec"]["containers"][0]["resources"] = json!({ "limits": limits });
         }
         9 => {
@@ -235,12 +260,13 @@ fn budget(number: usize) -> Value {
     })
 }
 
-/// Writes a change that can reboot each node, and a new policy that drains one node.
-async fn write_policies(scene: &Scene, directory: &Path) -> Result<()> {
-    let mut all = scene.admin().must_get(POLICY, EVERYWHERE).await?;
+/// Writes a change that drains each node, and a new policy that can reboot one node.
+fn write_policies(directory: &Path) -> Result<()> {
+    let mut all = policy();
     all["spec"]["deviceType"] = "vfio-pci".into();
     fs::write(directory.join("all-nodes.json"), all.to_string())?;
-    let one = world::policy_for("one", &world::host(0), "ens1f0");
+    let mut one = world::policy_for("one", &world::host(0), "ens1f0");
+    one["spec"]["deviceType"] = "vfio-pci".into();
     Ok(fs::write(directory.join("one-node.json"), one.to_string())?)
 }
 
@@ -262,11 +288,11 @@ impl RemoteUser<'_> {
         self.run(&assets::binary("kubectl")?, &line, &[0]).await
     }
 
-    /// No config daemon runs, so a command can find problems, or a rollout that has not ended.
+    /// The pods of users never start, and the operator is no pod, so some commands find problems.
     async fn run_command(&self, line: &str) -> Result<Run> {
-        let judges = ["diff", "explain", "rollout status", "preflight"];
+        let judges = ["diff", "explain pod", "explain daemonset", "preflight"];
         let can_fail = judges.iter().any(|it| line.starts_with(it));
-        let codes: &[i32] = if can_fail { &[0, 1, 3] } else { &[0] };
+        let codes: &[i32] = if can_fail { &[0, 1] } else { &[0] };
         self.run(&binary()?, line, codes).await
     }
 
