@@ -29,7 +29,6 @@ use crate::{
 const LARGE: usize = 1_000;
 /// The config daemon and the device plugin are the other two pods of a node.
 const USER_PODS_PER_NODE: usize = 10;
-const MOST_BYTES: f64 = 1.2;
 const POLICY: &str = "fast";
 
 // The arguments of the baselines.
@@ -41,10 +40,11 @@ const BUDGETS: &str =
     "nodes,sriovnetworknodestates,sriovnetworknodepolicies,configmaps,pods,poddisruptionbudgets -A";
 const WORKLOADS: &str = "nodes,daemonsets,deployments,customresourcedefinitions -A";
 
-/// A command, its baseline, and its limits besides that of the bytes.
+/// A command, its baseline, and its limits.
 struct Case {
     line: &'static str,
     baseline: &'static str,
+    most_bytes: f64,
     most_time: Option<f64>,
     most_trips: Option<f64>,
     most_requests: Option<f64>,
@@ -54,6 +54,7 @@ const fn case(line: &'static str, baseline: &'static str) -> Case {
     Case {
         line,
         baseline,
+        most_bytes: 1.2,
         most_time: None,
         most_trips: None,
         most_requests: None,
@@ -96,7 +97,11 @@ const CASES: [Case; 20] = [
     case("rollout status --watch=false", INSTALLATION),
     case("preflight", WORKLOADS),
     case("support-bundle", INSTALLATION),
-    case("cleanup --dry-run", INSTALLATION),
+    // It lists the node states again after each step, because the operator runs meanwhile.
+    Case {
+        most_bytes: 2.0,
+        ..case("cleanup --dry-run", INSTALLATION)
+    },
     case("version", INSTALLATION),
     case("rollout pause", NODES),
     case("rollout resume", NODES),
@@ -147,7 +152,7 @@ fn add_figures(report: &mut Report, case: &Case, own: Run, baseline: Run, has_li
             "bytes, compared to kubectl",
             bytes / baseline_bytes,
             "times",
-            Some(MOST_BYTES),
+            Some(case.most_bytes),
         ),
         (
             "requests",
