@@ -17,7 +17,7 @@ echo
 while IFS='|' read -r package license; do
   read -r name version _ <<<"$package"
   [[ $name != sriov-operator ]] || continue
-  echo "  $name ${version#v}: $license"
+  echo "  $name ${version#v}: ${license:-see its text below}"
   for file in "$sources"/*/"$name-${version#v}"/*; do
     case ${file##*/} in
       LICENSE* | LICENCE* | COPYING* | COPYRIGHT* | NOTICE* | UNLICENSE* | license*) [[ -f $file ]] || continue ;;

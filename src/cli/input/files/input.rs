@@ -3,30 +3,24 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use memchr::memmem;
 use serde_json::Value;
-use serde_saphyr::NonFiniteFloatPolicy;
 
 use super::{
-    FileLimit, file, invisible,
-    lines::Lines,
-    located::{self, ParsedDocument},
-    yaml,
+    FileLimit, file, invisible, json,
+    lines::{Excerpt, Lines},
+    tree::{self, ParsedDocument, TooLarge, TreeBuilder},
+    yaml::YamlReader,
 };
-use crate::base::json_scan::has_more_levels;
 
-/// The most levels that `serde_json` decodes.
-const MAX_JSON_DEPTH: usize = 127;
 /// The most bytes of the kind and the apiVersion of a List, which each item gets.
 const MAX_TYPE: usize = 400;
-/// The most entries of a file. An entry such as `{"a":1}` needs a hundred times the size of its
-/// text.
-const MAX_ENTRIES: usize = 1_500_000;
-/// The most entries of one object, which the commands copy for its check.
-const MAX_OBJECT_ENTRIES: usize = 200_000;
-/// A dump grows with the cluster, so it may have one entry for this many bytes.
-const DUMP_ENTRY_BYTES: usize = 8;
+/// The most keys and values of a file. A map such as `{"a":1}` needs a hundred times the size of
+/// its text.
+const MAX_NODES: usize = 3_000_000;
+/// A dump grows with the cluster, so it may have one key or value for this many bytes.
+const DUMP_NODE_BYTES: usize = 4;
 
 /// An object and the file that contains it.
 #[derive(Clone, Debug)]
@@ -80,17 +74,26 @@ pub(crate) fn add_documents(
     limit: FileLimit,
     documents: &mut Vec<Document>,
 ) -> Result<()> {
-    let max_entries =
-        check_entries(text, limit).with_context(|| format!("{source} is too large"))?;
-    let parsed = parse_documents(text, limit, max_entries)
-        .with_context(|| format!("{source} must contain YAML or JSON"));
+    let known = documents.len();
     let mut result = Ok(());
-    for parsed in parsed? {
+    let parsed = parse_documents(Excerpt { text, skipped: 0 }, limit, |parsed, _| {
         let first = documents.len();
-        result = result.and(add_objects(parsed.value, parsed.lines, source, documents));
+        let added = add_objects(parsed.value, parsed.lines, source, documents);
+        if result.is_ok() {
+            result = added;
+        }
         if let Some(document) = documents.get_mut(first) {
             document.warnings = parsed.warnings;
         }
+    });
+    if let Err(error) = parsed {
+        documents.truncate(known);
+        let problem = if error.is::<TooLarge>() {
+            "is too large"
+        } else {
+            "must contain YAML or JSON"
+        };
+        return Err(error.context(format!("{source} {problem}")));
     }
     // An invisible character can hide the key `kind`.
     result.map_err(|error| match invisible::describe_first(text, 0) {
@@ -108,94 +111,42 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Value>> {
 
 /// Parses like [`parse`], and also returns the probable mistakes in the text of each document.
 pub(crate) fn parse_with_warnings(text: &str) -> Result<Vec<(Value, Vec<String>)>> {
-    let limit = FileLimit::Objects;
-    let mut documents = parse_documents(text, limit, check_entries(text, limit)?)?;
-    for document in &mut documents {
-        normalize(&mut document.value);
-    }
-    Ok(documents
-        .into_iter()
-        .map(|it| (it.value, it.warnings))
-        .collect())
-}
-
-/// Estimates the entries before they need any memory, and returns the limit for the file.
-fn check_entries(text: &str, limit: FileLimit) -> Result<usize> {
-    let most = match limit {
-        FileLimit::Dump => MAX_ENTRIES.max(text.len() / DUMP_ENTRY_BYTES),
-        _ => MAX_ENTRIES,
-    };
-    let too_many = |subject, most| {
-        format!("{subject} has more than {most} lines, commas and brackets, which is the limit")
-    };
-    let (mut total, nested) = (0, memmem::Finder::new("- - "));
-    for object in text.split("metadata") {
-        let marks = object
-            .bytes()
-            .filter(|it| matches!(it, b'\n' | b',' | b'[' | b'{'));
-        let entries = marks.count() + 2 * nested.find_iter(object.as_bytes()).count();
-        total += entries;
-        ensure!(
-            entries <= MAX_OBJECT_ENTRIES,
-            too_many("an object", MAX_OBJECT_ENTRIES)
-        );
-        ensure!(total <= most, too_many("the file", most));
-    }
-    Ok(most)
-}
-
-fn parse_documents(text: &str, limit: FileLimit, most: usize) -> Result<Vec<ParsedDocument>> {
-    // Files that a user has concatenated keep their byte order marks.
-    let has = |text: &str, part: &str| memmem::find(text.as_bytes(), part.as_bytes()).is_some();
-    let unmarked = has(text, "\n\u{feff}").then(|| text.replace("\n\u{feff}", "\n"));
-    let text = unmarked.as_deref().unwrap_or(text);
-    // A dump gets no line numbers, because they would double its memory.
-    let has_lines = limit != FileLimit::Dump;
-    let is_json = text.trim_start().starts_with('{');
-    Ok(match is_json.then(|| parse_json(text, has_lines, most)) {
-        Some(Ok(documents)) => documents,
-        Some(Err(_)) if has_more_levels(text, MAX_JSON_DEPTH) => {
-            bail!("the document has more than {MAX_JSON_DEPTH} levels, which is the limit")
-        }
-        _ if has_lines || has(text, "<<:") => located::parse(text, 0, most)?,
-        // Only the parser with lines can read the text of a number that is too large.
-        _ => match yaml::decode::<Value>(text, most, NonFiniteFloatPolicy::Reject) {
-            Ok(values) => values.into_iter().map(ParsedDocument::from).collect(),
-            Err(_) => located::parse(text, 0, most)?,
-        },
-    })
-}
-
-fn parse_json(text: &str, has_lines: bool, most: usize) -> serde_json::Result<Vec<ParsedDocument>> {
-    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
     let mut documents = Vec::new();
-    let (mut start, mut skipped) = (0, 0);
-    while let Some(value) = values.next().transpose()? {
-        let part = &text[start..values.byte_offset()];
-        // Nearly all JSON is also YAML, whose parser knows the lines and the repeated keys.
-        let located = has_lines.then(|| located::parse(part, skipped, most).ok()?.pop());
-        documents.push(ParsedDocument {
-            value,
-            ..located.flatten().unwrap_or_default()
-        });
-        start += part.len();
-        skipped += part.matches('\n').count();
-    }
+    parse_documents(Excerpt { text, skipped: 0 }, FileLimit::Objects, |it, _| {
+        documents.push((it.value, it.warnings));
+    })?;
     Ok(documents)
 }
 
-/// Drops the fraction of each whole number, as kubectl does. Returns the number of all values.
-fn normalize(value: &mut Value) -> usize {
-    if value.is_f64()
-        && let Some(Ok(whole)) = value.as_f64().map(|it| it.to_string().parse::<i64>())
-    {
-        *value = whole.into();
+/// Passes each document that is not empty to `add`, together with its text.
+fn parse_documents(
+    Excerpt { text, skipped }: Excerpt<'_>,
+    limit: FileLimit,
+    mut add: impl FnMut(ParsedDocument, Excerpt<'_>),
+) -> Result<()> {
+    // Files that a user has concatenated keep their byte order marks.
+    let has_mark = memmem::find(text.as_bytes(), "\n\u{feff}".as_bytes()).is_some();
+    let unmarked = has_mark.then(|| text.replace("\n\u{feff}", "\n"));
+    let text = unmarked.as_deref().unwrap_or(text);
+    let mut tree = match limit {
+        // A dump gets no line numbers, because they would double its memory.
+        FileLimit::Dump => TreeBuilder::new(MAX_NODES.max(text.len() / DUMP_NODE_BYTES), false),
+        _ => TreeBuilder::new(MAX_NODES, true),
+    };
+    let file = Excerpt { text, skipped };
+    if json::is_json(text) {
+        for excerpt in json::split(file) {
+            add(json::parse(excerpt, &mut tree)?, excerpt);
+        }
+    } else {
+        let mut reader = YamlReader::new(file);
+        while let Some((document, excerpt)) = reader.next(&mut tree)? {
+            if !document.value.is_null() {
+                add(document, excerpt);
+            }
+        }
     }
-    1 + match value {
-        Value::Array(items) => items.iter_mut().map(normalize).sum(),
-        Value::Object(fields) => fields.values_mut().map(normalize).sum(),
-        _ => 0,
-    }
+    Ok(())
 }
 
 /// Adds an object, or the items of a List. Ignores empty documents.
@@ -222,8 +173,8 @@ fn add_objects(
             place()
         );
     };
-    if let (Some(item_kind), Some(items)) = (kind.strip_suffix("List"), object.get_mut("items")) {
-        let items = match items.take() {
+    if let Some(item_kind) = tree::item_kind(&object).map(str::to_owned) {
+        let items = match object["items"].take() {
             Value::Array(items) => items,
             Value::Null => Vec::new(),
             _ => bail!("{}: the items of a {kind} must be an array", place()),
@@ -240,7 +191,9 @@ fn add_objects(
             if let Some(fields) = item.as_object_mut()
                 && !item_kind.is_empty()
             {
-                fields.entry("kind").or_insert_with(|| item_kind.into());
+                fields
+                    .entry("kind")
+                    .or_insert_with(|| item_kind.as_str().into());
                 fields
                     .entry("apiVersion")
                     .or_insert_with(|| version.clone());
@@ -249,11 +202,6 @@ fn add_objects(
         }
         return Ok(());
     }
-    ensure!(
-        normalize(&mut object) <= MAX_OBJECT_ENTRIES,
-        "{}: an object has more than {MAX_OBJECT_ENTRIES} values, which is the limit",
-        place()
-    );
     documents.push(Document {
         lines,
         ..Document::new(source, object)
@@ -332,54 +280,84 @@ mod tests {
         assert!(parse(&format!("kind: List\na0: &a0 [x, x]\n{doubled}")).is_err());
     }
 
+    fn assert_too_large(text: &str, said: &str) {
+        let error = parse(text).unwrap_err().to_string();
+        assert!(error.contains(said), "{error}");
+    }
+
     #[test]
-    fn a_dense_file_is_an_error_with_the_limit() {
+    fn a_dense_object_is_an_error_with_the_limit() {
         let items = vec![r#"{"a":1}"#; 200_000].join(",");
-        let aliases = format!(
-            "a: &a [{}]\nb: [{}]",
-            "{a: 1},".repeat(1000),
-            "*a,".repeat(200)
-        );
-        for (text, said) in [
-            (
-                format!(r#"{{"kind": "A", "b": [{items}]}}"#),
-                "an object has more than 200000",
-            ),
-            (format!("b: [{items}]"), "an object has more than 200000"),
-            (
-                "- metadata: {}\n".repeat(800_000),
-                "the file has more than 1500000",
-            ),
-            (aliases, "or 500000 values"),
-            (
-                ("- ".repeat(60) + "a\n").repeat(12_000),
-                "an object has more than 200000",
-            ),
+        for text in [
+            format!(r#"{{"kind": "A", "b": [{items}]}}"#),
+            format!("b: [{items}]"),
+            ("- ".repeat(60) + "a\n").repeat(12_000),
         ] {
-            let error = parse(&text).unwrap_err().to_string();
-            assert!(error.contains(said), "{error}");
+            assert_too_large(&text, "an object has more than 200000");
         }
     }
 
     #[test]
+    fn only_the_items_of_a_list_are_objects_of_their_own() {
+        let items = format!("[&a {{b: [{}]}}, *a, *a]", "1,".repeat(70_000));
+        parse(&format!("items: {items}\nkind: List")).unwrap();
+        for text in [
+            format!("items: {items}\nkind: A"),
+            format!("kind: A\nb: {{kind: List, items: {items}}}"),
+        ] {
+            assert_too_large(&text, "an object has more than 200000");
+        }
+    }
+
+    #[test]
+    fn aliases_count_toward_the_limits() {
+        let (anchor, aliases) = ("{a: 1},".repeat(1000), "*a,".repeat(200));
+        let text = |key| format!("a: &a [{anchor}]\n{key}: [{aliases}]");
+        assert_too_large(&text("b"), "an object has more than 200000");
+        assert_too_large(&text("items"), "or 500000 values");
+    }
+
+    #[test]
+    #[ignore = "slow: make test-all"]
+    fn a_dense_file_is_an_error_with_the_limit() {
+        let text = "- metadata: {}\n---\n".repeat(800_000);
+        let text = Excerpt {
+            text: &text,
+            skipped: 0,
+        };
+        let error = parse_documents(text, FileLimit::Objects, |_, _| {}).unwrap_err();
+        assert!(error.to_string().contains("the file has more than 3000000"));
+    }
+
+    #[test]
+    #[ignore = "slow: make test-all"]
     fn many_ordinary_objects_can_have_more_entries_than_one_object() {
         let object = serde_json::json!({"kind": "A", "metadata": {}, "a": vec![[0; 0]; 90]});
         let objects = vec![object.to_string(); 2_000];
         let list = format!(r#"{{"kind": "List", "items": [{}]}}"#, objects.join(","));
         for text in [objects.join("\n---\n"), objects.join("\n"), list] {
-            check_entries(&text, FileLimit::Objects).unwrap();
+            parse(&text).unwrap();
         }
         let dump = "- metadata: {name: worker}\n".repeat(800_000);
-        check_entries(&dump, FileLimit::Dump).unwrap();
+        let text = &format!("items:\n{dump}kind: List");
+        parse_documents(Excerpt { text, skipped: 0 }, FileLimit::Dump, |_, _| {}).unwrap();
     }
 
     #[test]
-    fn the_limit_of_an_object_holds_although_a_text_hides_it_from_the_estimate() {
+    fn only_values_count_toward_the_limit_of_an_object() {
+        let lines = "  a, [b], {c}\n".repeat(60_000);
+        parse(&format!("kind: A\ntext: |\n{lines}")).unwrap();
+        let of = |items: usize| parse(&format!("{{\"a\": [{}1]}}", "1,".repeat(items - 1)));
+        assert!(of(199_998).is_ok() && of(199_999).is_err());
+    }
+
+    #[test]
+    fn the_limit_of_an_object_holds_although_it_has_the_word_metadata() {
         let items = format!("{}\"metadata\",", "1,".repeat(100_000)).repeat(3);
         let text = format!(r#"{{"kind": "A", "a": [{items} 1]}}"#);
         let error = add_documents(&text, "f", FileLimit::Dump, &mut Vec::new()).unwrap_err();
         assert!(
-            error.to_string().contains("more than 200000 values"),
+            format!("{error:#}").contains("more than 200000 values"),
             "{error}"
         );
     }
@@ -408,8 +386,12 @@ mod tests {
     fn a_merge_replaces_the_keys_before_it_as_in_kubectl() {
         let text = "a: 1\nb: 1\n<<: [{a: 2, c: 2}, {a: 3, d: 3}]\nc: 4";
         for limit in [FileLimit::Objects, FileLimit::Dump] {
-            let value = &parse_documents(text, limit, MAX_ENTRIES).unwrap()[0].value;
-            assert_eq!(*value, serde_json::json!({"a": 2, "b": 1, "c": 4, "d": 3}));
+            let mut value = Value::Null;
+            parse_documents(Excerpt { text, skipped: 0 }, limit, |it, _| {
+                value = it.value;
+            })
+            .unwrap();
+            assert_eq!(value, serde_json::json!({"a": 2, "b": 1, "c": 4, "d": 3}));
         }
     }
 

@@ -2,6 +2,30 @@
 
 use std::collections::HashMap;
 
+/// A part of the text of a file.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Excerpt<'a> {
+    pub(super) text: &'a str,
+    /// The lines of the file before the text.
+    pub(super) skipped: usize,
+}
+
+impl Excerpt<'_> {
+    /// Removes this many bytes from the beginning, and returns them.
+    pub(super) fn take(&mut self, bytes: usize) -> Self {
+        let (text, rest) = self.text.split_at(bytes);
+        let taken = Self { text, ..*self };
+        self.text = rest;
+        self.skipped += count_lines(text);
+        taken
+    }
+}
+
+/// Returns the number of line breaks.
+pub(super) fn count_lines(text: &str) -> usize {
+    memchr::memchr_iter(b'\n', text.as_bytes()).count()
+}
+
 /// The line of a value, and those of its parts. The default knows no line.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lines {

@@ -2,12 +2,17 @@
 
 mod bundle;
 pub(crate) mod directory;
+mod events;
 pub(crate) mod file;
 pub(crate) mod images;
 pub(crate) mod input;
 mod invisible;
+mod json;
 mod lines;
-mod located;
+mod scalar;
+#[cfg(test)]
+mod tests;
+mod tree;
 mod unrendered;
 pub(crate) mod workload;
 mod yaml;

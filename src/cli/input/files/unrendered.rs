@@ -3,7 +3,7 @@
 
 /// Describes the first action of a template in a text. The parser has failed in the line
 /// `reached`, so a later action is not the cause.
-pub(super) fn describe_first(text: &str, reached: u64) -> Option<String> {
+pub(super) fn describe_first(text: &str, reached: usize) -> Option<String> {
     let mut block = None;
     let (number, _) = (1..=reached).zip(text.lines()).find(|(_, line)| {
         // A block scalar is a text, even if its lines look like YAML.
