@@ -11,6 +11,7 @@
 mod node_states;
 mod read;
 mod report;
+mod retention;
 mod screen;
 #[cfg(test)]
 mod tests;
@@ -98,10 +99,12 @@ impl CheckCommand {
 
     /// Prints and returns the report.
     fn check(&self) -> Result<CheckReport> {
+        let paths = [&*self.files, &self.filename].concat();
         let mut input = self
             .directories
-            .read(&[&*self.files, &self.filename].concat())?;
+            .read_retaining(&paths, &retention::rule()?)?;
         let state = self.cluster_state(&mut input.documents)?;
+        retention::restore_for_injections(&state, &mut input.documents)?;
         let mut checker = Checker::new(state).applying(&self.apply);
         let report = CheckReport::new(&mut checker, &input.documents).with_files(&input);
         // The text about many workloads needs about as much memory as their documents.

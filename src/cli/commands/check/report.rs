@@ -85,9 +85,10 @@ impl CheckReport {
             || output::has_warned()
     }
 
-    /// Adds the files that were ignored.
+    /// Adds the files that were ignored, and the objects that were not kept.
     pub(crate) fn with_files(self, input: &InputFiles) -> Self {
         Self {
+            skipped: self.skipped + input.dropped,
             ignored_files: input.ignored.clone(),
             has_kustomization: input.has_kustomization,
             ..self

@@ -9,7 +9,10 @@ use std::{
 use anyhow::{Result, bail, ensure};
 use serde::Serialize;
 
-use super::{Document, FileLimit, file, input::add_documents};
+use super::{
+    Document, FileLimit, file,
+    input::{Retention, RetentionRule, add_retaining},
+};
 use crate::{
     api::GROUP,
     base::text::{ShortList, error_chain},
@@ -32,6 +35,8 @@ pub(crate) struct DirectoryArgs {
 #[derive(Debug, Default)]
 pub(crate) struct InputFiles {
     pub(crate) documents: Vec<Document>,
+    /// The number of objects that `documents` lacks on purpose.
+    pub(crate) dropped: usize,
     pub(crate) ignored: Vec<IgnoredFile>,
     /// With kustomize, the files are not the objects that the cluster gets.
     pub(crate) has_kustomization: bool,
@@ -51,6 +56,15 @@ impl DirectoryArgs {
     /// Reads these files and directories. Fails if one of them cannot be opened, or has no
     /// manifest.
     pub(crate) fn read(&self, paths: &[PathBuf]) -> Result<InputFiles> {
+        self.read_retaining(paths, &|_| Retention::Whole)
+    }
+
+    /// Reads like [`Self::read`], but keeps only that part of each object which `rule` returns.
+    pub(crate) fn read_retaining(
+        &self,
+        paths: &[PathBuf],
+        rule: &RetentionRule,
+    ) -> Result<InputFiles> {
         let mut input = InputFiles::default();
         for path in paths {
             let mut files = Vec::new();
@@ -66,7 +80,7 @@ impl DirectoryArgs {
                 path.display()
             );
             for file in &files {
-                input.add(file, file == path)?;
+                input.add(file, file == path, rule)?;
             }
             if !self.recursive {
                 warn_about_subdirectories(path);
@@ -126,13 +140,20 @@ fn has_own_text(text: &str) -> bool {
 
 impl InputFiles {
     /// Adds a file that the user has named, or that is in a directory.
-    fn add(&mut self, path: &Path, is_named: bool) -> Result<()> {
+    fn add(&mut self, path: &Path, is_named: bool, rule: &RetentionRule) -> Result<()> {
         let source = path.display().to_string();
         let is_kustomization = path.file_stem().is_some_and(|it| it == "kustomization");
         self.has_kustomization |= is_kustomization;
         let (result, is_own) = match file::read(path, FileLimit::Objects) {
             Ok(text) => (
-                add_documents(&text, &source, FileLimit::Objects, &mut self.documents),
+                add_retaining(
+                    &text,
+                    &source,
+                    FileLimit::Objects,
+                    rule,
+                    &mut self.documents,
+                    &mut self.dropped,
+                ),
                 is_named || has_own_text(&text),
             ),
             Err(error) if is_named => return Err(error),

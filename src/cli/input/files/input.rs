@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use memchr::memmem;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{
     FileLimit, file, invisible, json,
@@ -32,7 +32,21 @@ pub(crate) struct Document {
     /// The probable mistakes in the text that kubectl accepts.
     pub(crate) warnings: Vec<String>,
     lines: Lines,
+    /// The text and the number of lines before it, if `object` has only the type and the name.
+    text: Option<(Box<str>, usize)>,
 }
+
+/// The part of an object that stays in memory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Retention {
+    Whole,
+    /// The type, the name, the warnings, and the text for [`Document::restore`]. An item of a List
+    /// stays whole, because it has no text of its own.
+    Text,
+    Nothing,
+}
+
+pub(crate) type RetentionRule = dyn Fn(&Document) -> Retention;
 
 impl Document {
     /// Returns an object whose lines are unknown.
@@ -42,6 +56,7 @@ impl Document {
             object,
             warnings: Vec::new(),
             lines: Lines::default(),
+            text: None,
         }
     }
 
@@ -53,6 +68,38 @@ impl Document {
     /// Returns the text of a field that YAML has read as a number or a boolean.
     pub(crate) fn unquoted(&self, field: &str) -> Option<&str> {
         self.lines.nearest(field).unquoted.as_deref()
+    }
+
+    /// Replaces all but the type and the name of the object by its text.
+    fn reduce(&mut self, excerpt: Excerpt<'_>) {
+        let (object, metadata) = (&self.object, &self.object["metadata"]);
+        self.object = json!({
+            "apiVersion": object["apiVersion"],
+            "kind": object["kind"],
+            "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]},
+        });
+        self.lines = Lines::default();
+        self.text = Some((excerpt.text.into(), excerpt.skipped));
+    }
+
+    /// Makes an object whole again after [`Retention::Text`]. Keeps a namespace that it has
+    /// received since.
+    pub(crate) fn restore(&mut self) -> Result<()> {
+        let Some((ref text, skipped)) = self.text.take() else {
+            return Ok(());
+        };
+        let namespace = self.object["metadata"]["namespace"].take();
+        parse_documents(
+            Excerpt { text, skipped },
+            FileLimit::Objects,
+            |parsed, _| {
+                (self.object, self.lines) = (parsed.value, parsed.lines);
+            },
+        )?;
+        if let Some(Value::Object(metadata)) = self.object.get_mut("metadata") {
+            metadata.insert("namespace".to_owned(), namespace);
+        }
+        Ok(())
     }
 }
 
@@ -74,20 +121,51 @@ pub(crate) fn add_documents(
     limit: FileLimit,
     documents: &mut Vec<Document>,
 ) -> Result<()> {
-    let known = documents.len();
+    add_retaining(
+        text,
+        source,
+        limit,
+        &|_| Retention::Whole,
+        documents,
+        &mut 0,
+    )
+}
+
+/// Adds objects like [`add_documents`], but only their parts that `rule` returns. Counts the
+/// objects of which nothing stays in `dropped`.
+pub(super) fn add_retaining(
+    text: &str,
+    source: &str,
+    limit: FileLimit,
+    rule: &RetentionRule,
+    documents: &mut Vec<Document>,
+    dropped: &mut usize,
+) -> Result<()> {
+    let known = (documents.len(), *dropped);
     let mut result = Ok(());
-    let parsed = parse_documents(Excerpt { text, skipped: 0 }, limit, |parsed, _| {
-        let first = documents.len();
-        let added = add_objects(parsed.value, parsed.lines, source, documents);
+    let parsed = parse_documents(Excerpt { text, skipped: 0 }, limit, |parsed, excerpt| {
+        let is_list = tree::item_kind(&parsed.value).is_some();
+        let mut objects = Vec::new();
+        let added = add_objects(parsed.value, parsed.lines, source, &mut objects);
         if result.is_ok() {
             result = added;
         }
-        if let Some(document) = documents.get_mut(first) {
-            document.warnings = parsed.warnings;
+        if let Some(first) = objects.first_mut() {
+            first.warnings = parsed.warnings;
         }
+        objects.retain_mut(|document| {
+            let retention = rule(document);
+            if retention == Retention::Text && !is_list {
+                document.reduce(excerpt);
+            }
+            *dropped += usize::from(retention == Retention::Nothing);
+            retention != Retention::Nothing
+        });
+        documents.append(&mut objects);
     });
     if let Err(error) = parsed {
-        documents.truncate(known);
+        documents.truncate(known.0);
+        *dropped = known.1;
         let problem = if error.is::<TooLarge>() {
             "is too large"
         } else {

@@ -433,7 +433,7 @@ impl Checker {
 
 /// Returns whether the webhooks review objects of this kind, or whether it is a misspelled kind of
 /// the operator.
-fn is_reviewed(object: &Value) -> bool {
+pub(crate) fn is_reviewed(object: &Value) -> bool {
     let kind = object.kind();
     ResourceKind::parse(kind).is_some()
         || (object["apiVersion"] == "v1" && kind == "Pod")

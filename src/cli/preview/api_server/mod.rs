@@ -25,7 +25,7 @@ pub(crate) mod schema;
 mod server_side;
 pub(crate) mod skipped_pods;
 pub(crate) mod taken_names;
-mod workload_check;
+pub(crate) mod workload_check;
 
 pub(crate) use self::{
     checked_object::CheckedObject, checker::Checker, deletions::DeletionArgs,

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Returns `None` for a document that is no workload, or that has nothing to do with networks.
-pub(super) fn check_workload(state: &ClusterState, document: &Document) -> Option<CheckedObject> {
+pub(crate) fn check_workload(state: &ClusterState, document: &Document) -> Option<CheckedObject> {
     let object = &document.object;
     let templates = PodTemplate::all(object);
 

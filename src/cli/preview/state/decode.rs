@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::{apps::v1::DaemonSet, core::v1::ConfigMap};
+use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -18,7 +19,7 @@ use crate::{
     process::default_control_switches,
     rules::{
         inject::{CONFIG_KEY, LoadedControlSwitches, Nad},
-        model::NodeSummary,
+        model::{NodeSummary, supported_nics::CONFIG_MAP},
         node::config_daemon::ReportedNode,
         render::{
             CONFIG_DAEMON, CONTROL_SWITCHES, DEVICE_PLUGIN,
@@ -33,6 +34,27 @@ use crate::{
 };
 
 impl ClusterState {
+    /// Returns false for an object that [`Self::insert`] ignores in each cluster.
+    pub(crate) fn depends_on(object: &Value) -> bool {
+        let name = object.name();
+        match object.kind() {
+            "Node"
+            | "SriovNetworkNodeState"
+            | "NetworkAttachmentDefinition"
+            | "ResourceClaim"
+            | "ResourceClaimTemplate"
+            | "DeviceClass" => true,
+            "ConfigMap" => {
+                [CONTROL_SWITCHES.name, TRIALS, CONFIG_MAP].contains(&name)
+                    || PLUGIN_MAPS.contains(&name)
+                    // The state names each malformed ConfigMap of its namespace.
+                    || Option::<ObjectMeta>::deserialize(&object["metadata"]).is_err()
+            }
+            "DaemonSet" => [CONFIG_DAEMON, DEVICE_PLUGIN].contains(&name),
+            kind => ResourceKind::parse(kind).is_some(),
+        }
+    }
+
     /// Adds an object, if admission reads its kind.
     pub(crate) fn insert(&mut self, object: &Value) {
         let (name, namespace) = (object.name(), namespace_of(object));
@@ -41,6 +63,7 @@ impl ClusterState {
             changed.clone_from(object);
         }
         match object.kind() {
+            _ if !Self::depends_on(object) => return,
             "Node" | "SriovNetworkNodeState" if !self.has_nodes => return,
             "SriovNetworkNodePolicy" if is_deleted_in_foreground(object) => return,
             "NetworkAttachmentDefinition" => {

@@ -32,6 +32,7 @@ mod limits;
 mod offline;
 mod reboots;
 mod repository;
+mod retention;
 mod shown;
 mod slips;
 mod taken_names;
