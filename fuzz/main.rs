@@ -14,6 +14,7 @@
 )]
 
 mod corpus;
+mod files;
 mod targets;
 mod world;
 
@@ -51,6 +52,11 @@ proptest! {
     fn reviews(case in any::<prop::sample::Index>(), changes in changes(), breakage in mangled(), path in 0_usize..3) {
         let review = corpus::review(case, &changes);
         targets::review(path, &breakage.apply(review.to_string().into_bytes()));
+    }
+
+    #[test]
+    fn files(text in files::texts()) {
+        files::file(&text);
     }
 
     #[test]

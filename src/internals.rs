@@ -21,6 +21,13 @@ pub mod admission {
     };
 }
 
+pub mod files {
+    pub use crate::cli::input::files::{
+        file::FileLimit,
+        input::{Document, add_documents},
+    };
+}
+
 pub mod inject {
     pub use crate::rules::inject::{
         CONFIG_KEY, ControlSwitches, Injection, KnownNads, LoadedControlSwitches, Nad, Nads,

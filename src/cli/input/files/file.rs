@@ -16,7 +16,7 @@ const MIB: u64 = 1 << 20;
 
 /// The largest input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FileLimit {
+pub enum FileLimit {
     /// One SriovOperatorConfig.
     Config,
     /// Objects that a user wrote.

@@ -24,11 +24,11 @@ const DUMP_NODE_BYTES: usize = 4;
 
 /// An object and the file that contains it.
 #[derive(Clone, Debug)]
-pub(crate) struct Document {
+pub struct Document {
     /// The name of the file, `-` for the standard input.
     pub(crate) source: String,
     /// A JSON object with a `kind`.
-    pub(crate) object: Value,
+    pub object: Value,
     /// The probable mistakes in the text that kubectl accepts.
     pub(crate) warnings: Vec<String>,
     lines: Lines,
@@ -115,7 +115,7 @@ pub(crate) fn read(files: &[PathBuf], limit: FileLimit) -> Result<Vec<Document>>
 
 /// Adds the objects of a file. Returns the first error, but also adds the objects after a document
 /// that is no object.
-pub(crate) fn add_documents(
+pub fn add_documents(
     text: &str,
     source: &str,
     limit: FileLimit,
