@@ -3,7 +3,7 @@
 use std::{
     fs,
     path::Path,
-    process::{Command, Stdio},
+    process::{Command, ExitStatus, Stdio},
     time::Duration,
 };
 
@@ -107,37 +107,59 @@ pub(crate) async fn measure_live(
     most_mib: f64,
 ) -> Result<f64> {
     let name = arguments[0];
-    let before = time_of_children()?;
-    let mut child = Command::new(binary()?)
+    let mut command = Command::new(binary()?);
+    command
         .env_clear()
         .env("KUBECONFIG", scene.cluster.admin_kubeconfig())
         .args(arguments)
-        .env("NAMESPACE", NAMESPACE)
-        .stdout(Stdio::null())
-        .spawn()?;
-    let mut most = 0.0;
-    let status = loop {
-        // The kernel keeps the highest memory only while the process runs.
-        if let Ok((_, highest)) = memory(child.id()) {
-            most = highest;
-        }
-        if let Some(status) = child.try_wait()? {
-            break status;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    };
+        .env("NAMESPACE", NAMESPACE);
+    let (status, usage) = ProcessUsage::of(&mut command).await?;
     // No config daemon runs, so `status` can find problems.
     let has_problems = name == "status" && status.code() == Some(1);
     ensure!(status.success() || has_problems, "{name}: {status}");
-    let used = time_of_children()? - before;
-    report.add_without_limit(format!("{name}: CPU time"), used, "ms");
+    report.add_without_limit(format!("{name}: CPU time"), usage.milliseconds, "ms");
     report.figure(
         format!("{name}: highest memory"),
-        most,
+        usage.mebibytes,
         "MiB",
         Limit::AtMost(most_mib),
     );
-    Ok(used)
+    Ok(usage.milliseconds)
+}
+
+/// The resources that a process has used.
+pub(crate) struct ProcessUsage {
+    /// The highest memory.
+    pub(crate) mebibytes: f64,
+    /// The CPU time.
+    pub(crate) milliseconds: f64,
+}
+
+impl ProcessUsage {
+    /// Runs a command, and discards its standard output.
+    pub(crate) async fn of(command: &mut Command) -> Result<(ExitStatus, Self)> {
+        let before = time_of_children()?;
+        let mut child = command.stdout(Stdio::null()).spawn()?;
+        let mut mebibytes = 0.0;
+        let status = loop {
+            // The kernel keeps the highest memory only while the process runs.
+            if let Ok((_, highest)) = memory(child.id()) {
+                mebibytes = highest;
+            }
+            if let Some(status) = child.try_wait()? {
+                break status;
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        };
+        let milliseconds = time_of_children()? - before;
+        Ok((
+            status,
+            Self {
+                mebibytes,
+                milliseconds,
+            },
+        ))
+    }
 }
 
 /// Returns the mean processor time of a command in milliseconds.

@@ -7,6 +7,7 @@
 //! answered     answers a complete review without a socket, as one of these functions
 //! instructions counts the instructions of these functions
 //! commands     measures how the time of commands grows with their input
+//! manifests    measures the commands with large YAML files, and runs alone as `-- manifests`
 //! sizes        measures the operator on a real API server while the cluster grows
 //! changes      measures the start and changes of the config
 //! endpoints    measures reviews whose cost does not depend on the size of the cluster
@@ -56,6 +57,7 @@ mod leases;
 mod link;
 mod live_commands;
 mod load;
+mod manifests;
 mod operator;
 mod plot;
 mod pure;
@@ -95,6 +97,7 @@ fn main() -> ExitCode {
         ["link", ..] => bench(&Part::Link),
         ["endpoints", ..] => bench(&Part::Endpoints),
         ["instructions", ..] => bench(&Part::Instructions),
+        ["manifests", ..] => bench(&Part::Manifests),
         ["offline", ..] => bench(&Part::Offline),
         _ => bench(&Part::All),
     };
@@ -127,6 +130,8 @@ enum Part {
     Endpoints,
     /// The functions and commands that need no API server.
     Offline,
+    /// The commands with large YAML files.
+    Manifests,
     /// The counts of instructions, which other work of the machine does not change.
     Instructions,
 }
@@ -154,6 +159,7 @@ fn bench(part: &Part) -> Result<bool> {
     let outcome = runtime.block_on(async {
         match part {
             Part::All => {
+                manifests::measure(&mut report).await?;
                 sizes::measure(&mut report, extent).await?;
                 fleet::measure(&mut report, extent.fleet, extent.idle).await?;
                 held::measure(&mut report, extent.fleet).await?;
@@ -162,6 +168,7 @@ fn bench(part: &Part) -> Result<bool> {
                 gpu_fleet::measure(&mut report, extent.fleet).await
             }
             Part::Offline | Part::Instructions => Ok(()),
+            Part::Manifests => manifests::measure(&mut report).await,
             Part::Fleet(nodes) => {
                 fleet::measure(&mut report, nodes.unwrap_or(extent.fleet), extent.idle).await
             }
