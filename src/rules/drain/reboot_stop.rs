@@ -7,7 +7,8 @@ use crate::rules::model::{NodeSummary, daemon_settings::DaemonSettings};
 
 /// The way out for a stopped node.
 pub(crate) const STOPPED: &str = "the operator has stopped the reboots, and allows another one \
-    when you reboot the node or change its settings";
+    when you reboot the node or change its settings. If the last reboot has applied them, reboot \
+    the node once more";
 
 /// The annotation `reboots-stopped`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -95,3 +95,23 @@ fn a_stopped_node_works_again_after_a_revert() {
         },
     );
 }
+
+#[test]
+fn a_repaired_host_works_after_the_reboot_that_the_condition_advises() {
+    run(
+        |_| {},
+        async |world, server| {
+            begin_loop(world, server).await;
+            server.change(|truth| truth.fault = None);
+            server.cut_power();
+            sleep(LONG).await;
+            assert!(has_message(
+                &world.state(server),
+                "Degraded",
+                "reboot the node once more"
+            ));
+            server.cut_power();
+            wait_for(world, "the rollout", || is_rolled_out(world)).await;
+        },
+    );
+}
