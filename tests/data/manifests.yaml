@@ -206,6 +206,10 @@
 - manifest: *pool
   flags: [--server-side]
   variants: [""]
+- manifest: *header
+  variants: ["--- !!map", "%YAML 1.1\n---", "---# comment"]
+- manifest: *network
+  variants: ['logFile: "/a"# comment', "vlan: 1\n\t", "vlan: 1\n\t# comment", "vlan: 0X1F", "logFile: yEs"]
 
 - manifest: *network
   differs: has no `metadata.namespace`
@@ -220,11 +224,11 @@
   differs: "`status` has an unknown field"
   variants: ["\nstatus: {unknown: 1}"]
 - manifest: *network
-  differs: YAML 1.2
+  differs: the escape `\/`
   variants: ['logFile: "\/a"']
-- manifest: *header
-  differs: content after `---`
-  variants: ["--- !!map", "%YAML 1.1\n---"]
+- manifest: *network
+  differs: the escape `\'`
+  variants: ["logFile: \"\\'a\""]
 - manifest: $
   differs: The `spec` of a pod
   variants: ["{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, unknown: 1}]}}"]
