@@ -38,6 +38,9 @@ pub(crate) struct RestartedPods {
     deleted: Vec<DrainedPod>,
     /// The record of a drain whose end this leader has not seen.
     inherited: Option<RestartDuty>,
+    /// The record of a drain whose end this leader has seen, but not its old VFs. A pod that is
+    /// younger than this record can still be older than the change.
+    recalled: Option<RestartDuty>,
     /// True if the operator has deleted each pod that must restart.
     pub(crate) is_done: bool,
 }
@@ -53,13 +56,13 @@ impl RestartedPods {
 
     /// Takes the record of the completed drain, unless this leader has seen the old VFs.
     pub(crate) fn recall(&mut self, completed: Option<&RestartDuty>) {
-        self.inherited = completed.filter(|_| self.before.is_none()).cloned();
+        self.recalled = completed.filter(|_| self.before.is_none()).cloned();
     }
 
     /// Returns the record for the next leader, unless no pod has to restart any more.
     pub(crate) fn duty(&self, ended_at: Timestamp) -> Option<RestartDuty> {
         let resources = self.before.iter().flat_map(NodeVfs::destroyed_resources);
-        let inherited = self.inherited.iter().flat_map(|it| &it.resources);
+        let inherited = self.records().flat_map(|it| &it.resources);
         let resources = resources.chain(inherited.map(|it| &**it));
         (!self.is_done).then(|| RestartDuty::new(ended_at, resources))
     }
@@ -153,13 +156,13 @@ impl RestartedPods {
         let has_lost_vf = before.find_losses(state);
         let after = NodeVfs::new(state);
         // The record has the new name of a renamed resource.
-        let is_destroyed = |name| {
-            self.inherited.iter().any(|it| {
-                it.has_resource(name) || !it.resources.is_empty() && !after.has_resource(name)
-            })
+        let is_destroyed = |record: &RestartDuty, name: &str| {
+            record.has_resource(name) || !record.resources.is_empty() && !after.has_resource(name)
         };
         older.retain(|pod| {
-            has_lost_vf(pod) || after.unnamed_resources(pod).into_iter().any(is_destroyed)
+            let unnamed = after.unnamed_resources(pod);
+            let mut records = self.records().filter(|it| it.covers(pod));
+            has_lost_vf(pod) || records.any(|it| unnamed.iter().any(|name| is_destroyed(it, name)))
         });
         self.lost = Some(uids(older.iter().copied()));
         older.retain(|pod| pod.restart == RestartRule::Never);
@@ -197,6 +200,10 @@ impl RestartedPods {
                 .deleted
                 .iter()
                 .any(|it| lacks_successor(it, pods, state, elapsed))
+    }
+
+    fn records(&self) -> impl Iterator<Item = &RestartDuty> {
+        self.inherited.iter().chain(&self.recalled)
     }
 
     fn is_older(&self, pod: &DrainedPod) -> bool {

@@ -333,7 +333,10 @@ fn a_leader_that_has_missed_the_change_uses_the_record_of_the_completed_drain() 
     let mut leader = RestartedPods::default();
     leader.recall(Some(&completed));
     assert_eq!(leader.duty(completed.at), Some(completed));
-    let pods = [pod_without_network()];
-    leader.judge(&pods, &state("Succeeded", 4, 4, &json!({})));
-    assert_eq!(leader.choose_lost(&pods).len(), 1);
+    // This pod has got its VF between the drain and the change.
+    let sandbox = json!({"type": "PodReadyToStartContainers", "status": "True", "lastTransitionTime": "2027-01-01T00:00:35Z"});
+    let late = pod("b", &json!({"status": {"conditions": [sandbox]}}));
+    let pods = [pod_without_network(), late];
+    leader.judge(&pods, &state("Succeeded", 4, 4, &json!({"name": "eth0"})));
+    assert_eq!(leader.choose_lost(&pods).len(), 2);
 }
