@@ -152,3 +152,12 @@ fn a_file_with_a_syntax_error_adds_no_object() {
     add_documents("kind: B\n---\n[", "g", FileLimit::Objects, &mut documents).unwrap_err();
     assert_eq!(documents.len(), 1);
 }
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn the_values_of_anchors_count_for_each_document() {
+    let document = format!("kind: A\na: &a [{}]\n---\n", "1,".repeat(5000));
+    let mut documents = Vec::new();
+    add_documents(&document.repeat(101), "f", FileLimit::Dump, &mut documents).unwrap();
+    assert_eq!(documents.len(), 101);
+}

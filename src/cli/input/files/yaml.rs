@@ -84,7 +84,7 @@ impl<'a> YamlReader<'a> {
         let mut anchors: HashMap<String, (Node, NodeSize)> = HashMap::new();
         // The anchors of the maps and lists that have not ended.
         let mut open = Vec::new();
-        self.repeated.nodes = 0;
+        (self.anchored.nodes, self.repeated.nodes) = (0, 0);
         loop {
             let event = events.next()?;
             let line = events.line;
