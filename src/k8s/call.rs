@@ -73,11 +73,14 @@ pub(super) async fn call_while_data_arrives<T>(
 ) -> Result<T, CallError> {
     request.await.map_err(|error| {
         let mut kinds = causes(&error).filter_map(|it| it.downcast_ref().map(io::Error::kind));
-        if kinds.any(|kind| kind == io::ErrorKind::TimedOut) {
-            return CallError::timed_out(verb, object, MAX_SILENCE);
-        }
+        let is_silent = kinds.any(|kind| kind == io::ErrorKind::TimedOut);
         drop(kinds);
-        CallError::new(verb, object, error)
+        let mut error = CallError::new(verb, object, error);
+        if is_silent {
+            "no data has arrived in time".clone_into(&mut error.message);
+            error.limit = Some(ReachedLimit::Time);
+        }
+        error
     })
 }
 

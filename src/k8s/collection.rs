@@ -348,6 +348,12 @@ impl Pages {
             let is_slow = all.page_size == SMALL_PAGE && started.elapsed() >= PAGE_TIMEOUT;
             match page {
                 Err(error) if self.size > 1 && error.is_too_large() => {}
+                Err(error)
+                    if self.is_for_command && self.size > SMALL_PAGE && error.is_timeout() =>
+                {
+                    self.size = SMALL_PAGE;
+                    continue;
+                }
                 Err(error) if self.size > 1 && is_slow && !self.is_for_command => {
                     warn!(%error, "continuing the list with smaller pages");
                 }

@@ -171,7 +171,8 @@ impl Target {
 
     /// A command opens no watch, so each of its answers can have these limits.
     fn into_command_client(mut self) -> Result<Client> {
-        self.config.read_timeout = Some(MAX_SILENCE);
+        // `--request-timeout` can be shorter.
+        self.config.read_timeout = self.config.read_timeout.map(|it| it.min(MAX_SILENCE));
         self.into_client(MAX_ANSWER)
     }
 
@@ -403,15 +404,22 @@ mod tests {
         assert!(asked.elapsed() >= READ_TIMEOUT);
         assert!(asked.elapsed() < READ_TIMEOUT * 2);
 
-        let command = find("", &format!("server: 'http://{address}'"), "").await;
-        let client = command.unwrap().into_command_client().unwrap();
-        let (asked, pods) = (Instant::now(), Collection::new("/api/v1/pods"));
-        let error = pods.large_pages(&client).for_each(drop).await.unwrap_err();
-        assert_eq!(
-            error.to_string(),
-            "failed to list pods: no answer within 30s"
-        );
-        assert!(asked.elapsed() < MAX_SILENCE * 2);
+        // A list of a command has a second attempt with small pages.
+        for silence in [MAX_SILENCE, Duration::from_secs(15)] {
+            let command = find("", &format!("server: 'http://{address}'"), "").await;
+            let mut command = command.unwrap();
+            if silence < MAX_SILENCE {
+                command.config.read_timeout = Some(silence);
+            }
+            let client = command.into_command_client().unwrap();
+            let (asked, pods) = (Instant::now(), Collection::new("/api/v1/pods"));
+            let error = pods.large_pages(&client).for_each(drop).await.unwrap_err();
+            assert_eq!(
+                error.to_string(),
+                "failed to list pods: no data has arrived in time"
+            );
+            assert!(asked.elapsed() > silence && asked.elapsed() < silence * 3);
+        }
         silent.abort();
     }
 }

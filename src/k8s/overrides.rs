@@ -47,7 +47,7 @@ pub(crate) struct Overrides {
     as_uid: Option<String>,
     #[arg(long, hide = true, value_parser = parse_timeout)]
     request_timeout: Option<Duration>,
-    // The commands keep no cache, ask for no compression, and have no log.
+    // The commands keep no cache, and have no log.
     #[arg(long = "cache-dir", hide = true)]
     _cache_dir: Option<String>,
     #[arg(
@@ -57,7 +57,7 @@ pub(crate) struct Overrides {
         require_equals = true,
         default_missing_value = "true"
     )]
-    _disable_compression: Option<bool>,
+    disable_compression: Option<bool>,
     #[arg(short = 'v', long = "v", hide = true)]
     _verbosity: Option<u8>,
 }
@@ -78,6 +78,9 @@ impl Overrides {
             config.accept_invalid_certs = false;
         }
         config.accept_invalid_certs |= self.insecure_skip_tls_verify == Some(true);
+        config.disable_compression = self
+            .disable_compression
+            .unwrap_or(config.disable_compression);
         if let Some(limit) = self.request_timeout.filter(|limit| !limit.is_zero()) {
             config.connect_timeout = Some(limit);
             config.read_timeout = Some(limit);

@@ -43,5 +43,16 @@ async fn huge_objects_arrive_with_gzip_and_in_smaller_pages() -> Result<()> {
     let traffic = gateway.take_traffic();
     ensure!(traffic.bytes < NETWORKS * SIZE / 10, "{traffic:?}");
     ensure!(traffic.trips < traffic.requests, "{traffic:?}");
+
+    // Without gzip, the same objects have more bytes.
+    for number in 1..NETWORKS {
+        scene
+            .admin()
+            .delete(NAD, &format!("default/huge-{number}"))
+            .await?;
+    }
+    cli::run(&kubeconfig, &["check", "--disable-compression", &path]).await?;
+    let traffic = gateway.take_traffic();
+    ensure!(traffic.bytes > SIZE, "{traffic:?}");
     Ok(())
 }

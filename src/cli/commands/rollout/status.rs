@@ -84,7 +84,7 @@ impl RolloutStatusCommand {
         let cluster = self.cluster.connect().await?;
         misplaced::warn(&cluster).await;
         let polling = Polling::start(self.timeout);
-        let mut report = self.read(&cluster, true).await?;
+        let mut report = polling.read(Box::pin(self.read(&cluster, true))).await??;
         if self.watch {
             report = self.wait(&cluster, polling, report).await?;
         }
@@ -135,7 +135,7 @@ impl RolloutStatusCommand {
             if searches {
                 searched_at = read_at;
             }
-            match self.read(cluster, searches).await {
+            match polling.read(Box::pin(self.read(cluster, searches))).await? {
                 Ok(next) => {
                     if next.state != report.state {
                         since = Instant::now();

@@ -85,7 +85,7 @@ impl StatusCommand {
         let reader = FactReader::new(&cluster);
         let mut polling = Polling::start(Duration::ZERO);
         let mut shown = if self.wait {
-            self.wait_until_healthy(&reader).await
+            self.wait_until_healthy(&reader).await?
         } else {
             StatusReport::read(&reader, &self.secrets).await
         };
@@ -102,17 +102,19 @@ impl StatusCommand {
 
     /// Returns the second healthy report in a row, or the last one. The first can be older than the
     /// reaction to a new label of a node.
-    async fn wait_until_healthy(&self, reader: &FactReader<'_>) -> StatusReport {
+    async fn wait_until_healthy(&self, reader: &FactReader<'_>) -> Result<StatusReport> {
         let mut polling = Polling::start(self.timeout);
         let mut progress = ProgressLines::start();
         let mut was_healthy = false;
         loop {
-            let report = StatusReport::read(reader, &self.secrets).await;
+            let report = polling
+                .read(StatusReport::read(reader, &self.secrets))
+                .await?;
             let lacks_permission =
                 report.verdict == StatusVerdict::Unknown && !report.has_failed_read;
             let is_healthy = report.verdict == StatusVerdict::Healthy;
             if is_healthy && was_healthy || lacks_permission {
-                return report;
+                return Ok(report);
             }
             was_healthy = is_healthy;
             if is_healthy {
@@ -126,7 +128,7 @@ impl StatusCommand {
                 print_to_stderr(format_args!(
                     "the installation is not healthy after {limit}"
                 ));
-                return report;
+                return Ok(report);
             }
         }
     }

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use anyhow::{Context as _, Result};
+use tokio::time::{Instant, sleep, timeout};
 
 const MIN_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_secs(30);
+/// The time that the last read can take after the time limit.
+const LAST_READ: Duration = Duration::from_secs(90);
 
 pub(crate) struct Polling {
     started: Instant,
@@ -22,6 +25,17 @@ impl Polling {
             read_started: now,
             limit,
         }
+    }
+
+    /// Ends a read that outlasts the time limit, because a list continues while data arrives.
+    pub(crate) async fn read<T>(&self, read: impl Future<Output = T>) -> Result<T> {
+        if self.limit.is_zero() {
+            return Ok(read.await);
+        }
+        let left = self.limit.saturating_sub(self.started.elapsed());
+        let read = timeout(left.saturating_add(LAST_READ), read).await;
+        read.ok()
+            .context("failed to read the cluster within --timeout")
     }
 
     /// Waits until the next read. Returns false if the time limit has expired.
@@ -55,5 +69,14 @@ mod tests {
             reads.push(polling.started.elapsed().as_secs());
         }
         assert_eq!(reads, [0, 10, 20, 25]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_time_limit_ends_an_endless_read() {
+        for (limit, ends) in [(60, true), (0, false)] {
+            let polling = Polling::start(Duration::from_secs(limit));
+            let read = polling.read(sleep(Duration::from_secs(3600))).await;
+            assert_eq!(read.is_err(), ends, "{limit}");
+        }
     }
 }

@@ -141,6 +141,18 @@ impl StatusObjects {
         );
         parts
     }
+
+    /// Returns the parts besides the main ones whose answer has not arrived.
+    pub(super) fn unanswered_parts(&self) -> Vec<NamedPart> {
+        let mut parts = self.other_parts();
+        parts.extend([
+            named("the PodDisruptionBudgets", &self.budgets),
+            named("the MachineConfigPools", &self.machine_pools),
+            named("the MachineConfigs", &self.machine_configs),
+        ]);
+        parts.retain(|(_, part)| part.is_unanswered());
+        parts
+    }
 }
 
 fn named<T>(name: &'static str, part: &Readable<T>) -> NamedPart {

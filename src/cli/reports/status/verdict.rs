@@ -30,8 +30,7 @@ pub(super) fn find(report: &StatusReport, gathered: &StatusObjects) -> (StatusVe
             return (StatusVerdict::Unhealthy, summary);
         }
     }
-    let others = gathered.other_parts().into_iter();
-    let unanswered = others.filter(|(_, part)| part.is_unanswered());
+    let unanswered = gathered.unanswered_parts();
     for (name, part) in gathered.main_parts().into_iter().chain(unanswered) {
         if let Readable::Unreadable(unreadable) = part {
             let summary = format!("failed to check {name}: {unreadable}");

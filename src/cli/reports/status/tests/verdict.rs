@@ -69,6 +69,9 @@ fn a_read_that_times_out_is_unknown_and_no_fault() {
             assert_verdict(&world, verdict, "failed to list");
         }
     }
+    let mut world = world();
+    world.budgets = failed(UnreadableCause::Unanswered);
+    assert_verdict(&world, "Unknown", "the PodDisruptionBudgets");
 }
 
 #[test]
