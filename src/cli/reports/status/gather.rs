@@ -166,11 +166,6 @@ pub(crate) async fn gather(known: &FactReader<'_>, secret_names: &SecretNames) -
         let all = Collection::new(configuration.kind().path(""));
         (configuration, reader.get(&all, configuration.name()).await)
     });
-    let networks = NetworkKind::ALL.map(async |kind| {
-        let path = format!("/apis/{API_VERSION}/{}", kind.plural());
-        let all = Collection::new(path);
-        (kind, reader.list(&all).await)
-    });
     let nads = nad_collection().metadata_only();
     let pools = Collection::new(Kind::MACHINE_CONFIG_POOL.path(""));
     let machine_configs = Collection::new(Kind::MACHINE_CONFIG.path("")).metadata_only();
@@ -209,7 +204,7 @@ pub(crate) async fn gather(known: &FactReader<'_>, secret_names: &SecretNames) -
         read_secrets(reader, secret_names),
         join_all(configurations),
         admission_policies::read_missing(reader),
-        join_all(networks),
+        read_networks(reader),
         reader.list(&nads),
         reader.list(&pools),
         reader.list(&machine_configs),
@@ -252,7 +247,7 @@ pub(crate) async fn gather(known: &FactReader<'_>, secret_names: &SecretNames) -
         secrets,
         configurations: configurations.into_iter().collect(),
         missing_admission_policies,
-        networks: networks.into_iter().collect(),
+        networks,
         nads,
         machine_pools,
         machine_configs,
@@ -262,6 +257,16 @@ pub(crate) async fn gather(known: &FactReader<'_>, secret_names: &SecretNames) -
             Err(Err(error)) => Readable::from_failure(format!("{error:#}")),
         },
     }
+}
+
+async fn read_networks(
+    reader: &FactReader<'_>,
+) -> BTreeMap<NetworkKind, Readable<Vec<ListedNetwork>>> {
+    let networks = NetworkKind::ALL.map(async |kind| {
+        let all = Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()));
+        (kind, reader.list(&all).await)
+    });
+    join_all(networks).await.into_iter().collect()
 }
 
 /// Reads the Deployments, and then the Secrets that they name.

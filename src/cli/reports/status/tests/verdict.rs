@@ -55,7 +55,7 @@ fn a_read_that_times_out_is_unknown_and_no_fault() {
             world
                 .networks
                 .values_mut()
-                .for_each(|it| *it = failed(cause))
+                .for_each(|it| *it = failed(cause));
         },
     ];
     for fail in parts {
