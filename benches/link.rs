@@ -38,7 +38,9 @@ const INSTALLATION: &str = "nodes,sriovnetworknodestates,sriovnetworknodepolicie
 const PODS: &str = "nodes,sriovnetworknodestates,sriovnetworknodepolicies,pods -A";
 const BUDGETS: &str =
     "nodes,sriovnetworknodestates,sriovnetworknodepolicies,configmaps,pods,poddisruptionbudgets -A";
-const WORKLOADS: &str = "nodes,daemonsets,deployments,customresourcedefinitions -A";
+/// Without a Deployment of the operator, `preflight` looks for node states that are left.
+const WORKLOADS: &str =
+    "nodes,sriovnetworknodestates,daemonsets,deployments,customresourcedefinitions -A";
 
 /// A command, its baseline, and its limits.
 struct Case {
