@@ -19,8 +19,8 @@ use crate::{
     report::{Limit, Report},
     sizes,
     support::{
-        NAMESPACE, assets, gateway::Gateway, kinds::DAEMON_SET, link::Traffic, operator::binary,
-        ready_pods::DaemonSetPods, scene::Scene, wait::within,
+        NAMESPACE, assets, cli, gateway::Gateway, kinds::DAEMON_SET, link::Traffic,
+        operator::binary, ready_pods::DaemonSetPods, scene::Scene, wait::within,
     },
     world,
 };
@@ -210,6 +210,12 @@ async fn fill(nodes: usize) -> Result<Scene> {
         },
     });
     admin.create(&daemon_set).await?;
+    let kubeconfig = scene.cluster.admin_kubeconfig();
+    within(Duration::from_mins(10), "the rollout", async || {
+        let outcome = cli::run(&kubeconfig, &["rollout", "status", "--watch=false"]).await?;
+        outcome.succeeded()
+    })
+    .await?;
     wait_until_idle(&scene).await?;
     Ok(scene)
 }
