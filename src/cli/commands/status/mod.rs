@@ -31,8 +31,8 @@ const UNREADABLE: u8 = 2;
 /// Show the status of the installation, its problems and how to fix them.
 ///
 /// The first line is the verdict: Healthy, Progressing, Unhealthy, or Unknown if you may not read
-/// the main objects, or if a read times out. The command changes nothing, and names the parts that you may not read.
-/// --output wide shows all nodes, policies, networks and certificates.
+/// the main objects, or if a read times out. The command changes nothing, and names the parts that
+/// you may not read. --output wide shows all nodes, policies, networks and certificates.
 ///
 /// The exit code is 0 if the command can read the cluster, even if there are problems, and 1
 /// otherwise. With --exit-code or --wait, the exit code depends on the verdict. It is then 1 for

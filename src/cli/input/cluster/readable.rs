@@ -141,7 +141,7 @@ impl<T> Readable<T> {
             .then_some(&error.unreadable)
     }
 
-    /// Returns the [`Self::failure`] if it shows a fault of the cluster, such as a malformed object.
+    /// Returns the [`Self::failure`] if it shows a fault of the cluster, like a malformed object.
     pub(crate) fn fault(&self) -> Option<&str> {
         self.failure().filter(|_| !self.is_unanswered())
     }
