@@ -13,7 +13,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   podSelector:
     matchLabels:
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   maxUnavailable: 1
   # A replica that is not ready does not block a drain.
@@ -64,7 +64,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 ---
 # Source: sriov-operator/templates/operator/serviceaccount.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 ---
 # Source: sriov-operator/templates/supported-nics.yaml
 # The NICs that policies can select: vendor, device id of the physical function, device id of its virtual functions. Each key is only a
@@ -88,7 +88,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   Intel_i40e_158a: "8086 158a 154c"
   Intel_i40e_158b: "8086 158b 154c"
@@ -148,7 +148,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -166,7 +166,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [network-attachment-definitions]
@@ -194,7 +194,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The provider of its node, and the annotation that requests a drain.
   - apiGroups: [""]
@@ -210,7 +210,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # Nodes: policies and pools select them by label. The operator labels a node for the device plugin, and cordons it for a drain.
   - apiGroups: [""]
@@ -361,7 +361,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources:
@@ -432,7 +432,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -450,7 +450,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -471,7 +471,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The init container annotates its own pod, and waits until the config daemon removes the annotation.
   - apiGroups: [""]
@@ -488,7 +488,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [""]
     resources: [services, endpoints, pods]
@@ -506,7 +506,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   - apiGroups: [sriovnetwork.openshift.io]
     resources: [sriovoperatorconfigs, sriovnetworknodepolicies, sriovnetworknodestates, sriovnetworkpoolconfigs]
@@ -533,7 +533,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The log level.
   - apiGroups: [sriovnetwork.openshift.io]
@@ -561,7 +561,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The daemon restarts the device plugin of its node, and removes the annotation that keeps it waiting.
   - apiGroups: [""]
@@ -595,7 +595,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 rules:
   # The config: its finalizer (patch), its status, and owner references that block its deletion, which some clusters allow only
   # to those who may set its finalizers.
@@ -900,7 +900,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -919,7 +919,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -938,7 +938,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations:
     sriovnetwork.openshift.io/release-has-config: "false"
 spec:
@@ -1001,7 +1001,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: operator
-          image: "sriov-operator:0.10.0"
+          image: "sriov-operator:0.11.0"
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -1044,7 +1044,7 @@ spec:
             - name: "RDMA_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/rdma-cni:v1.6.0"
             - name: "RELEASEVERSION"
-              value: "0.10.0"
+              value: "0.11.0"
             - name: "RESOURCE_PREFIX"
               value: "openshift.io"
             - name: "SRIOV_CNI_BIN_PATH"
@@ -1118,7 +1118,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   # The schema for all ServiceAccounts has 9000, and a lower number wins.
   matchingPrecedence: 1000
@@ -1156,7 +1156,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   matchingPrecedence: 990
   priorityLevelConfiguration:
@@ -1185,7 +1185,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   type: Limited
   limited:
@@ -1209,7 +1209,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1289,7 +1289,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1327,7 +1327,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1426,7 +1426,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1475,7 +1475,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1505,7 +1505,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1541,7 +1541,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1596,7 +1596,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1632,7 +1632,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -1675,7 +1675,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1692,7 +1692,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   policyName: supported-nics.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1705,7 +1705,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1722,7 +1722,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   policyName: webhooks.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1735,7 +1735,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   policyName: bindings.sriovnetwork.openshift.io
   validationActions: [Deny]
@@ -1748,7 +1748,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1765,7 +1765,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1782,7 +1782,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     sriovnetwork.openshift.io/keep: "true"
   annotations:
     helm.sh/resource-policy: keep
@@ -1799,7 +1799,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   policyName: service-ports.sriovnetwork.openshift.io
   validationActions: [Deny]

@@ -14,7 +14,7 @@ metadata:
   labels:
     app.kubernetes.io/name: sriov-operator
     app.kubernetes.io/instance: "sriov-network-operator"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     # The pods of the config daemon and the device plugin are privileged, because they configure the node. Those of the operator are not.
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged

@@ -2,8 +2,8 @@ apiVersion: v2
 name: sriov-operator
 description: SR-IOV networking for Kubernetes and OpenShift
 type: application
-version: 0.10.0
-appVersion: 0.10.0
+version: 0.11.0
+appVersion: 0.11.0
 # The webhooks need match conditions, which are stable since Kubernetes 1.30.
 kubeVersion: ">=1.30.0-0"
 keywords: [sriov, network, operator, webhook]

@@ -5,4 +5,4 @@ metadata:
   name: sriov-operator
 spec:
   sourceType: grpc
-  image: registry.example.com/sriov-operator-catalog:0.10.0
+  image: registry.example.com/sriov-operator-catalog:0.11.0
