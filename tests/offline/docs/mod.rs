@@ -2,6 +2,7 @@
 //! have the shown output. `make generate` updates the generated parts and the outputs.
 
 mod architecture;
+mod changelog;
 mod commands;
 mod custom_resources;
 mod e2e;
