@@ -114,11 +114,13 @@ async fn the_json_fields_about_risky_changes_stay() -> Result<()> {
     }]);
     router["spec"]["nodeName"] = "worker-0".into();
     router["spec"]["containers"][0]["resources"] = json!({"limits": {"openshift.io/intel": "1"}});
+    let mut app = world::pod("app", "fast");
+    app["spec"] = router["spec"].clone();
     let network = world::custom(NETWORK, "net", &json!({"resourceName": "intel"}));
     let offload = json!({"ovsHardwareOffloadConfig": {"name": "worker"}});
     let offload = world::custom(POOL, "offload", &offload);
     let mut intel = policy("intel", "ens1f0");
-    world::load(admin, &[intel.clone(), network, router, offload]).await?;
+    world::load(admin, &[intel.clone(), network, router, app, offload]).await?;
 
     let mut dpdk = intel.clone();
     dpdk["spec"]["deviceType"] = "vfio-pci".into();
