@@ -198,6 +198,7 @@ impl RolloutStatusCommand {
             let awaited_config = (!has_only_nodes).then_some(&config);
             report = RolloutReport::new(awaited_config, named, &[]).with_pauses_of(&pools);
             report.add_pause_of(&config);
+            report.add_selectors(&policies);
             for target in &self.targets {
                 target
                     .add_nodes(&mut report, &reader, &policies, &pools)

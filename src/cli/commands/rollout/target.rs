@@ -64,7 +64,6 @@ impl Target {
         match self {
             Self::Config | Self::Policy(_) => {}
             Self::Node(name) => {
-                report.add_selectors(policies);
                 let all = Collection::of::<Node>(None);
                 let node = reader.get::<NodeSummary>(&all, name).await.required()?;
                 let node = node.with_context(|| format!("there is no Node {name}"))?;
@@ -75,7 +74,6 @@ impl Target {
                 report.add_chosen_node((name, &node), state.as_ref(), sources, time::now());
             }
             Self::Pool(name) => {
-                report.add_selectors(policies);
                 let namespace = &reader.cluster.namespace;
                 let stored = pools
                     .iter()

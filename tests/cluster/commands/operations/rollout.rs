@@ -67,6 +67,9 @@ async fn a_rollout_is_followed_through_a_pause() -> Result<()> {
         run("rollout resume --pool a").await?.succeeded()?;
         let done = run("rollout status").await?.succeeded()?;
         ensure!(done.starts_with("The rollout is complete"));
+        // `make deploy` ends with this command, which shows no policy although one exists.
+        let of_config = run("rollout status config/default").await?.succeeded()?;
+        ensure!(of_config == "The rollout is complete.\n", "{of_config}");
         let status = admin.must_get(POLICY, "fast").await?["status"].take();
         ensure!(status["readyNodeCount"] == 1, "{status}");
         let healthy = run("status --wait -o wide").await?.succeeded()?;
