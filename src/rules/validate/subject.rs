@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::validation::Validation;
+use crate::rules::network::NetworkKind;
 
 /// The kinds of custom resources that the webhooks check. Only the operator and the config daemon
 /// write node states.
@@ -39,6 +40,18 @@ impl ResourceKind {
             Self::Network => "SriovNetwork",
             Self::IbNetwork => "SriovIBNetwork",
             Self::OvsNetwork => "OVSNetwork",
+        }
+    }
+
+    /// Returns the plural, which is a part of URL paths.
+    pub(crate) fn plural(self) -> &'static str {
+        match self {
+            Self::OperatorConfig => "sriovoperatorconfigs",
+            Self::NodePolicy => "sriovnetworknodepolicies",
+            Self::PoolConfig => "sriovnetworkpoolconfigs",
+            Self::Network => NetworkKind::Sriov.plural(),
+            Self::IbNetwork => NetworkKind::Ib.plural(),
+            Self::OvsNetwork => NetworkKind::Ovs.plural(),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::{
-    api::{API_VERSION, DEFAULT_CONFIG_NAME, crd},
+    api::{API_VERSION, DEFAULT_CONFIG_NAME},
     k8s::{apply::Kind, collection::Collection},
     rules::{
         model::supported_nics,
@@ -22,16 +22,6 @@ pub(crate) const NODE_KINDS: [ResourceKind; 3] = [
     ResourceKind::PoolConfig,
     ResourceKind::OperatorConfig,
 ];
-
-/// Returns the name of a kind in URLs.
-pub(crate) fn plural(kind: ResourceKind) -> String {
-    let names = crd::all()
-        .into_iter()
-        .map(|mut crd| crd["spec"]["names"].take())
-        .find(|names| names["kind"] == kind.as_str());
-    let plural = names.as_ref().and_then(|names| names["plural"].as_str());
-    plural.unwrap_or_default().to_owned()
-}
 
 /// A part of a cluster. Namespaced objects are those in the namespace of the operator, unless the
 /// comment says otherwise.
@@ -124,11 +114,11 @@ impl Part {
         let own = |plural: &str| format!("/apis/{API_VERSION}/namespaces/{namespace}/{plural}");
         let config_maps = || Collection::new(Kind::CONFIG_MAP.path(namespace));
         match self {
-            Self::Config => Collection::new(own(&plural(ResourceKind::OperatorConfig))),
+            Self::Config => Collection::new(own(ResourceKind::OperatorConfig.plural())),
             Self::ConfigDaemon => Collection::new(Kind::DAEMON_SET.path(namespace)),
             Self::ControlSwitches => config_maps().named(CONTROL_SWITCHES.name),
             Self::Everywhere(kind) => {
-                Collection::new(format!("/apis/{API_VERSION}/{}", plural(kind)))
+                Collection::new(format!("/apis/{API_VERSION}/{}", kind.plural()))
             }
             Self::Nads => {
                 Collection::new("/apis/k8s.cni.cncf.io/v1/network-attachment-definitions")
@@ -136,7 +126,7 @@ impl Part {
             Self::Namespaces => Collection::new("/api/v1/namespaces"),
             Self::NodeStates => Collection::new(own("sriovnetworknodestates")),
             Self::Nodes => Collection::new("/api/v1/nodes"),
-            Self::Own(kind) => Collection::new(own(&plural(kind))),
+            Self::Own(kind) => Collection::new(own(kind.plural())),
             Self::PluginConfig | Self::Trials => config_maps(),
             Self::SupportedNics => config_maps().named(supported_nics::CONFIG_MAP),
         }

@@ -10,10 +10,7 @@ use super::lost_networks;
 use crate::{
     api::GROUP,
     base::{object::ObjectTexts as _, text::quote},
-    cli::{
-        input::{cluster::part::plural, files::Document},
-        preview::state::ClusterState,
-    },
+    cli::{input::files::Document, preview::state::ClusterState},
     rules::{
         network::{NetworkKind, NetworkRef},
         validate::ResourceKind,
@@ -156,7 +153,7 @@ impl DeletedObject {
         let is_named = |kind: &str, plural: &str| word == plural || word.eq_ignore_ascii_case(kind);
         let mut of_nodes = KINDS.into_iter();
         if let Some((kind, _)) =
-            of_nodes.find(|(it, short)| word == *short || is_named(it.as_str(), &plural(*it)))
+            of_nodes.find(|(it, short)| word == *short || is_named(it.as_str(), it.plural()))
         {
             return Ok(Self::OfNodes(kind, name.to_owned()));
         }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
-use crate::rules::validate::ResourceKind;
+use crate::{api::crd, rules::validate::ResourceKind};
 
 /// Returns a spec that the CRD allows and the webhook denies.
 fn invalid_spec(kind: ResourceKind) -> Value {
@@ -35,6 +35,16 @@ fn kinds_are_found_by_name() {
         assert_eq!(ResourceKind::parse(kind.as_str()), Some(kind));
     }
     assert_eq!(ResourceKind::parse("SriovNetworkNodeState"), None);
+}
+
+#[test]
+fn each_kind_has_the_plural_of_its_crd() {
+    let crds = crd::all();
+    for kind in ResourceKind::ALL {
+        let mut names = crds.iter().map(|crd| &crd["spec"]["names"]);
+        let names = names.find(|names| names["kind"] == kind.as_str()).unwrap();
+        assert_eq!(names["plural"], kind.plural());
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use http_body_util::BodyExt as _;
 use kube::client::Body;
 
 use super::*;
-use crate::{api::annotations::DEVICE_ALLOCATION, cli::input::cluster::part::plural};
+use crate::api::annotations::DEVICE_ALLOCATION;
 
 /// Returns a server with the objects of the recorded cluster, whose nodes use the DRA driver.
 fn api_with_dra() -> FakeApi {
@@ -23,7 +23,7 @@ fn api_with_dra() -> FakeApi {
                 "Node" => "/api/v1/nodes".to_owned(),
                 "Deployment" => "/apis/apps/v1/deployments".to_owned(),
                 "ConfigMap" => "/api/v1/configmaps".to_owned(),
-                "SriovNetworkNodePolicy" => own(&plural(ResourceKind::NodePolicy)),
+                "SriovNetworkNodePolicy" => own(ResourceKind::NodePolicy.plural()),
                 kind => own(&format!("{}s", kind.to_lowercase())),
             };
             api.writer("kubectl").create(&collection, item.clone());
