@@ -8,7 +8,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/tools/programs.sh
 source "$here/../programs.sh"
 
-built=$cache/cert-manager-$(cat "$here/go.mod" "$here/go.sum" "$here/main.go" | sha256sum | cut -c1-12)
+built=$cache/cert-manager-$(cat "$here"/{go.mod,go.sum,main.go,merge-diff/*/*.go} | sha256sum | cut -c1-12)
 
 # The program comes last, because its presence means that the directory is complete.
 copy_crds_and_build() {
