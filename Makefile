@@ -50,7 +50,7 @@ test-oldest: tools ## test the chart with the oldest supported Kubernetes (needs
 	@threads=$$(tests/tools/threads.sh); \
 	KUBEBUILDER_ASSETS=$$(tests/tools/control-plane/oldest.sh); export KUBEBUILDER_ASSETS; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
-	exec $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
+	SIDE_BY_SIDE=1 exec $(CARGO) test --test suite -- --test-threads "$$threads" --skip offline:: --skip timed:: $(TESTS)
 
 test-alerts: ## test the alerts of the chart with promtool, which comes from PATH or from the packages of Debian or Ubuntu
 	@tests/tools/prometheus/test-alerts.sh
@@ -63,7 +63,7 @@ test-argocd: tools ## test renames, a revert and a pause with the real Argo CD (
 test-cert-manager: tools ## count the lost calls through renewals, toggles and changes of the mode with the real cert-manager (needs Go)
 	@tests/tools/cert-manager/build.sh >/dev/null; \
 	$(call set_up,$(all_programs),test --test suite --no-run); \
-	exec $(CARGO) test --test suite -- --ignored --test-threads 2 procedures::cert_manager
+	SIDE_BY_SIDE=1 exec $(CARGO) test --test suite -- --ignored --test-threads 2 procedures::cert_manager
 
 # Other programs set NODE in the environment, so there it does not select the test of a NIC.
 e2e: ## test an installation on the cluster that KUBECONFIG names, or print how to create one; NODE=worker-0 NIC=ens1f0 tests your NIC instead

@@ -167,6 +167,17 @@ async fn ready(admin: &User) -> Result<()> {
     Ok(())
 }
 
+/// Returns the environment of a server. If several control planes share the cores, each needs less
+/// CPU time with one thread and few garbage collections. Otherwise, it gets the settings `alone`.
+fn go_settings(alone: &[(&str, &str)]) -> Vec<(String, String)> {
+    let settings = match std::env::var_os("SIDE_BY_SIDE") {
+        Some(_) => &[("GOGC", "400"), ("GOMAXPROCS", "1")],
+        None => alone,
+    };
+    let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
+    settings.iter().map(owned).collect()
+}
+
 fn start_etcd(addresses: &Loopback, directory: &Path) -> Result<Process> {
     let (client, peer) = (addresses.etcd(), addresses.etcd_peer());
     let arguments = vec![
@@ -183,7 +194,7 @@ fn start_etcd(addresses: &Loopback, directory: &Path) -> Result<Process> {
         name: "etcd",
         program: &assets::binary("etcd")?,
         arguments,
-        environment: Vec::new(),
+        environment: go_settings(&[]),
         log: directory.join("etcd.log"),
     })
 }
@@ -240,7 +251,7 @@ fn start_api_server(
         program: &assets::binary("kube-apiserver")?,
         arguments,
         // Fewer garbage collections save CPU time, which limits the tests.
-        environment: vec![("GOGC".to_owned(), "200".to_owned())],
+        environment: go_settings(&[("GOGC", "200")]),
         log: directory.join("kube-apiserver.log"),
     })
 }

@@ -68,6 +68,8 @@ unit_tier() {
 }
 
 cluster_tier() {
+  # With this variable, each control plane uses only one core.
+  local -x SIDE_BY_SIDE=1
   case $part in
     all) suite_tier cluster "$cluster_threads" ;;
     core) suite "$cluster_threads" --exact "${core_tests[@]}" ;;
