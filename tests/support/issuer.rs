@@ -244,14 +244,13 @@ pub(crate) fn asks_service_ca(service: &Value, secret_name: &str) -> bool {
 }
 
 /// Returns the metadata of the Secret if the service CA creates it now. Counts a failure if it has
-/// not created the `live` one for the Service with the present UID.
-async fn answer_request(
-    admin: &User,
-    name: &str,
-    secret_name: &str,
-    live: Option<&Value>,
-) -> Result<Option<Value>> {
+/// not created the existing one for the Service with the present UID.
+async fn answer_request(admin: &User, name: &str, secret_name: &str) -> Result<Option<Value>> {
+    // The real one also reads the Secret last, so a Secret that was deleted before the request
+    // causes no failure.
     let service = admin.get(SERVICE, name).await?.unwrap_or_default();
+    let live = admin.get(SECRET, secret_name).await?;
+    let live = live.as_ref();
     let uid = &service["metadata"]["uid"];
     // Most tests run no garbage collector, which deletes the Secret after its Service.
     let owner = live.and_then(|live| live.pointer("/metadata/ownerReferences/0"));
@@ -267,7 +266,10 @@ async fn answer_request(
         return Ok(None);
     }
     if live.is_some_and(|live| live["metadata"]["annotations"][ORIGINATING_UID] != *uid) {
-        set_failures(admin, name, Some(failures + 1)).await?;
+        let mut patch = failure_patch(Some(failures + 1));
+        // The real one counts nothing if the Service has changed meanwhile.
+        patch["metadata"]["resourceVersion"] = service["metadata"]["resourceVersion"].clone();
+        admin.merge(SERVICE, name, &patch).await?;
     }
     Ok(live.is_none().then(|| {
         json!({
@@ -279,9 +281,20 @@ async fn answer_request(
 
 /// Writes or removes the counters of the service CA.
 pub(crate) async fn set_failures(admin: &User, service: &str, count: Option<u8>) -> Result<()> {
-    let counters = FAILURE_COUNTERS.map(|key| (key, count.map(|count| count.to_string())));
-    let patch = json!({ "metadata": { "annotations": Value::from_iter(counters) } });
+    let patch = failure_patch(count);
     admin.merge(SERVICE, service, &patch).await.map(drop)
+}
+
+fn failure_patch(count: Option<u8>) -> Value {
+    let counters = FAILURE_COUNTERS.map(|key| (key, count.map(|count| count.to_string())));
+    json!({ "metadata": { "annotations": Value::from_iter(counters) } })
+}
+
+/// Returns true if a Secret has a key and the CA of this issuer.
+async fn has_issued(admin: &User, issuer: &Issuer, secret_name: &str) -> Result<bool> {
+    let live = admin.get(SECRET, secret_name).await?.unwrap_or_default();
+    let has_ca = text(&live, "/data/ca.crt") == STANDARD.encode(issuer.bundle());
+    Ok(has_ca && !text(&live, "/data/tls.key").is_empty())
 }
 
 async fn issue_into(
@@ -291,14 +304,9 @@ async fn issue_into(
     service: &str,
     secret_name: &str,
 ) -> Result<()> {
-    let live = admin.get(SECRET, secret_name).await?;
-    let is_mine = live.as_ref().is_some_and(|live| {
-        text(live, "/data/ca.crt") == STANDARD.encode(issuer.bundle())
-            && !text(live, "/data/tls.key").is_empty()
-    });
     let metadata = match role {
-        Role::ServiceCa => answer_request(admin, service, secret_name, live.as_ref()).await?,
-        _ if is_mine => None,
+        Role::ServiceCa => answer_request(admin, service, secret_name).await?,
+        _ if has_issued(admin, issuer, secret_name).await? => None,
         _ => Some(json!({ "annotations": { "cert-manager.io/certificate-name": secret_name } })),
     };
     let Some(metadata) = metadata else {
