@@ -10,8 +10,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 
 use super::{
+    ConfigKey,
     report::KeyReport,
-    service_ca::{ServiceCaCheck, TakenSecrets},
+    service_ca::{ServiceCaCheck, TakenSecrets, follow_counter},
 };
 use crate::{
     api::{
@@ -29,7 +30,7 @@ use crate::{
         },
         serving::{ServingStatus, ServingStore},
     },
-    controllers::ControllerContext,
+    controllers::{ControllerContext, ControllerInputs},
     k8s::{apply::LiveObject, cache::Cache},
     observe::metrics::Metrics,
     rules::render::{Component, EXPORTER_SERVICE},
@@ -83,7 +84,10 @@ pub(crate) struct IssuedCertificates {
 }
 
 impl CertificateReconciler {
-    pub(crate) fn new(context: &ControllerContext) -> Self {
+    pub(crate) fn new(
+        context: &ControllerContext,
+        inputs: &mut ControllerInputs<ConfigKey>,
+    ) -> Self {
         let ControllerContext {
             settings, caches, ..
         } = context;
@@ -101,7 +105,7 @@ impl CertificateReconciler {
             mode: settings.certificate_mode(),
             endpoints: names::endpoints(namespace, &names.operator, &names.injector),
             exporter: TlsEndpoint::new(ServiceName::new(EXPORTER_SERVICE, namespace), exporter),
-            services: caches.services(),
+            services: inputs.watch(caches.services(), follow_counter),
             serving: Arc::clone(&context.serving),
             metrics: Arc::clone(&context.metrics),
         }

@@ -125,7 +125,7 @@ impl ConfigController {
         let events = Arc::new(ConfigEvents::new(context.events.clone()));
         let webhook_tester = Arc::new(WebhookTester::new());
         Self {
-            certificates: CertificateReconciler::new(context),
+            certificates: CertificateReconciler::new(context, inputs),
             deployer: ComponentDeployer {
                 context: context.clone(),
                 caches: Arc::clone(&config_caches),

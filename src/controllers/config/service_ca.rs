@@ -7,7 +7,7 @@
 use k8s_openapi::api::core::v1::Service;
 use kube::ResourceExt as _;
 
-use super::report::KeyReport;
+use super::{ConfigKey, report::KeyReport};
 use crate::{
     api::SriovOperatorConfigSpec,
     certs::{
@@ -15,7 +15,11 @@ use crate::{
         published::{PublishedWebhooks, WebhookConfiguration},
         secrets::{SecretError, SecretInput, SecretReconciler},
     },
-    k8s::{apply::LiveObject, cache::Cache},
+    controllers::Queue,
+    k8s::{
+        apply::LiveObject,
+        cache::{Cache, CacheChange},
+    },
     rules::render::Component,
 };
 
@@ -99,6 +103,17 @@ impl ServiceCaCheck<'_> {
             .filter_map(|configuration| self.published.get(configuration))
             .collect();
         component.is_webhook() && (live.is_empty() || live.iter().any(|it| !it.asks_service_ca))
+    }
+}
+
+/// Triggers [`ConfigKey::Certificates`] if the service CA gives up a Service, or may try it again.
+pub(super) fn follow_counter(change: &CacheChange<'_, LiveObject>, queue: &Queue<ConfigKey>) {
+    let [before, after] = [change.before, change.after].map(|live| {
+        live.and_then(|live| live.as_service())
+            .is_some_and(is_given_up)
+    });
+    if before != after {
+        queue.add(ConfigKey::Certificates);
     }
 }
 

@@ -150,10 +150,17 @@ async fn the_exporter_gets_a_certificate_after_a_change_of_the_mode_and_after_te
     start_on_openshift(&mut scene).await?;
     is_issued(&scene, EXPORTER).await?;
 
-    set_failures(admin, service, Some(10)).await?;
     let [beta, alpha] = FAILURE_COUNTERS;
     let repair = format!("annotate service {service} {beta}- {alpha}-");
-    says(&scene, "Ready", &["False", &repair]).await?;
+    // Only the counter changes here. A reconcile for another cause could explain one report.
+    for (failures, ready) in [
+        (Some(10), ["False", &repair]),
+        (None, ["True", "deployed"]),
+        (Some(10), ["False", &repair]),
+    ] {
+        set_failures(admin, service, failures).await?;
+        says(&scene, "Ready", &ready).await?;
+    }
     let foreign = json!({ "metadata": { "annotations": null } });
     admin.merge(SECRET, name, &foreign).await?;
     says(&scene, "Degraded", &[name, "delete it"]).await?;
