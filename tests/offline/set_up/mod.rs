@@ -36,6 +36,12 @@ fn only_asks_go(call: &str) -> bool {
     call == "go version" || call.starts_with("go list ")
 }
 
+/// Returns the first argument of each call that downloads or builds a program.
+fn subcommands(calls: &str) -> Vec<&str> {
+    let calls = calls.lines().filter(|it| !only_asks_go(it));
+    calls.filter_map(|it| it.split(' ').nth(1)).collect()
+}
+
 /// Runs a script that prints a directory, and returns the name and the source of each program
 /// there.
 fn provided(tools: &StandIns, line: &str) -> Result<String> {
@@ -48,18 +54,18 @@ fn provided(tools: &StandIns, line: &str) -> Result<String> {
 #[test]
 fn a_program_comes_from_the_first_source_that_has_it() -> Result<()> {
     let tools = tools()?;
-    provided(&tools, &format!("{CONTROL_PLANE} etcd kubectl"))?;
+    let lacks = "[[ $* != *kubernetes-client* ]] || exit 1";
+    tools.add("micromamba", &format!("{lacks}\n{MICROMAMBA}"))?;
     let give = r#"mkdir ~/given; echo "echo given" >~/given/etcd; chmod +x ~/given/etcd"#;
     tools.run(give, &[])?.succeeded()?;
-    tools.take_calls()?;
     let line = format!("KUBEBUILDER_ASSETS=~/given {CONTROL_PLANE} --download");
-    for downloads in [1, 0] {
+    for expected_calls in [&["create", "create", "build"][..], &[]] {
         let programs = provided(&tools, &line)?;
         let expected = "etcd given\nkube-apiserver kubernetes-server=1.34.3\n\
             kube-controller-manager kubernetes-server=1.34.3\nkubectl built\n";
         ensure!(programs == expected, "{programs}");
         let calls = tools.take_calls()?;
-        ensure!(calls.lines().count() == downloads, "{calls}");
+        ensure!(subcommands(&calls) == expected_calls, "{calls}");
     }
     Ok(())
 }
@@ -72,7 +78,13 @@ fn without_arguments_the_scripts_build_although_a_download_exists() -> Result<()
         ensure!(downloaded.matches('=').count() == count, "{downloaded}");
         let built = provided(&tools, script)?;
         ensure!(built.matches(" built").count() == count, "{built}");
-        ensure!(provided(&tools, &format!("{script} --download"))? == built);
+        // A build on request replaces the download of Helm, but not that of the control plane.
+        let expected = if script == CONTROL_PLANE {
+            downloaded
+        } else {
+            built
+        };
+        ensure!(provided(&tools, &format!("{script} --download"))? == expected);
     }
     Ok(())
 }
@@ -90,11 +102,7 @@ fn after_failed_downloads_only_the_named_programs_are_built() -> Result<()> {
         "{programs}"
     );
     let calls = tools.take_calls()?;
-    let sources: Vec<&str> = calls
-        .lines()
-        .filter(|it| !only_asks_go(it))
-        .filter_map(|it| it.split(' ').nth(1))
-        .collect();
+    let sources = subcommands(&calls);
     ensure!(sources == ["create", "create", "build", "build"], "{calls}");
     Ok(())
 }

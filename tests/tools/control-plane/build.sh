@@ -3,13 +3,13 @@
 #
 #   build.sh [--download] [PROGRAM...]     the default is these four. The tests of `explain` also ask for kube-scheduler.
 #
-# The last line on stdout is the directory that contains them. Progress goes to stderr. Each program comes from the first of these sources:
+# The last line on stdout is the directory that contains them. Progress goes to stderr.
+# Each program comes from the first of these sources:
 #
 #   1. the directory KUBEBUILDER_ASSETS
-#   2. an earlier build in the cache
-#   3. with --download: conda-forge, if micromamba or conda is installed. Its Kubernetes is older than that of go.mod.
-#   4. with --download: the releases of ../releases.txt, if curl is installed.
-#   5. a build from the Go modules that go.mod pins, which is the newest supported Kubernetes
+#   2. with --download: conda-forge, if micromamba or conda is installed
+#   3. with --download: the releases of ../releases.txt, if curl is installed
+#   4. a build from the Go modules that go.mod pins, which is the newest supported Kubernetes
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -73,6 +73,10 @@ for argument; do
   fi
 done
 ((${#missing[@]} > 0)) || missing=(etcd kube-apiserver kube-controller-manager kubectl)
+
+# This directory has only programs whose download has failed, so that no later run waits for it
+# again. A build on request stays apart, or it would change the version of each later test.
+if $may_download; then built+=-fallback; fi
 
 look_in_kubebuilder_assets
 look_in "$built"
