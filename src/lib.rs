@@ -50,6 +50,9 @@ mod installation;
 #[doc(hidden)]
 pub mod internals;
 mod k8s;
+#[cfg(test)]
+#[path = "../tests/mock/mod.rs"]
+mod mock;
 mod observe;
 mod process;
 mod rules;
@@ -60,3 +63,6 @@ mod testing;
 
 #[doc(hidden)]
 pub use cli::main;
+// The files that `mock` shares with the cluster tests import these two modules from the root.
+#[cfg(test)]
+use mock::{steps, support};

@@ -96,12 +96,17 @@ pub fn main() -> ExitCode {
     if completion::answer_script(Cli::command, &arguments) {
         return ExitCode::SUCCESS;
     }
+    run(&arguments)
+}
+
+/// Runs a command line, whose first word is the name of the program.
+pub(crate) fn run(arguments: &[OsString]) -> ExitCode {
     let path = arguments.first().map(Path::new);
     let name = path.and_then(|path| path.file_name()?.to_str());
     let result = match name {
-        Some("kubectl-sriov") => parse::<KubectlPlugin>(&arguments).and_then(|it| it.command.run()),
-        Some("kubectl_complete-sriov") => complete(&arguments),
-        _ => parse::<Cli>(&arguments).and_then(|it| it.command.run()),
+        Some("kubectl-sriov") => parse::<KubectlPlugin>(arguments).and_then(|it| it.command.run()),
+        Some("kubectl_complete-sriov") => complete(arguments),
+        _ => parse::<Cli>(arguments).and_then(|it| it.command.run()),
     };
     result.unwrap_or_else(|error| {
         print_error(&error);

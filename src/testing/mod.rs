@@ -5,6 +5,7 @@
 pub(crate) mod certificates;
 pub(crate) mod claims;
 pub(crate) mod commands;
+pub(crate) mod controllers;
 pub(crate) mod fake_api;
 pub(crate) mod logs;
 pub(crate) mod messages;

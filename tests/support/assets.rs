@@ -22,7 +22,7 @@ pub(crate) fn binary(name: &str) -> Result<PathBuf> {
     let path = directory.join(name);
     ensure!(
         path.is_file(),
-        "{} is missing: run `make control-plane`",
+        "{} is missing: run the tests with make, which provides it",
         path.display()
     );
     Ok(path)

@@ -3,38 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use tokio::process::Command;
 
 use super::NAMESPACE;
 use super::operator::binary;
-
-/// The result of a command.
-#[derive(Debug)]
-pub(crate) struct Outcome {
-    /// True if the command succeeded.
-    pub(crate) success: bool,
-    /// The exit code. `None` after a signal.
-    pub(crate) code: Option<i32>,
-    /// The standard output.
-    pub(crate) out: String,
-    /// The standard error.
-    pub(crate) err: String,
-}
-
-impl Outcome {
-    /// Returns the output. Fails if the command failed.
-    pub(crate) fn succeeded(self) -> Result<String> {
-        ensure!(self.success, "the command failed: {}{}", self.out, self.err);
-        Ok(self.out)
-    }
-
-    /// Returns the error message. Fails if the command succeeded.
-    pub(crate) fn failed(self) -> Result<String> {
-        ensure!(!self.success, "the command succeeded: {}", self.out);
-        Ok(self.err)
-    }
-}
+pub(crate) use super::outcome::Outcome;
 
 /// Runs `sriov-operator` with these arguments. The environment contains only this kubeconfig.
 pub(crate) async fn run(kubeconfig: &Path, arguments: &[&str]) -> Result<Outcome> {

@@ -132,6 +132,10 @@ impl ConfigDaemons {
     }
 
     /// Makes the config daemons keep a request that they no longer need.
+    #[allow(
+        dead_code,
+        reason = "only the tests with the mock API server ask for it"
+    )]
     pub(crate) fn keep_requests(&mut self) {
         for daemon in self.nodes.values_mut() {
             daemon.keeps_request = true;

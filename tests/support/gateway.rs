@@ -36,9 +36,6 @@ pub(crate) enum Trouble {
     Gone,
     /// Requests get no response.
     Silence,
-    /// The next write, except of an Event, is passed on without a response. After that, requests
-    /// get no response.
-    LastWrite,
     /// The watches of the resources with these plurals stay open and get no events. Other requests
     /// are passed on.
     StaleWatch(&'static [&'static str]),
@@ -71,7 +68,6 @@ pub(crate) struct Gateway {
 #[derive(Clone)]
 struct Handler {
     client: Client,
-    maker: watch::Sender<Trouble>,
     trouble: watch::Receiver<Trouble>,
     asked: Arc<Mutex<Vec<Asked>>>,
     link: Link,
@@ -90,7 +86,6 @@ impl Gateway {
         let handler = Handler {
             link: link.clone(),
             client,
-            maker: trouble.clone(),
             trouble: receiver,
             asked: Arc::clone(&asked),
         };
@@ -114,11 +109,6 @@ impl Gateway {
     /// `SlowList` and `StaleWatch`. With `Silence`, they stay open and get no events.
     pub(crate) fn make(&self, trouble: Trouble) {
         self.trouble.send_replace(trouble);
-    }
-
-    /// Returns true if requests get no response.
-    pub(crate) fn is_silent(&self) -> bool {
-        *self.trouble.borrow() == Trouble::Silence
     }
 
     /// Returns the traffic of [`Trouble::SlowLink`] since the last call.
@@ -166,17 +156,6 @@ impl Handler {
             request.method() != http::Method::GET && !request.uri().path().ends_with("/events");
         let trouble = *self.trouble.borrow();
         match trouble {
-            Trouble::LastWrite if is_write => {
-                let is_last = self.maker.send_if_modified(|now| {
-                    let is_last = *now == Trouble::LastWrite;
-                    *now = Trouble::Silence;
-                    is_last
-                });
-                if is_last {
-                    drop(self.clone().pass_on(request, false).await);
-                }
-                self.silence().await
-            }
             Trouble::Silence => self.silence().await,
             Trouble::SlowLink => self.cross_link(request).await,
             Trouble::TooManyRequests(seconds) => status(
@@ -192,11 +171,9 @@ impl Handler {
                 tokio::time::sleep(std::time::Duration::from_secs(seconds)).await;
                 self.pass_on(request, is_watch).await
             }
-            Trouble::Gone
-            | Trouble::None
-            | Trouble::LastWrite
-            | Trouble::SlowList(..)
-            | Trouble::StaleWatch(_) => self.pass_on(request, is_watch).await,
+            Trouble::Gone | Trouble::None | Trouble::SlowList(..) | Trouble::StaleWatch(_) => {
+                self.pass_on(request, is_watch).await
+            }
         }
     }
 
@@ -250,7 +227,7 @@ fn watched(
             let frame = loop {
                 let now = *trouble.borrow_and_update();
                 match now {
-                    Trouble::None | Trouble::LastWrite | Trouble::SlowList(..) => {}
+                    Trouble::None | Trouble::SlowList(..) => {}
                     Trouble::StaleWatch(plurals)
                         if !plurals.iter().any(|it| path.ends_with(it)) => {}
                     Trouble::Silence | Trouble::StaleWatch(_) => {

@@ -88,7 +88,10 @@ pub(crate) fn stand_in(group: &str, kind: &str, plural: &str, scope: &str) -> Va
 pub(crate) async fn create_openshift_crds(admin: &User, kinds: &[Kind]) -> Result<()> {
     for kind in kinds {
         let group = kind.api_version.trim_end_matches("/v1");
-        let crd = stand_in(group, kind.name, kind.plural, "Cluster");
+        let mut crd = stand_in(group, kind.name, kind.plural, "Cluster");
+        if *kind == kinds::MACHINE_CONFIG_POOL {
+            crd["spec"]["versions"][0]["subresources"] = json!({ "status": {} });
+        }
         admin.create(&crd).await?;
         established(admin, text(&crd, "/metadata/name")).await?;
     }

@@ -30,6 +30,9 @@
 //! old_webhook -> the webhook server of another program
 //! rights      -> the wait for changed roles
 //! scene       -> a cluster with the installed operator, for most tests
+//! scene_config -> the changes of its config, and the waits for the operator
+//! released    -> the names that a release has promised
+//! outcome     -> the result of a command
 //! cli         -> the commands for users
 //! shell       -> the shell in which the commands of the pages run
 //! audit       -> the requests of the operator in the audit log
@@ -60,14 +63,17 @@ pub(crate) mod manifests;
 mod nics;
 pub(crate) mod old_webhook;
 pub(crate) mod operator;
+mod outcome;
 pub(crate) mod pki;
 mod pool;
 pub(crate) mod probe;
 pub(crate) mod process;
 pub(crate) mod proxy;
 pub(crate) mod ready_pods;
+pub(crate) mod released;
 pub(crate) mod rights;
 pub(crate) mod scene;
+mod scene_config;
 pub(crate) mod shell;
 pub(crate) mod stand_ins;
 pub(crate) mod user;

@@ -20,6 +20,8 @@ use clap::ColorChoice;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+#[cfg(test)]
+pub(crate) use self::streams::take_printed;
 pub(crate) use self::{
     report::{Report, TextStyle},
     shortened::{Shortened, join_names},

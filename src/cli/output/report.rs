@@ -69,10 +69,12 @@ impl TextStyle {
     /// Returns the style for the standard output. A pipe and the wide output get whole rows.
     pub(super) fn of_stdout(colors: bool, is_wide: bool) -> Self {
         let columns = terminal_size_of(stdout()).map(|(Width(columns), _)| columns);
+        // A unit test reads the output as a pipe gets it, also if it runs on a terminal.
+        let is_captured = cfg!(test);
         Self {
-            colors,
+            colors: colors && !is_captured,
             is_wide,
-            columns: if is_wide { None } else { columns },
+            columns: columns.filter(|_| !is_wide && !is_captured),
         }
     }
 }

@@ -25,9 +25,9 @@ use kube::client::Body;
 use parking_lot::Mutex;
 use serde_json::Value;
 
-pub(crate) use self::watcher::ObjectChange;
+pub(crate) use self::{answer::Answer, watcher::ObjectChange};
 use self::{
-    answer::{Answer, Failure, encode, respond_text},
+    answer::{Failure, encode, respond_text},
     request::{ApiRequest, ObjectPath},
     state::ServerState,
 };

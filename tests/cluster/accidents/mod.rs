@@ -9,57 +9,15 @@ mod week_of_work;
 
 use std::process::Output;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::support::config_daemons::ConfigDaemons;
-use crate::support::kinds::{CONFIG_MAP, NODE, NODE_STATE, POLICY, text};
-use crate::support::scene::{PATIENCE, Scene};
+use crate::steps::seeded::{LABEL, configure_nodes, nodes_offer_vfs, policy};
+use crate::support::assets;
+use crate::support::kinds::NODE_STATE;
+use crate::support::scene::Scene;
 use crate::support::user::User;
-use crate::support::wait::eventually;
-use crate::support::{assets, world};
-
-const LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
-
-fn policy() -> Value {
-    let spec = json!({
-        "resourceName": "fast_nics", "numVfs": 4,
-        "nodeSelector": { "kubernetes.io/os": "linux" }, "nicSelector": { "pfNames": ["ens1f0"] },
-    });
-    world::custom(POLICY, "fast", &spec)
-}
-
-/// Starts the operator with this config, and waits until both nodes have the VFs of [`policy`].
-async fn configure_nodes(scene: &mut Scene, config: &Value) -> Result<ConfigDaemons> {
-    scene.admin().create(&policy()).await?;
-    scene.configure(config).await?;
-    scene.operator.start()?;
-    scene.is_ready().await?;
-    let mut daemons = ConfigDaemons::default();
-    eventually(PATIENCE, "the VFs", async || {
-        daemons.turn(scene.admin()).await?;
-        ensure!(daemons.reported() == [4, 4], "{:?}", daemons.reported());
-        Ok(())
-    })
-    .await?;
-    nodes_offer_vfs(scene.admin()).await?;
-    Ok(daemons)
-}
-
-/// Waits until each node has the label and the configuration that its device plugin needs.
-async fn nodes_offer_vfs(admin: &User) -> Result<()> {
-    eventually(PATIENCE, "the device plugins", async || {
-        let plugins = admin.must_get(CONFIG_MAP, "device-plugin-config").await?;
-        for node in admin.list(NODE).await? {
-            let resources = &plugins["data"][text(&node, "/metadata/name")];
-            ensure!(resources.to_string().contains("fast_nics"), "{plugins}");
-            ensure!(node["metadata"]["labels"][LABEL] == "Enabled", "{node}");
-        }
-        Ok(())
-    })
-    .await
-}
 
 /// Returns the uid and the generation of each node state. They show even a change that was undone.
 async fn spec_versions(admin: &User) -> Result<Vec<Value>> {

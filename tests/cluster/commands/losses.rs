@@ -4,8 +4,8 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::reader::reader;
-use crate::offline::released_names::ensure_fields_kept;
-use crate::support::kinds::{CRD, NETWORK, NODE, POLICY, POOL};
+use crate::support::kinds::{CRD, NETWORK, NODE, POLICY};
+use crate::support::released::ensure_fields_kept;
 use crate::support::scene::{PATIENCE, Scene, both_webhooks};
 use crate::support::wait::eventually;
 use crate::support::{NAMESPACE, cli, world};
@@ -135,28 +135,5 @@ async fn the_limits_of_a_node_and_of_a_plugin_are_named_beforehand() -> Result<(
         diff.code != Some(2) && !diff.out.contains("loss: "),
         "{diff:?}"
     );
-    Ok(())
-}
-
-#[tokio::test]
-async fn check_reads_the_pools_for_a_network_and_the_networks_for_a_workload() -> Result<()> {
-    let scene = Scene::installed().await?;
-    let admin = scene.admin();
-    let mut rdma = policy("ens2f0");
-    rdma["spec"]["isRdma"] = true.into();
-    admin.create(&rdma).await?;
-    let pool = json!({ "rdmaMode": "exclusive", "nodeSelector": {} });
-    admin.create(&world::custom(POOL, "all", &pool)).await?;
-    let network = world::custom(NETWORK, "net", &json!({ "resourceName": "fast" }));
-    let deployment = json!({
-        "apiVersion": "apps/v1", "kind": "Deployment",
-        "metadata": { "name": "app", "namespace": NAMESPACE },
-        "spec": { "template": world::pod("app", "default/fast") },
-    });
-    let list = json!({ "apiVersion": "v1", "kind": "List", "items": [network, deployment] });
-    let file = write(&scene, &list)?;
-    let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &["check", &file]).await?;
-    ensure!(outcome.out.contains("no RDMA device"), "{outcome:?}");
-    ensure!(outcome.out.contains("the injector skips"), "{outcome:?}");
     Ok(())
 }

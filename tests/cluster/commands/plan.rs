@@ -10,7 +10,7 @@ use crate::support::kinds::{NETWORK, NODE_STATE, POLICY};
 use crate::support::operator::binary;
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
-use crate::support::{NAMESPACE, cli, helm, world};
+use crate::support::{cli, helm, world};
 
 #[tokio::test]
 async fn a_restart_is_in_the_plan_and_in_a_warning() -> Result<()> {
@@ -104,37 +104,6 @@ async fn a_deletion_is_in_the_plan_and_in_a_warning_and_needs_no_server() -> Res
 }
 
 #[tokio::test]
-async fn check_uses_the_settings_in_the_deployment_of_the_operator() -> Result<()> {
-    let scene = Scene::installed().await?;
-    let labels = json!({ "app.kubernetes.io/name": "sriov-operator" });
-    let container = json!({
-        "name": "operator", "image": "example.com/operator:1",
-        "args": ["--resource-prefix=example.com", "--multus-namespace=cni"],
-        "env": [{ "name": "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE", "value": "example.com/daemon:1" }],
-    });
-    let deployment = json!({
-        "apiVersion": "apps/v1", "kind": "Deployment",
-        "metadata": { "name": "operator", "namespace": NAMESPACE },
-        "spec": {
-            "replicas": 0, "selector": { "matchLabels": labels },
-            "template": { "metadata": { "labels": labels }, "spec": { "containers": [container] } },
-        },
-    });
-    scene.admin().create(&deployment).await?;
-    let spec = json!({ "resourceName": "fast", "networkNamespace": "cni" });
-    let network = world::custom(NETWORK, "primary", &spec);
-    let mut pod = world::pod("app", "");
-    pod["metadata"]["annotations"] = json!({ "v1.multus-cni.io/default-network": "primary" });
-    let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(file.path(), format!("---\n{network}\n---\n{pod}"))?;
-    let file = file.path().to_str().context("the path is not UTF-8")?;
-    let kubeconfig = scene.cluster.admin_kubeconfig();
-    let report = cli::run(&kubeconfig, &["check", file]).await?.succeeded()?;
-    ensure!(report.contains("example.com/fast"), "{report}");
-    Ok(())
-}
-
-#[tokio::test]
 async fn a_support_bundle_gives_the_plan_of_its_cluster() -> Result<()> {
     let scene = Scene::installed().await?;
     scene.configure(&json!({})).await?;
@@ -221,33 +190,6 @@ async fn plan_and_check_name_lost_resources_and_networks() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn without_the_webhook_plan_and_diff_print_the_error_and_their_result() -> Result<()> {
-    let scene = Scene::installed().await?;
-    scene.configure(&json!({})).await?;
-    let nics = json!({"pfNames": ["ens1f0"]});
-    let spec = json!({"resourceName": "a.b", "numVfs": 4, "mtu": 9000, "nicSelector": nics, "nodeSelector": {}});
-    let file = scene
-        .cluster
-        .directory()
-        .join("policy.json")
-        .display()
-        .to_string();
-    std::fs::write(&file, world::custom(POLICY, "a", &spec).to_string())?;
-    for (command, code) in [("plan", 1), ("diff", 2)] {
-        let outcome = cli::run(&scene.cluster.admin_kubeconfig(), &[command, &file]).await?;
-        ensure!(
-            outcome.code == Some(code) && outcome.out.contains("9000"),
-            "{outcome:?}"
-        );
-        ensure!(
-            outcome.err.matches("nothing stops").count() == 1,
-            "{outcome:?}"
-        );
-    }
-    Ok(())
-}
-
 fn is_restarted(plan: &Value) -> Result<()> {
     let node = &plan["nodes"][0];
     let is_restarted = node["name"] == "worker-0" && node["effect"] == "restart";
@@ -264,24 +206,4 @@ fn plan(scene: &Scene, arguments: &[&str]) -> Result<Value> {
         .output()?;
     let error = String::from_utf8_lossy(&output.stderr).into_owned();
     serde_json::from_slice(&output.stdout).context(error)
-}
-
-#[tokio::test]
-async fn the_previews_say_that_no_node_changes_without_a_config() -> Result<()> {
-    let scene = Scene::installed().await?;
-    let kubeconfig = scene.cluster.admin_kubeconfig();
-    for has_config in [false, true] {
-        if has_config {
-            scene.configure(&json!({})).await?;
-        }
-        for command in [
-            &["plan"][..],
-            &["plan", "examples/vlan.yaml"],
-            &["check", "examples/vlan.yaml"],
-        ] {
-            let said = cli::run(&kubeconfig, command).await?.succeeded()?;
-            ensure!(said.contains("no node changes now") != has_config, "{said}");
-        }
-    }
-    Ok(())
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use crate::offline::released_names::{add_paths, ensure_kept};
 use crate::support::kinds::{CONFIG, NETWORK, NODE, NODE_STATE, POLICY, POOL};
+use crate::support::released::{add_paths, ensure_kept};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
 use crate::support::{cli, world};

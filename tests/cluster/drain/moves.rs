@@ -1,28 +1,18 @@
 //! A pool moves to the DRA driver and back. The test plays the kubelet, the DaemonSets and the
 //! driver.
 
-use super::{configured::*, *};
+use super::{configured::*, dra::*, *};
 use crate::support::kinds::{
-    CONFIG, DAEMON_SET, DEVICE_ATTRIBUTES, DEVICE_CLASS, Kind, POOL, RESOURCE_POLICY, SLICE,
+    DAEMON_SET, DEVICE_ATTRIBUTES, DEVICE_CLASS, Kind, POOL, RESOURCE_POLICY, SLICE,
 };
-use crate::support::world::{condition, custom};
+use crate::support::world::condition;
 use crate::support::{assets, chart, cli, cluster::client, helm, operator::pod_kubeconfig};
 
-const MODE: &str = "sriovnetwork.openshift.io/device-allocation";
-const STEP: &str = "sriovnetwork.openshift.io/device-allocation-move";
-const PROBLEM: &str = "sriovnetwork.openshift.io/device-allocation-problem";
-const LABEL: &str = "sriovnetwork.openshift.io/device-plugin";
 const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
 const CANARIES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
-const IMAGE: &str = "example.com/driver:1";
-const NODES: [&str; 2] = ["one", "two"];
 
-/// Starts an operator with the chart value `dra.enabled`. Both nodes run the device plugin, and are
-/// in the pool `workers`.
-async fn with_dra() -> Result<Scene> {
-    let mut scene = configured(&NODES, &[]).await?;
-    let admin = &scene.admin().clone();
-    stop_when_ready(&mut scene, &NODES).await?;
+/// Applies the objects that the chart value `dra.enabled` adds.
+async fn install(admin: &User) -> Result<()> {
     let values = json!({ "dra": { "enabled": true, "driverImage": IMAGE } });
     chart::grant_for(admin, &values).await?;
     let objects = helm::render(&values)?;
@@ -38,80 +28,11 @@ async fn with_dra() -> Result<Scene> {
             admin.apply(object).await?;
         }
     }
-    for node in NODES {
-        let labels = json!({ "metadata": { "labels": { "kubernetes.io/hostname": node } } });
-        admin.merge(NODE, node, &labels).await?;
-        offer(admin, node, "4").await?;
-    }
-    let pool =
-        json!({ "maxUnavailable": 2, "nodeSelector": { "matchLabels": { "driver": "ready" } } });
-    admin.create(&custom(POOL, "workers", &pool)).await?;
     eventually(PATIENCE, "the CRDs", async || {
         admin.list(RESOURCE_POLICY).await
     })
-    .await?;
-    scene.operator.set("SRIOV_DRA_DRIVER_IMAGE", IMAGE);
-    scene.operator.start()?;
-    Ok(scene)
-}
-
-async fn offer(admin: &User, node: &str, count: &str) -> Result<()> {
-    let status = json!({ "allocatable": { RESOURCE: count } });
-    admin.merge_status(NODE, node, &status).await.map(drop)
-}
-
-async fn publish(admin: &User, node: &str) -> Result<Value> {
-    let attributes = json!({ "k8s.cni.cncf.io/resourceName": { "string": RESOURCE } });
-    let devices = [0, 1, 2, 3]
-        .map(|id| json!({ "name": format!("0000-18-02-{id}"), "attributes": attributes }));
-    let pool = json!({ "name": node, "generation": 1, "resourceSliceCount": 1 });
-    let spec = json!({ "driver": "sriovnetwork.k8snetworkplumbingwg.io", "nodeName": node, "pool": pool, "devices": devices });
-    let slice = json!({ "apiVersion": SLICE.api_version, "kind": SLICE.name, "metadata": { "name": node }, "spec": spec });
-    admin.create(&slice).await
-}
-
-async fn annotate_pool(admin: &User, annotations: &Value) -> Result<()> {
-    let patch = json!({ "metadata": { "annotations": annotations } });
-    admin.merge(POOL, "workers", &patch).await.map(drop)
-}
-
-async fn set_gate(admin: &User, is_on: bool) -> Result<()> {
-    let patch = json!({ "spec": { "featureGates": { "draPools": is_on } } });
-    admin.merge(CONFIG, "default", &patch).await.map(drop)
-}
-
-/// `expected` has the mode, the step and the label.
-async fn is_at(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
-    let node = admin.must_get(NODE, node).await?;
-    let label = node["metadata"]["labels"][LABEL]
-        .as_str()
-        .unwrap_or_default();
-    let found = [annotation(&node, MODE), annotation(&node, STEP), label];
-    ensure!(
-        found == expected,
-        "it is at {found:?}: {}",
-        annotation(&node, PROBLEM)
-    );
-    Ok(())
-}
-
-async fn reaches(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
-    eventually(
-        PATIENCE,
-        &format!("{node} to be at {expected:?}"),
-        async || is_at(admin, node, expected).await,
-    )
     .await
-}
-
-async fn stays_at(admin: &User, node: &str, expected: [&str; 3]) -> Result<()> {
-    reaches(admin, node, expected).await?;
-    throughout(
-        A_WHILE,
-        &format!("{node} to stay at {expected:?}"),
-        async || is_at(admin, node, expected).await,
-    )
-    .await
+    .map(drop)
 }
 
 async fn has_objects(admin: &User, kind: Kind, count: usize) -> Result<Vec<Value>> {
@@ -120,24 +41,6 @@ async fn has_objects(admin: &User, kind: Kind, count: usize) -> Result<Vec<Value
         ensure!(objects.len() == count, "there are {}", objects.len());
         Ok(objects)
     })
-    .await
-}
-
-pub(super) async fn prints(scene: &Scene, arguments: &[&str], expected: &str) -> Result<()> {
-    eventually(
-        PATIENCE,
-        &format!("{arguments:?} to print {expected:?}"),
-        async || {
-            let outcome = cli::run(&scene.cluster.admin_kubeconfig(), arguments).await?;
-            ensure!(
-                outcome.out.contains(expected),
-                "{}{}",
-                outcome.out,
-                outcome.err
-            );
-            Ok(())
-        },
-    )
     .await
 }
 
@@ -180,7 +83,7 @@ async fn a_canary_moves_to_the_driver_and_back_with_changing_leaders() -> Result
     if assets::skips_dra()? {
         return Ok(());
     }
-    let mut scene = with_dra().await?;
+    let mut scene = with_dra(install).await?;
     let admin = &scene.admin().clone();
     hold_the_move(&scene).await?;
 
@@ -269,7 +172,7 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     if assets::skips_dra()? {
         return Ok(());
     }
-    let mut scene = with_dra().await?;
+    let mut scene = with_dra(install).await?;
     let admin = &scene.admin().clone();
     set_gate(admin, true).await?;
     annotate_pool(admin, &json!({ MODE: "dra" })).await?;
@@ -314,7 +217,7 @@ async fn a_restored_class_loses_the_settings_that_no_policy_has() -> Result<()> 
     if assets::skips_dra()? {
         return Ok(());
     }
-    let mut scene = with_dra().await?;
+    let mut scene = with_dra(install).await?;
     let admin = &scene.admin().clone();
     set_gate(admin, true).await?;
     annotate_pool(admin, &json!({ MODE: "dra" })).await?;
@@ -338,111 +241,4 @@ async fn a_restored_class_loses_the_settings_that_no_policy_has() -> Result<()> 
         Ok(())
     })
     .await
-}
-
-/// Takes the node `one` to the last step of its move.
-async fn start_driver(admin: &User) -> Result<()> {
-    set_gate(admin, true).await?;
-    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
-    offer(admin, "one", "0").await?;
-    reaches(admin, "one", ["dra", "Start", "DRA"]).await
-}
-
-#[tokio::test]
-async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Result<()> {
-    if assets::skips_dra()? {
-        return Ok(());
-    }
-    let mut scene = with_dra().await?;
-    let admin = &scene.admin().clone();
-    start_driver(admin).await?;
-    scene.operator.stop().await?;
-    report(admin, "one", "Failed", &json!({ "numVfs": 0, "Vfs": null })).await?;
-    scene.operator.argument("--node-progress-timeout=2s");
-    scene.operator.start()?;
-    stays_at(admin, "one", ["dra", "", "DRA"]).await?;
-    has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
-    set_drain_request(admin, "one", IDLE).await?;
-    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await
-}
-
-/// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
-#[tokio::test]
-async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> Result<()> {
-    if assets::skips_dra()? {
-        return Ok(());
-    }
-    let mut scene = with_dra().await?;
-    let admin = &scene.admin().clone();
-    start_driver(admin).await?;
-    publish(admin, "one").await?;
-    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
-    admin
-        .merge(
-            CONFIG,
-            "default",
-            &json!({ "spec": { "disableDrain": true } }),
-        )
-        .await?;
-    admin.create(&unkillable_pod("app", "one")).await?;
-    report(
-        admin,
-        "one",
-        "InProgress",
-        &json!({ "numVfs": 0, "Vfs": null }),
-    )
-    .await?;
-    set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
-    device_plugin::new_plugin(admin, "driver").await?;
-    device_plugin::starts(admin, "driver").await?;
-    let driver = format!("{NAMESPACE}/driver");
-    throughout(A_WHILE, "the driver", async || {
-        admin.must_get(POD, &driver).await.map(drop)
-    })
-    .await?;
-
-    scene.operator.kill();
-    set_drain_request(admin, "one", IDLE).await?;
-    report(admin, "one", "Succeeded", &json!({})).await?;
-    scene.operator.start()?;
-    scene.is_deleted(POD, &driver).await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn a_new_image_of_the_driver_waits_for_its_young_pods() -> Result<()> {
-    const DRIVER: &str = "sriov-dra-driver";
-    const NEW_IMAGE: &str = "example.com/driver:2";
-    if assets::skips_dra()? {
-        return Ok(());
-    }
-    let mut scene = with_dra().await?;
-    let admin = &scene.admin().clone();
-    set_gate(admin, true).await?;
-    let has_image = async |image: &str| {
-        let live = admin.must_get(DAEMON_SET, DRIVER).await?;
-        let found = text(&live, "/spec/template/spec/containers/0/image");
-        ensure!(found == image, "the driver has {found}");
-        Ok(())
-    };
-    eventually(PATIENCE, "the driver", async || has_image(IMAGE).await).await?;
-    let young =
-        json!({ "desiredNumberScheduled": 2, "currentNumberScheduled": 2, "numberReady": 2 });
-    admin.merge_status(DAEMON_SET, DRIVER, &young).await?;
-    scene.operator.stop().await?;
-    scene.operator.set("SRIOV_DRA_DRIVER_IMAGE", NEW_IMAGE);
-    scene.operator.start()?;
-    scene
-        .is_not_ready("WaitingForYoungPods", &[DRIVER, "70 seconds"])
-        .await?;
-    has_image(IMAGE).await?;
-
-    let available = json!({ "numberAvailable": 1 });
-    admin.merge_status(DAEMON_SET, DRIVER, &available).await?;
-    eventually(PATIENCE, "the new image", async || {
-        has_image(NEW_IMAGE).await
-    })
-    .await?;
-    scene.is_ready().await
 }

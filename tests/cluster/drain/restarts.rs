@@ -1,4 +1,4 @@
-//! Drains of twenty nodes while the operator is killed and replaced.
+//! Drains while the operator is killed and replaced.
 
 use std::time::Duration;
 
@@ -7,131 +7,10 @@ use serde_json::json;
 
 use super::configured::{apply_spec, change_policy, configured, has_spec, report};
 use super::daemons::Daemons;
-use super::*;
+use super::{fleet::*, *};
 use crate::support::gateway::Trouble;
-use crate::support::kinds::{CONFIG, LEASE, POOL};
+use crate::support::kinds::LEASE;
 use crate::support::wait::Wait;
-use crate::support::world;
-
-const NODES: usize = 20;
-/// A quarter of the nodes.
-const LIMIT: usize = 5;
-/// The time in which a busy machine starts the operator a few times, and a drain makes a step.
-const LONG: Duration = Duration::from_secs(180);
-/// A node that an administrator has cordoned.
-const CORDONED: &str = "node-07";
-/// A node that is deleted during the test.
-const VANISHING: &str = "node-00";
-
-/// Creates the nodes with their pods. A quarter of the nodes may drain at the same time. The pod of
-/// the first node does not end by itself.
-async fn fleet(admin: &User) -> Result<Vec<String>> {
-    let most =
-        json!({ "maxUnavailable": "25%", "nodeSelector": { "matchLabels": { "role": "bm" } } });
-    admin.create(&world::custom(POOL, "bm", &most)).await?;
-    let names: Vec<String> = (0..NODES).map(|index| format!("node-{index:02}")).collect();
-    for name in &names {
-        join(admin, name, &json!({ "role": "bm" })).await?;
-        let own = format!("fast-{name}");
-        admin
-            .create(&if name == VANISHING {
-                unkillable_pod(&own, name)
-            } else {
-                pod(&own, name)
-            })
-            .await?;
-    }
-    let cordon = json!({ "spec": { "unschedulable": true } });
-    admin.merge(NODE, CORDONED, &cordon).await?;
-    Ok(names)
-}
-
-/// Checks that nothing is left of the drains, and that only the cordon of the administrator exists.
-async fn drains_left_nothing(admin: &User) -> Result<()> {
-    for node in admin.list(NODE).await? {
-        let name = text(&node, "/metadata/name");
-        ensure!(
-            (node["spec"]["unschedulable"] == true) == (name == CORDONED),
-            "{node}"
-        );
-        ensure!(annotation(&node, CORDONED_BY).is_empty(), "{node}");
-    }
-    for state in admin.list(NODE_STATE).await? {
-        ensure!(
-            annotation(&state, CURRENT) == IDLE && annotation(&state, STARTED).is_empty(),
-            "{state}"
-        );
-    }
-    Ok(())
-}
-
-#[tokio::test]
-async fn twenty_nodes_drain_while_the_operator_is_killed_repeatedly() -> Result<()> {
-    let mut scene = scene().await?;
-    let admin = scene.admin().clone();
-    let nodes = fleet(&admin).await?;
-    let mut daemons = Daemons::new(&nodes, LIMIT);
-    let (mut wait, mut killed_at) = (Wait::new(LONG, "the drains"), 0);
-    while !daemons.are_done() {
-        wait.sees(&(daemons.answers(), daemons.left()))?;
-        daemons.turn(&admin).await?;
-        // The operator is killed in another step each time.
-        if daemons.answers() >= killed_at + 7 {
-            killed_at = daemons.answers();
-            scene.operator.kill();
-            scene.operator.start()?;
-            if current(&admin, VANISHING)
-                .await
-                .is_ok_and(|now| now == DRAINING)
-            {
-                leave(&admin, &[VANISHING]).await?;
-                daemons.forget(VANISHING);
-            }
-        }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    ensure!(daemons.most() > 1, "the nodes were drained one by one");
-    drains_left_nothing(&admin).await?;
-    scene.was_allowed_everything()
-}
-
-/// The operator is killed after each write. The API server has stored the write, but the operator
-/// gets no response.
-#[tokio::test]
-async fn a_drain_continues_after_a_kill_at_any_write() -> Result<()> {
-    let mut scene = Scene::empty().await?;
-    scene.operator.keep_waits();
-    let gateway = scene.cluster.gateway(21).await?;
-    scene.operator.argument("--leader-elect=false");
-    scene.operator.reach(&gateway.url())?;
-    let admin = scene.admin().clone();
-    let most = json!({ "maxUnavailable": 2 });
-    admin.create(&world::custom(POOL, "all", &most)).await?;
-    let nodes: Vec<String> = (0..3).map(|index| format!("node-{index}")).collect();
-    for node in &nodes {
-        join(&admin, node, &json!({})).await?;
-        admin.create(&pod(&format!("fast-{node}"), node)).await?;
-    }
-    let mut daemons = Daemons::new(&nodes, 2);
-    let (mut wait, mut lives) = (Wait::new(LONG, "the drains"), 0);
-    while !daemons.are_done() {
-        gateway.make(Trouble::LastWrite);
-        scene.operator.start()?;
-        while !gateway.is_silent() && !daemons.are_done() {
-            wait.sees(&(daemons.answers(), daemons.left()))?;
-            daemons.turn(&admin).await?;
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        scene.operator.kill();
-        lives += 1;
-    }
-    // Each node has six writes: start, cordon, eviction, state, uncordon and final state.
-    ensure!(
-        lives >= 6 * nodes.len(),
-        "the operator was started only {lives} times"
-    );
-    drains_left_nothing(&admin).await
-}
 
 #[tokio::test]
 async fn drains_continue_with_another_leader() -> Result<()> {
@@ -169,31 +48,6 @@ async fn drains_continue_with_another_leader() -> Result<()> {
     drains_left_nothing(&admin).await?;
     println!("the end of the second replica's log:\n{}", second.log(20));
     scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn a_new_leader_keeps_the_condition_of_a_blocked_drain() -> Result<()> {
-    let mut scene = scene().await?;
-    let admin = scene.admin().clone();
-    scene.configure(&json!({})).await?;
-    admin
-        .create(&world::custom(POOL, "all", &json!({ "maxUnavailable": 0 })))
-        .await?;
-    join(&admin, "one", &json!({})).await?;
-    set_drain_request(&admin, "one", DRAIN).await?;
-    let is_blocked = async || {
-        let condition = world::condition(&admin.must_get(CONFIG, "default").await?, "Draining")?;
-        ensure!(condition["reason"] == "DrainBlocked", "{condition}");
-        Ok(())
-    };
-    eventually(PATIENCE, "the condition", is_blocked).await?;
-    scene.operator.kill();
-    let gateway = scene.cluster.gateway(21).await?;
-    gateway.make(Trouble::SlowList("nodes", 2));
-    scene.operator.reach(&gateway.url())?;
-    scene.operator.start()?;
-    scene.operator.ready().await?;
-    throughout(A_WHILE * 3, "the condition", is_blocked).await
 }
 
 #[tokio::test]

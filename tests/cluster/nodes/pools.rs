@@ -6,7 +6,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use crate::cluster::drain::openshift::{installed, machine_pool};
+use crate::cluster::drain::openshift::installed;
+use crate::steps::drain::machine_pools::machine_pool;
 use crate::support::kinds::{EVENT, MACHINE_CONFIG, MACHINE_CONFIG_POOL, POOL, text};
 use crate::support::scene::PATIENCE;
 use crate::support::user::User;

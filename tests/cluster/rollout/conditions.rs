@@ -9,100 +9,14 @@ use http::Method;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use crate::steps::reports::{apply, has, report, scene};
+use crate::steps::rollout::policy;
 use crate::support::assets;
 use crate::support::cli;
-use crate::support::config_daemons::{offer, set_ready};
-use crate::support::kinds::{CONFIG_MAP, Kind, NODE, NODE_STATE, POLICY, POOL, text};
+use crate::support::kinds::{CONFIG_MAP, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
-use crate::support::user::User;
 use crate::support::wait::eventually;
 use crate::support::world::{self, custom};
-
-const WORKER: &str = "node-role.kubernetes.io/worker";
-const NIC: &str = "0000:18:00.0";
-
-/// Starts an operator without webhooks, and joins workers.
-async fn scene(nodes: &[&str]) -> Result<Scene> {
-    let mut scene = Scene::empty().await?;
-    let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
-    scene.configure(&without_webhooks).await?;
-    scene.operator.start()?;
-    let admin = scene.admin();
-    for node in nodes {
-        admin.create(&worker(node)).await?;
-        eventually(PATIENCE, "the node state", async || {
-            admin.must_get(NODE_STATE, node).await
-        })
-        .await?;
-        report(admin, node, "Succeeded", 0).await?;
-    }
-    Ok(scene)
-}
-
-fn worker(name: &str) -> Value {
-    json!({
-        "apiVersion": "v1", "kind": "Node",
-        "metadata": { "name": name, "labels": { "kubernetes.io/os": "linux", WORKER: "" } },
-    })
-}
-
-/// Writes the status like a config daemon that has created this number of virtual functions.
-async fn report(admin: &User, node: &str, sync_status: &str, vfs: usize) -> Result<()> {
-    let vf = |id| json!({ "vfID": id, "pciAddress": format!("0000:18:02.{id}"), "driver": "iavf" });
-    let nic = json!({
-        "name": "ens1f0", "pciAddress": NIC, "vendor": "8086", "deviceID": "158b", "totalvfs": 64,
-        "mtu": 1500, "linkType": "ETH", "numVfs": vfs, "Vfs": (0..vfs).map(vf).collect::<Vec<_>>(),
-    });
-    let status = json!({ "syncStatus": sync_status, "interfaces": [nic] });
-    admin
-        .merge_status(NODE_STATE, node, &status)
-        .await
-        .map(drop)
-}
-
-/// Applies the spec of a node state like a config daemon.
-async fn apply(admin: &User, node: &str, vfs: usize) -> Result<()> {
-    eventually(PATIENCE, "the new spec", async || {
-        let state = admin.must_get(NODE_STATE, node).await?;
-        let wanted = &state["spec"]["interfaces"][0]["numVfs"];
-        ensure!(wanted == vfs, "the spec has {wanted} virtual functions");
-        Ok(())
-    })
-    .await?;
-    let in_progress = json!({ "syncStatus": "InProgress" });
-    admin.merge_status(NODE_STATE, node, &in_progress).await?;
-    report(admin, node, "Succeeded", vfs).await
-}
-
-fn policy(vfs: usize) -> Value {
-    let spec = json!({
-        "resourceName": "fast", "nodeSelector": { WORKER: "" }, "numVfs": vfs, "priority": 10,
-        "nicSelector": { "pfNames": ["ens1f0"] },
-    });
-    custom(POLICY, "fast", &spec)
-}
-
-/// Waits for a condition of this version of an object. The message must contain a text.
-async fn has(
-    admin: &User,
-    (kind, name): (Kind, &str),
-    (type_, status): (&str, &str),
-    said: &str,
-) -> Result<Value> {
-    let what = format!("{type_}={status} of {} {name}", kind.name);
-    eventually(PATIENCE, &what, async || {
-        let object = admin.must_get(kind, name).await?;
-        let condition = world::condition(&object, type_)?;
-        let is_current = condition["observedGeneration"] == object["metadata"]["generation"];
-        let has_text = text(&condition, "/message").contains(said);
-        ensure!(
-            condition["status"] == status && is_current && has_text,
-            "{condition}"
-        );
-        Ok(object)
-    })
-    .await
-}
 
 fn kubectl(scene: &Scene, arguments: &str) -> Result<Command> {
     let mut command = Command::new(assets::binary("kubectl")?);
@@ -123,7 +37,7 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
     let admin = &scene.admin().clone();
     let ready = "wait --for=condition=Ready sriovnetworknodepolicy/fast --timeout=90s";
     for vfs in [4, 8] {
-        admin.apply(&policy(vfs)).await?;
+        admin.apply(&policy(i64::try_from(vfs)?)).await?;
         let mut waiting = kubectl(&scene, ready)?.spawn()?;
         // The config daemons still report success, but that is about the former spec.
         has(admin, (POLICY, "fast"), ("Ready", "False"), "0 of 2").await?;
@@ -186,62 +100,6 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_policy_is_ready_only_if_its_node_is_up_has_answered_and_offers_the_resource()
--> Result<()> {
-    let scene = scene(&["w-1"]).await?;
-    let (admin, fast) = (scene.admin(), (POLICY, "fast"));
-    set_ready(admin, "w-1", true).await?;
-    admin.create(&policy(4)).await?;
-    apply(admin, "w-1", 4).await?;
-    has(
-        admin,
-        fast,
-        ("Ready", "False"),
-        "w-1: the node does not offer the resource fast",
-    )
-    .await?;
-    offer(admin, "w-1", "fast", 4).await?;
-    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
-    set_ready(admin, "w-1", false).await?;
-    has(admin, fast, ("Ready", "False"), "w-1: the node is NotReady").await?;
-    set_ready(admin, "w-1", true).await?;
-    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
-
-    // The NICs show no difference, and the config daemon hangs.
-    offer(admin, "w-1", "other", 4).await?;
-    admin
-        .merge(
-            POLICY,
-            "fast",
-            &json!({ "spec": { "resourceName": "other" } }),
-        )
-        .await?;
-    eventually(PATIENCE, "the config daemon to be late", async || {
-        let ready = world::condition(&admin.must_get(NODE_STATE, "w-1").await?, "Ready")?;
-        ensure!(ready["reason"] == "SpecNotRead", "{ready}");
-        Ok(())
-    })
-    .await?;
-    has(
-        admin,
-        fast,
-        ("Ready", "False"),
-        "w-1: the config daemon has not read",
-    )
-    .await?;
-    let explained = cli::run(&scene.cluster.admin_kubeconfig(), &["explain", "node/w-1"])
-        .await?
-        .out;
-    ensure!(
-        explained.contains("has not read the new settings"),
-        "{explained}"
-    );
-    apply(admin, "w-1", 4).await?;
-    has(admin, fast, ("Ready", "True"), "1 of 1").await?;
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
 async fn conditions_of_other_field_managers_survive() -> Result<()> {
     let scene = scene(&["w-1"]).await?;
     let admin = scene.admin();
@@ -285,21 +143,6 @@ async fn conditions_of_other_field_managers_survive() -> Result<()> {
         "{state}"
     );
     scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn a_policy_is_not_ready_while_the_node_selector_of_the_config_is_invalid() -> Result<()> {
-    let scene = scene(&["one"]).await?;
-    let admin = scene.admin();
-    let selector = |labels| json!({ "configDaemonNodeSelector": labels });
-    scene.reconfigure(&selector(json!({ "a": "b c" }))).await?;
-    admin.create(&policy(4)).await?;
-    let field = "spec.configDaemonNodeSelector";
-    has(admin, (POLICY, "fast"), ("Ready", "False"), field).await?;
-    scene.reconfigure(&selector(Value::Null)).await?;
-    apply(admin, "one", 4).await?;
-    has(admin, (POLICY, "fast"), ("Ready", "True"), "").await?;
-    Ok(())
 }
 
 #[tokio::test]
@@ -443,59 +286,4 @@ async fn a_policy_waits_for_its_nodes_and_gives_way_on_a_node_that_does_not_fit(
     admin.merge(POLICY, "early", &removal).await?;
     has(admin, early, ("Ready", "False"), "no node that runs").await?;
     scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn each_node_gets_its_conditions_after_a_backlog() -> Result<()> {
-    // From this number of nodes on, an unfinished pool pauses between its counts.
-    const NODES: usize = 500;
-    // A backlog lasts while more than this many nodes wait for their spec.
-    const BACKLOG: usize = 100;
-    let mut scene = scene(&[]).await?;
-    scene.operator.ready().await?;
-    scene.operator.stop().await?;
-    for number in 0..NODES {
-        scene
-            .admin()
-            .create(&worker(&format!("w-{number}")))
-            .await?;
-    }
-    scene.operator.start()?;
-    let admin = scene.admin();
-    eventually(PATIENCE * 2, "the conditions of all nodes", async || {
-        // Frequent lists of so many objects would slow the API server.
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        let states = admin.list(NODE_STATE).await?;
-        let done = states
-            .iter()
-            .filter(|state| world::condition(state, "Ready").is_ok())
-            .count();
-        ensure!(done == NODES, "{done} of {} node states", states.len());
-        Ok(())
-    })
-    .await?;
-    let calls = scene.cluster.calls()?;
-    let specs_first = calls
-        .iter()
-        .filter(|call| call.is_write() && call.uri.contains("/sriovnetworknodestates"))
-        .take_while(|call| !call.uri.contains("/status"))
-        .count();
-    ensure!(
-        specs_first >= NODES - BACKLOG,
-        "the first conditions were written after {specs_first} specs"
-    );
-
-    let has_nodes = async |nodes: usize| {
-        eventually(PATIENCE, "the count of the pool", async || {
-            let status = &admin.must_get(POOL, "all").await?["status"];
-            ensure!(status["matchedNodeCount"] == nodes, "{status}");
-            Ok(())
-        })
-        .await
-    };
-    let pool = custom(POOL, "all", &json!({ "maxUnavailable": 1 }));
-    admin.create(&pool).await?;
-    has_nodes(NODES).await?;
-    admin.create(&worker("late")).await?;
-    has_nodes(NODES + 1).await
 }

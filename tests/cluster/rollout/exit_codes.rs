@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::harness::{PAUSED, Rollout};
+use crate::steps::rollout::{PAUSED, Rollout};
 use crate::support::{NAMESPACE, cli};
 
 async fn until_codes(rollout: &mut Rollout, expected: [i32; 2]) -> Result<()> {

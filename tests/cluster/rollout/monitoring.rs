@@ -9,7 +9,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::harness::{Rollout, WORKER, policy};
+use crate::steps::rollout::{Rollout, WORKER, policy};
 use crate::support::config_daemons::ConfigDaemons;
 use crate::support::kinds::{DAEMON_SET, NETWORK, NODE_STATE, POLICY, POOL, text};
 use crate::support::load::is_answered;

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 
-use super::harness::{Rollout, policy};
+use crate::steps::rollout::{Rollout, policy};
 use crate::support::{
     NAMESPACE,
     account::Account,

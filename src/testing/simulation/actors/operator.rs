@@ -1,10 +1,6 @@
 //! The real controllers, and the faults of their process and of their connection to the API server.
 
-use std::{
-    future::pending,
-    sync::{Arc, LazyLock},
-    time::Duration,
-};
+use std::{future::pending, sync::Arc, time::Duration};
 
 use clap::Parser as _;
 use futures::{FutureExt as _, StreamExt as _, future::select_all};
@@ -20,13 +16,11 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    caches::{Caches, ClusterStores},
-    certs::{published::PublishedWebhooks, serving::ServingStore},
-    controllers::{self, ControllerContext, NodeDelays},
-    k8s::{events::Events, lease::Leadership, reflectors::Reflectors},
-    rules::render::Renderer,
+    controllers,
+    k8s::lease::Leadership,
     settings::Settings,
     testing::{
+        controllers::start_context,
         fake_api::FakeApi,
         simulation::{
             objects::{NAMESPACE, RESOURCE_PREFIX, TRIALS},
@@ -42,9 +36,6 @@ const OTHER_CONTROLLERS: [&str; 4] = [
     "pools",
     "resource-metrics",
 ];
-
-static RENDERER: LazyLock<Arc<Renderer>> =
-    LazyLock::new(|| Arc::new(Renderer::embedded().unwrap()));
 
 /// The properties of a cluster that last for a whole seed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -184,31 +175,8 @@ impl Operator {
         leadership: &watch::Receiver<Leadership>,
         platform: Platform,
     ) -> JoinSet<()> {
-        let client = self.client();
-        let (reflectors, watches) = Reflectors::new(client.clone());
-        let (events, publish) = Events::new(client.clone(), "leader");
-        let caches = Caches::new(reflectors, NAMESPACE);
-        let cluster = ClusterStores::new(&caches);
-        cluster.set_installation((&settings.components).into());
-        let context = ControllerContext {
-            client_without_retry: client.clone(),
-            client,
-            settings: Arc::clone(settings),
-            published: PublishedWebhooks::new(&caches, []),
-            caches,
-            cluster,
-            events,
-            delays: NodeDelays::default(),
-            metrics: Arc::default(),
-            renderer: Arc::clone(&RENDERER),
-            serving: Arc::new(ServingStore::new([])),
-            readiness: Arc::default(),
-            control_switches: watch::channel(Arc::default()).1,
-            shared: controllers::SharedState::default(),
-        };
         let mut tasks = JoinSet::new();
-        tasks.spawn(watches);
-        tasks.spawn(publish);
+        let context = start_context(self.client(), settings, &mut tasks);
         let period = platform.has_period.then_some(controllers::PERIOD);
         let mut controllers =
             controllers::tasks_with_period(&context, leadership, &CancellationToken::new(), period);

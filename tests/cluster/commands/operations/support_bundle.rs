@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::operator_deployment;
-use crate::offline::released_names::ensure_fields_kept;
+use crate::support::released::ensure_fields_kept;
 use crate::support::{cli, kinds::POLICY, scene::Scene, world::custom};
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use super::{
     kubelet::{Kubelet, list_pods},
     operator_deployment,
 };
-use crate::offline::released_names::ensure_fields_kept;
+use crate::support::released::ensure_fields_kept;
 use crate::support::{
     account::Account,
     cli,

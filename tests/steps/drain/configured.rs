@@ -7,7 +7,7 @@ use crate::support::world::{condition, custom};
 
 /// Starts an operator with these arguments. The config daemon runs on the nodes with the label
 /// `driver: ready`.
-pub(super) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Scene> {
+pub(crate) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Scene> {
     let mut scene = Scene::empty().await?;
     let labels = json!({ "driver": "ready" });
     let config = json!({ "enableInjector": false, "enableOperatorWebhook": false, "configDaemonNodeSelector": labels });
@@ -36,7 +36,7 @@ pub(super) async fn configured(nodes: &[&str], arguments: &[&str]) -> Result<Sce
 /// Stops the operator, and lets the config daemons answer their specs. Otherwise, a node is ready
 /// for the next leader only if the operator has stopped before it wrote the conditions of this
 /// node.
-pub(super) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result<()> {
+pub(crate) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result<()> {
     scene.operator.stop().await?;
     for node in nodes {
         for sync_status in ["InProgress", "Succeeded"] {
@@ -47,7 +47,7 @@ pub(super) async fn stop_when_ready(scene: &mut Scene, nodes: &[&str]) -> Result
 }
 
 /// Lets the config daemon answer its spec, so that the next spec makes no request doubtful.
-pub(super) async fn apply_spec(admin: &User, node: &str) -> Result<()> {
+pub(crate) async fn apply_spec(admin: &User, node: &str) -> Result<()> {
     for sync_status in ["InProgress", "Succeeded"] {
         report(admin, node, sync_status, &json!({})).await?;
     }
@@ -62,7 +62,7 @@ pub(super) async fn apply_spec(admin: &User, node: &str) -> Result<()> {
 }
 
 /// Reports a PF with four VFs. `change` replaces fields of the PF.
-pub(super) async fn report(
+pub(crate) async fn report(
     admin: &User,
     node: &str,
     sync_status: &str,
@@ -84,7 +84,7 @@ pub(super) async fn report(
 }
 
 /// Returns a field of the first interface in the spec of a node state.
-pub(super) async fn spec(admin: &User, node: &str, pointer: &str) -> Result<Value> {
+pub(crate) async fn spec(admin: &User, node: &str, pointer: &str) -> Result<Value> {
     let state = admin.must_get(NODE_STATE, node).await?;
     Ok(state["spec"]["interfaces"][0]
         .pointer(pointer)
@@ -92,7 +92,7 @@ pub(super) async fn spec(admin: &User, node: &str, pointer: &str) -> Result<Valu
         .unwrap_or_default())
 }
 
-pub(super) async fn has_spec(
+pub(crate) async fn has_spec(
     admin: &User,
     node: &str,
     pointer: &str,
@@ -110,7 +110,7 @@ pub(super) async fn has_spec(
     .await
 }
 
-pub(super) async fn change_policy(admin: &User, spec: &Value) -> Result<()> {
+pub(crate) async fn change_policy(admin: &User, spec: &Value) -> Result<()> {
     admin
         .merge(POLICY, "fast", &json!({ "spec": spec }))
         .await
@@ -118,7 +118,7 @@ pub(super) async fn change_policy(admin: &User, spec: &Value) -> Result<()> {
 }
 
 /// Sets an annotation of the config. `name` has no prefix.
-pub(super) async fn annotate_config(admin: &User, name: &str, value: &str) -> Result<()> {
+pub(crate) async fn annotate_config(admin: &User, name: &str, value: &str) -> Result<()> {
     let key = format!("sriovnetwork.openshift.io/{name}");
     let patch = json!({ "metadata": { "annotations": { key: value } } });
     admin.merge(CONFIG, "default", &patch).await.map(drop)
@@ -126,7 +126,7 @@ pub(super) async fn annotate_config(admin: &User, name: &str, value: &str) -> Re
 
 /// Changes the label that decides if the config daemon runs on a node, and waits until the operator
 /// has noticed it.
-pub(super) async fn set_driver(admin: &User, node: &str, value: &str) -> Result<()> {
+pub(crate) async fn set_driver(admin: &User, node: &str, value: &str) -> Result<()> {
     let patch = json!({ "metadata": { "labels": { "driver": value } } });
     admin.merge(NODE, node, &patch).await?;
     eventually(PATIENCE, "the node state to follow the label", async || {
@@ -142,7 +142,7 @@ pub(super) async fn set_driver(admin: &User, node: &str, value: &str) -> Result<
 }
 
 /// Returns a pod of a DaemonSet of the operator.
-pub(super) fn component_pod(name: &str, node: &str, app: &str) -> Value {
+pub(crate) fn component_pod(name: &str, node: &str, app: &str) -> Value {
     let mut pod = plain_pod(name, node);
     pod["metadata"] = json!({ "name": name, "namespace": NAMESPACE, "labels": { "app": app } });
     pod

@@ -22,7 +22,7 @@ enum Phase {
 }
 
 /// The config daemons of some nodes.
-pub(super) struct Daemons {
+pub(crate) struct Daemons {
     phases: BTreeMap<String, Phase>,
     limit: usize,
     /// The highest number of concurrent drains.
@@ -33,7 +33,7 @@ pub(super) struct Daemons {
 
 impl Daemons {
     /// Creates the config daemons of these nodes. At most `limit` nodes may drain at the same time.
-    pub(super) fn new(nodes: &[String], limit: usize) -> Self {
+    pub(crate) fn new(nodes: &[String], limit: usize) -> Self {
         Self {
             phases: nodes
                 .iter()
@@ -46,22 +46,22 @@ impl Daemons {
     }
 
     /// Returns true if all nodes are configured.
-    pub(super) fn are_done(&self) -> bool {
+    pub(crate) fn are_done(&self) -> bool {
         self.phases.values().all(|phase| *phase == Phase::Done)
     }
 
     /// Returns the number of responses of the operator.
-    pub(super) fn answers(&self) -> usize {
+    pub(crate) fn answers(&self) -> usize {
         self.answers
     }
 
     /// Returns the highest number of concurrent drains.
-    pub(super) fn most(&self) -> usize {
+    pub(crate) fn most(&self) -> usize {
         self.most
     }
 
     /// Returns the nodes that are not configured yet.
-    pub(super) fn left(&self) -> Vec<&String> {
+    pub(crate) fn left(&self) -> Vec<&String> {
         let left = self
             .phases
             .iter()
@@ -70,12 +70,12 @@ impl Daemons {
     }
 
     /// Removes a deleted node.
-    pub(super) fn forget(&mut self, node: &str) {
+    pub(crate) fn forget(&mut self, node: &str) {
         self.phases.remove(node);
     }
 
     /// Reads all node states, and performs the next step of each config daemon.
-    pub(super) async fn turn(&mut self, admin: &User) -> Result<()> {
+    pub(crate) async fn turn(&mut self, admin: &User) -> Result<()> {
         let states = admin.list(NODE_STATE).await?;
         let busy = |state: &&Value| [DRAINING, COMPLETE].contains(&annotation(state, CURRENT));
         let busy: Vec<&str> = states

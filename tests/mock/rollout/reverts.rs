@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::harness::{Rollout, WORKER, policy};
-use crate::offline::released_names::ensure_fields_kept;
+use crate::steps::rollout::{Rollout, WORKER, policy};
+use crate::support::released::ensure_fields_kept;
 use crate::support::{
     NAMESPACE, cli,
     config_daemons::{COMPLETE, CURRENT, DESIRED, DRAIN, DaemonBehavior, IDLE, annotation},
@@ -14,6 +14,7 @@ use crate::support::{
     scene::PATIENCE,
     wait::eventually,
 };
+use crate::testing::merged;
 
 const COUNT: usize = 20;
 const DAEMON: &str = "sriov-network-config-daemon";
@@ -26,7 +27,7 @@ fn names() -> impl Iterator<Item = String> {
 
 /// Returns a pod that ends at once, with the label `app`.
 fn pod(namespace: &str, app: &str, node: &str, resources: &Value) -> Value {
-    let container = json!({ "name": "c", "image": "c", "resources": { "limits": resources } });
+    let container = json!({ "name": "c", "image": "c", "resources": { "requests": resources, "limits": resources } });
     json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": { "name": format!("{app}-{node}"), "namespace": namespace, "labels": { "app": app } },
@@ -154,7 +155,8 @@ impl Rollout {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_changes() -> Result<()>
 {
     let mut rollout = Rollout::with_pods().await?;
@@ -186,7 +188,8 @@ async fn a_revert_during_the_first_drain_costs_one_node_although_the_leader_chan
     rollout.scene.was_allowed_everything()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn an_ordinary_rollout_restarts_no_config_daemon_although_the_leader_changes() -> Result<()> {
     let mut rollout = Rollout::with_pods().await?;
     // The report confirms neither a reboot nor the removal of VFs.
@@ -205,7 +208,8 @@ async fn an_ordinary_rollout_restarts_no_config_daemon_although_the_leader_chang
 }
 
 /// Takes the steps of "Stop a bad rollout" in the manual.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn the_plan_of_a_revert_names_exactly_the_nodes_that_lose_pods() -> Result<()> {
     let mut rollout = Rollout::with_pods().await?;
     let metadata = json!({ "name": "supported-nic-ids", "namespace": NAMESPACE });
@@ -214,7 +218,8 @@ async fn the_plan_of_a_revert_names_exactly_the_nodes_that_lose_pods() -> Result
         json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data });
     rollout.admin.create(&nics).await?;
     let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(&file, policy(4).to_string())?;
+    let without_type = merged(policy(4), &json!({ "spec": { "deviceType": null } }));
+    std::fs::write(&file, without_type.to_string())?;
     let path = file.path().to_string_lossy();
     for (mistake, behavior) in [
         (json!({ "numVfs": 1 }), DaemonBehavior::Configure),
@@ -243,7 +248,7 @@ async fn the_plan_of_a_revert_names_exactly_the_nodes_that_lose_pods() -> Result
             "{plan:#}"
         );
 
-        let revert = json!({ "spec": { "numVfs": 4, "deviceType": null } });
+        let revert = json!({ "spec": { "numVfs": 4, "deviceType": "netdevice" } });
         rollout.admin.merge(POLICY, "fast", &revert).await?;
         rollout.run_command(&["rollout", "resume"]).await?;
         rollout.until_ready().await?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::harness::{PAUSED, Rollout, WORKER, policy};
+use crate::steps::rollout::{PAUSED, Rollout, WORKER, policy};
 use crate::support::kinds::{CONFIG_MAP, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::world::{self, custom};
 use crate::support::{NAMESPACE, cli};
@@ -182,7 +182,8 @@ fn pool(max_unavailable: usize) -> Value {
     custom(POOL, "workers", &spec)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn the_commands_and_the_controller_agree_for_each_node() -> Result<()> {
     let mut rollout = Rollout::with_nodes(COUNT, &[]).await?;
     let admin = &rollout.admin.clone();

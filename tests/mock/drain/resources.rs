@@ -7,11 +7,11 @@ use crate::support::kinds::{DISRUPTION_BUDGET, POLICY};
 fn pod_with(resource: &str) -> Value {
     let mut pod = pod(resource, "one");
     let amount = json!({ format!("openshift.io/{resource}"): "1" });
-    pod["spec"]["containers"][0]["resources"] = json!({ "limits": amount });
+    pod["spec"]["containers"][0]["resources"] = json!({ "requests": amount, "limits": amount });
     pod
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_drain_evicts_the_pods_of_former_policies_and_no_pod_with_only_a_gpu() -> Result<()> {
     let mut scene = configured(&["one"], &[]).await?;
     let admin = &scene.admin().clone();

@@ -1,9 +1,10 @@
 //! A cluster with one policy and one pool, and a stand-in for its config daemons.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use crate::support::cli;
 use crate::support::config_daemons::{COMPLETE, CURRENT, ConfigDaemons, annotation};
@@ -13,39 +14,39 @@ use crate::support::user::User;
 use crate::support::wait::{Wait, eventually};
 use crate::support::world::{condition, custom};
 
-pub(super) const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
-pub(super) const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
-pub(super) const CANARY_READY_FOR: &str = "sriovnetwork.openshift.io/rollout-canary-ready-for";
-pub(super) const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
-pub(super) const WORKER: &str = "node-role.kubernetes.io/worker";
+pub(crate) const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
+pub(crate) const CANARY_NODES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
+pub(crate) const CANARY_READY_FOR: &str = "sriovnetwork.openshift.io/rollout-canary-ready-for";
+pub(crate) const CANARY_SINCE: &str = "sriovnetwork.openshift.io/rollout-canary-since";
+pub(crate) const WORKER: &str = "node-role.kubernetes.io/worker";
 
-pub(super) const NODES: [&str; 5] = ["w-0", "w-1", "w-2", "w-3", "w-4"];
+pub(crate) const NODES: [&str; 5] = ["w-0", "w-1", "w-2", "w-3", "w-4"];
 /// The time during which something must not happen. The operator decides within two seconds.
-pub(super) const A_WHILE: Duration = Duration::from_secs(4);
+pub(crate) const A_WHILE: Duration = Duration::from_secs(4);
 
 /// A cluster whose nodes have four virtual functions each, and one pool.
-pub(super) struct Rollout {
-    pub(super) scene: Scene,
-    pub(super) admin: User,
-    pub(super) daemons: ConfigDaemons,
+pub(crate) struct Rollout {
+    pub(crate) scene: Scene,
+    pub(crate) admin: User,
+    pub(crate) daemons: ConfigDaemons,
 }
 
 /// The nodes of a pool during the trial of a change.
-pub(super) struct Trial {
-    pub(super) canaries: Vec<String>,
+pub(crate) struct Trial {
+    pub(crate) canaries: Vec<String>,
     nodes: Vec<String>,
 }
 
 impl Trial {
     /// Returns the nodes that wait for the canaries.
-    pub(super) fn others(&self) -> Vec<&str> {
+    pub(crate) fn others(&self) -> Vec<&str> {
         let others = self.nodes.iter().filter(|it| !self.canaries.contains(it));
         others.map(String::as_str).collect()
     }
 
     /// Returns the number of virtual functions of each node, if only the canaries have changed to
     /// these numbers.
-    pub(super) fn counts(&self, of_canaries: &[i64]) -> Vec<i64> {
+    pub(crate) fn counts(&self, of_canaries: &[i64]) -> Vec<i64> {
         let count = |node| {
             let canary = self.canaries.iter().position(|it| it == node);
             canary.map_or(4, |index| of_canaries[index])
@@ -55,12 +56,12 @@ impl Trial {
 }
 
 impl Rollout {
-    pub(super) async fn start() -> Result<Self> {
+    pub(crate) async fn start() -> Result<Self> {
         Self::with_nodes(NODES.len(), &[]).await
     }
 
     /// Starts a cluster with this number of nodes, and an operator with these arguments.
-    pub(super) async fn with_nodes(count: usize, arguments: &[&str]) -> Result<Self> {
+    pub(crate) async fn with_nodes(count: usize, arguments: &[&str]) -> Result<Self> {
         let mut scene = Scene::empty().await?;
         let without_webhooks = json!({ "enableInjector": false, "enableOperatorWebhook": false });
         scene.configure(&without_webhooks).await?;
@@ -89,31 +90,31 @@ impl Rollout {
         Ok(rollout)
     }
 
-    pub(super) async fn restart(&mut self) -> Result<()> {
+    pub(crate) async fn restart(&mut self) -> Result<()> {
         self.scene.operator.kill();
         self.scene.operator.start()?;
         self.scene.operator.ready().await
     }
 
-    pub(super) async fn change(&self, num_vfs: i64) -> Result<()> {
+    pub(crate) async fn change(&self, num_vfs: i64) -> Result<()> {
         let patch = json!({ "spec": { "numVfs": num_vfs } });
         self.admin.merge(POLICY, "fast", &patch).await.map(drop)
     }
 
-    pub(super) async fn annotate(&self, annotations: &Value) -> Result<()> {
+    pub(crate) async fn annotate(&self, annotations: &Value) -> Result<()> {
         let patch = json!({ "metadata": { "annotations": annotations } });
         self.admin.merge(POOL, "workers", &patch).await.map(drop)
     }
 
     /// Gives the pool canaries, and waits until its nodes are ready for a trial.
-    pub(super) async fn use_canaries(&mut self, annotations: &Value) -> Result<()> {
+    pub(crate) async fn use_canaries(&mut self, annotations: &Value) -> Result<()> {
         self.annotate(annotations).await?;
         self.until_ready().await
     }
 
     /// Waits until the operator has chosen this number of canaries. The config daemons do not run
     /// meanwhile, so a test can still choose their behavior.
-    pub(super) async fn trial(&self, count: usize) -> Result<Trial> {
+    pub(crate) async fn trial(&self, count: usize) -> Result<Trial> {
         let canaries = eventually(PATIENCE, "the canaries must be marked", async || {
             let canaries = self.canaries().await?;
             ensure!(canaries.len() == count, "the canaries are {canaries:?}");
@@ -127,7 +128,7 @@ impl Rollout {
     }
 
     /// Returns the number of virtual functions in the spec of each node state.
-    pub(super) async fn specs(&self) -> Result<Vec<i64>> {
+    pub(crate) async fn specs(&self) -> Result<Vec<i64>> {
         let states = self.admin.list(NODE_STATE).await?;
         let spec = |state: &Value| state["spec"]["interfaces"][0]["numVfs"].as_i64();
         Ok(states
@@ -137,7 +138,7 @@ impl Rollout {
     }
 
     /// Runs the config daemons until this is true.
-    pub(super) async fn run_until(
+    pub(crate) async fn run_until(
         &mut self,
         what: &str,
         mut is_true: impl AsyncFnMut(&Self) -> Result<bool>,
@@ -156,7 +157,7 @@ impl Rollout {
     }
 
     /// Runs the config daemons until they report these numbers of virtual functions.
-    pub(super) async fn until(&mut self, expected: &[i64]) -> Result<()> {
+    pub(crate) async fn until(&mut self, expected: &[i64]) -> Result<()> {
         let what = format!("the nodes must have {expected:?}");
         self.run_until(&what, async |rollout| {
             Ok(rollout.daemons.reported() == expected)
@@ -165,7 +166,7 @@ impl Rollout {
     }
 
     /// Runs the config daemons until the specs have these numbers of virtual functions.
-    pub(super) async fn until_specs(&mut self, expected: &[i64]) -> Result<()> {
+    pub(crate) async fn until_specs(&mut self, expected: &[i64]) -> Result<()> {
         let what = format!("the specs must have {expected:?}");
         self.run_until(
             &what,
@@ -176,7 +177,7 @@ impl Rollout {
 
     /// Runs the config daemons for a while, and checks that the nodes have these specs all the
     /// time.
-    pub(super) async fn keeps(&mut self, expected: &[i64]) -> Result<()> {
+    pub(crate) async fn keeps(&mut self, expected: &[i64]) -> Result<()> {
         let began = Instant::now();
         self.run_until("the specs must not change", async |rollout| {
             let specs = rollout.specs().await?;
@@ -191,7 +192,7 @@ impl Rollout {
 
     /// Waits until `sriov-operator status` says that nodes wait for this reason. The text must
     /// contain `says`.
-    pub(super) async fn is_in_status(
+    pub(crate) async fn is_in_status(
         &mut self,
         nodes: &[&str],
         reason: &str,
@@ -210,7 +211,7 @@ impl Rollout {
     }
 
     /// Like [`Self::is_in_status`], and the metric must count the nodes too.
-    pub(super) async fn is_shown(
+    pub(crate) async fn is_shown(
         &mut self,
         nodes: &[&str],
         reason: &str,
@@ -226,7 +227,7 @@ impl Rollout {
         .await
     }
 
-    pub(super) async fn has_event(&mut self, reason: &str, says: &str) -> Result<()> {
+    pub(crate) async fn has_event(&mut self, reason: &str, says: &str) -> Result<()> {
         self.run_until(&format!("an Event {reason} must exist"), async |rollout| {
             let events = rollout.admin.list(EVENT).await?;
             Ok(events.iter().any(|event| {
@@ -239,7 +240,7 @@ impl Rollout {
     }
 
     /// Returns the number of drains that have begun.
-    pub(super) async fn drains(&self) -> Result<usize> {
+    pub(crate) async fn drains(&self) -> Result<usize> {
         let events = self.admin.list(EVENT).await?;
         Ok(events
             .iter()
@@ -248,7 +249,7 @@ impl Rollout {
     }
 
     /// Runs the config daemons until a node is drained.
-    pub(super) async fn until_drained(&mut self, nodes: &[&str]) -> Result<()> {
+    pub(crate) async fn until_drained(&mut self, nodes: &[&str]) -> Result<()> {
         self.run_until("a node must be drained", async |rollout| {
             let states = rollout.admin.list(NODE_STATE).await?;
             Ok(states.iter().any(|state| {
@@ -260,7 +261,7 @@ impl Rollout {
     }
 
     /// Runs the config daemons until the policy is ready.
-    pub(super) async fn until_ready(&mut self) -> Result<()> {
+    pub(crate) async fn until_ready(&mut self) -> Result<()> {
         self.run_until("the policy must be ready", async |rollout| {
             let policy = rollout.admin.must_get(POLICY, "fast").await?;
             Ok(condition(&policy, "Ready").is_ok_and(|ready| {
@@ -272,7 +273,7 @@ impl Rollout {
     }
 
     /// Returns the nodes that changed first.
-    pub(super) async fn canaries(&self) -> Result<Vec<String>> {
+    pub(crate) async fn canaries(&self) -> Result<Vec<String>> {
         let states = self.admin.list(NODE_STATE).await?;
         let marked = states
             .iter()
@@ -283,10 +284,10 @@ impl Rollout {
     }
 }
 
-pub(super) fn policy(num_vfs: i64) -> Value {
+pub(crate) fn policy(num_vfs: i64) -> Value {
     let spec = json!({
         "resourceName": "fast", "nodeSelector": { WORKER: "" }, "numVfs": num_vfs, "priority": 10,
-        "nicSelector": { "pfNames": ["ens1f0"] },
+        "deviceType": "netdevice", "nicSelector": { "pfNames": ["ens1f0"] },
     });
     custom(POLICY, "fast", &spec)
 }

@@ -1,7 +1,6 @@
 //! The cordons of other programs, and the commands that wait for single nodes.
 
 use super::configured::{apply_spec, configured, has_spec, report};
-use super::moves::prints;
 use super::*;
 use crate::support::cli;
 use crate::support::kinds::POOL;
@@ -12,7 +11,7 @@ async fn rollout(scene: &Scene, arguments: &[&str]) -> Result<cli::Outcome> {
     cli::run(&scene.cluster.admin_kubeconfig(), &arguments).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_has_joined_cordoned_waits_for_its_turn_only_while_it_has_pods() -> Result<()> {
     let scene = configured(&["a", "b"], &[]).await?;
     let admin = scene.admin();
@@ -41,7 +40,7 @@ async fn a_node_that_has_joined_cordoned_waits_for_its_turn_only_while_it_has_po
     scene.was_allowed_everything()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rollout_status_waits_only_for_the_named_nodes() -> Result<()> {
     let mut scene = configured(&["a", "b"], &[]).await?;
     let admin = &scene.admin().clone();
@@ -91,7 +90,7 @@ async fn rollout_status_waits_only_for_the_named_nodes() -> Result<()> {
     scene.was_allowed_everything()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_spec_follows_a_renamed_nic_and_status_advises_the_new_name() -> Result<()> {
     let scene = configured(&["a"], &[]).await?;
     let admin = scene.admin();

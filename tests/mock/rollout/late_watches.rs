@@ -3,15 +3,15 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::harness::{PAUSED, Rollout};
+use crate::steps::rollout::{PAUSED, Rollout};
 use crate::support::gateway::Trouble;
 use crate::support::kinds::{CONFIG, POLICY};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn a_pause_holds_an_edit_and_a_deletion_although_its_watch_is_silent() -> Result<()> {
     let mut rollout = Rollout::with_nodes(2, &[]).await?;
-    let gateway = rollout.scene.cluster.gateway(21).await?;
-    rollout.scene.operator.reach(&gateway.url())?;
+    let gateway = rollout.scene.cluster.gateway();
     rollout.restart().await?;
     let admin = rollout.admin.clone();
     let set_pause = async |value: Option<&str>| {

@@ -3,14 +3,14 @@
 use anyhow::{Result, ensure};
 use serde_json::json;
 
-use super::harness::{Rollout, WORKER};
+use crate::steps::rollout::{Rollout, WORKER};
 use crate::support::cli;
 use crate::support::kinds::{CONFIG, NODE, NODE_STATE, text};
 use crate::support::scene::PATIENCE;
 use crate::support::wait::eventually;
 use crate::support::world::condition;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_config_names_each_node_until_it_is_back_or_retired() -> Result<()> {
     let mut rollout = Rollout::with_nodes(4, &["--node-progress-timeout=5s"]).await?;
     rollout.until_ready().await?;

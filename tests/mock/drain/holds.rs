@@ -1,8 +1,9 @@
 //! Holds of nodes that do not work.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
-use super::{configured::*, moves::prints, *};
+use super::{configured::*, *};
+use crate::base::time;
 use crate::support::{
     kinds::{CONFIG, POLICY},
     world::condition,
@@ -28,13 +29,14 @@ async fn is_degraded_and_held(scene: &Scene, node: &str, hold: &str) -> Result<(
     prints(scene, &["rollout", "status", "--timeout=1s"], hold).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-all"]
 async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Result<()> {
     let nodes = ["empty", "reboots", "used"];
     let mut scene = configured(&nodes, &[]).await?;
     let admin = &scene.admin().clone();
     scene.operator.stop().await?;
-    let after = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).strftime("%H:%M");
+    let after = |hours| (time::now() + SignedDuration::from_hours(hours)).strftime("%H:%M");
     let window = format!("{}-{}", after(3), after(4));
     annotate_config(admin, "rollout-window", &window).await?;
     admin.create(&pod("app", "used")).await?;
@@ -65,7 +67,7 @@ async fn a_window_holds_a_node_without_vfs_only_if_its_drain_does_harm() -> Resu
     scene.was_allowed_everything()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn each_output_names_the_pause_that_holds_a_drained_and_failed_node() -> Result<()> {
     let scene = configured(&["one"], &[]).await?;
     let admin = scene.admin();
@@ -78,7 +80,7 @@ async fn each_output_names_the_pause_that_holds_a_drained_and_failed_node() -> R
     is_degraded_and_held(&scene, "one", "rollout-paused").await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_drain_begins_after_the_deletion_of_the_config() -> Result<()> {
     let scene = configured(&["one"], &[]).await?;
     let admin = scene.admin();

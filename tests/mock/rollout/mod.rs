@@ -1,0 +1,9 @@
+//! The variants of the holds and the conditions of a rollout.
+
+mod accidents;
+mod conditions;
+mod hold;
+mod late_watches;
+mod lost_daemons;
+mod previews;
+mod reverts;
