@@ -81,12 +81,12 @@ conda_forge() {
   echo "$directory"
 }
 
-# go_build MODULE FILE PACKAGE LDFLAGS: builds a package with the versions that go.mod in the directory MODULE pins.
+# go_build MODULE FILE PACKAGE LDFLAGS [GCFLAGS]: builds a package with the versions that go.mod in the directory MODULE pins.
 go_build() (
   part=$(dirname "$2")/.$(basename "$2").$$
   trap 'rm -f "$part"' EXIT
   # The linker drops the debug information, so the compiler need not write it.
-  cd "$1" && CGO_ENABLED=0 GOWORK=off go build -v -mod=readonly -buildvcs=false -gcflags=all=-dwarf=false \
+  cd "$1" && CGO_ENABLED=0 GOWORK=off go build -v -mod=readonly -buildvcs=false -gcflags="all=-dwarf=false ${5:-}" \
     -o "$part" -ldflags "-s -w $4" "$3" && mv "$part" "$2"
 )
 

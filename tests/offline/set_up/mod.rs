@@ -1,7 +1,6 @@
 //! The scripts that provide the control plane and Helm, with stand-ins for the tools they call.
 
 mod downloads;
-mod go_modules;
 mod portable;
 
 use std::fs;

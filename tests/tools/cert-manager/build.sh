@@ -16,7 +16,8 @@ copy_crds_and_build() {
   GOWORK=off go -C "$here" mod download "$module" || return
   source=$(GOWORK=off go -C "$here" list -m -f '{{.Dir}}' "$module") || return
   mkdir -p "$built/crds" && install -m 644 "$source"/deploy/crds/*.yaml "$built/crds" || return
-  go_build "$here" "$built/cert-manager" . ""
+  # The tests need few certificates, so optimizations would cost more time than they save.
+  GOGC=400 go_build "$here" "$built/cert-manager" . "" "-N -l"
 }
 
 build() { step "build cert-manager (2 to 5 min on 2 cores)" copy_crds_and_build; }

@@ -115,8 +115,7 @@ require (
 
 replace sigs.k8s.io/structured-merge-diff/v6 => ./merge-diff
 
-// These libraries have the versions of ../control-plane, so that the build finds the packages of
-// Kubernetes in the build cache of Go. With other versions, it compiles them all again.
+// These libraries have the versions of ../control-plane, so that Go downloads each one once.
 replace (
 	github.com/emicklei/go-restful/v3 => github.com/emicklei/go-restful/v3 v3.14.0
 	github.com/fsnotify/fsnotify => github.com/fsnotify/fsnotify v1.9.0
