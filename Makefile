@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-all test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-newest test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # A recipe escapes each blank of a path, because the shell does not expand ~ inside quotes.
@@ -15,7 +15,7 @@ all_programs = etcd kube-apiserver kube-controller-manager kubectl helm
 # `sriov-operator version` prints the commit. Only install, image and release set it, because a new value compiles the crate again.
 commit = SRIOV_OPERATOR_COMMIT=$(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=8 --exclude '*'))
 # Incremental data pays off only after an edit, so only the loop with SUBJECT writes it.
-demo test test-all test-oldest test-argocd test-cert-manager generate fuzz simulate soak long: export CARGO_INCREMENTAL ?= $(if $(SUBJECT),1,0)
+demo test test-all test-newest test-oldest test-argocd test-cert-manager generate fuzz simulate soak long: export CARGO_INCREMENTAL ?= $(if $(SUBJECT),1,0)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -41,6 +41,10 @@ test: tools ## run the quick tests; TIER=unit, offline, cluster or timed for a w
 
 test-all: tools ## run all tests of the four tiers
 	@exec tests/tools/run.sh all
+
+test-newest: tools ## run the cluster tests with the newest supported Kubernetes (needs Go)
+	@KUBEBUILDER_ASSETS=$$(tests/tools/control-plane/build.sh); export KUBEBUILDER_ASSETS; \
+	TIER=cluster exec tests/tools/run.sh all
 
 # The default is the tests in which older API servers differ. They accept fewer CEL expressions,
 # lack ResourceClaims, report a missing CRD in plain text, and treat malformed metadata differently.
@@ -135,7 +139,7 @@ release: tools ## make the files of a release in target/release-files, without a
 helm: tools ## build Helm 3 and 4 for the tests of the chart (cached)
 	@tests/tools/helm/build.sh
 
-control-plane: tools ## build the newest supported Kubernetes, which the demo and the tests then use (cached; KUBEBUILDER_ASSETS first)
+control-plane: tools ## build the newest supported Kubernetes, and print its directory (cached; KUBEBUILDER_ASSETS first)
 	@tests/tools/control-plane/build.sh
 
 tools:

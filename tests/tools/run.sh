@@ -4,7 +4,7 @@
 #
 #   run.sh [all]   runs all tests.
 #   run.sh core    runs the quick unit and offline tests, and the cluster tests of core.txt.
-#   run.sh rest    runs the tests that core leaves out.
+#   run.sh rest    runs the tests that core leaves out. Further arguments name their tiers.
 #
 # A slow unit or offline test is ignored, so that only all and rest run it.
 #
@@ -112,7 +112,7 @@ split_suite() {
 root_tests() {
   local name names=()
   for name in $(list_suite --ignored _as_root); do
-    if [[ $name == *"$subject"* && ( -z ${TIER:-} || $TIER == *"${name%%::*}"* ) ]]; then
+    if [[ $name == *"$subject"* && ${tiers[*]} == *"${name%%::*}"* ]]; then
       names+=("$name")
     fi
   done
@@ -145,7 +145,10 @@ read -ra tiers <<<"${TIER:-unit offline cluster timed}"
 case $part in
   all) slow=(--include-ignored) ;;
   core) slow=() tiers=(unit offline cluster) ;;
-  rest) slow=(--ignored) ;;
+  rest)
+    slow=(--ignored)
+    (($# < 2)) || tiers=("${@:2}")
+    ;;
   *)
     echo "the argument is $part, but must be all, core or rest" >&2
     exit 2

@@ -295,6 +295,14 @@ fn the_rest_has_the_slow_tests_that_the_core_leaves_out() -> Result<()> {
             ensure!(flag == expected, "{part}: {call}");
         }
     }
+    let line = "THREADS=1 tests/tools/run.sh rest unit";
+    tools.run(line, &[])?.succeeded()?;
+    let calls = tools.take_calls()?;
+    let runs: Vec<&str> = calls.lines().filter(|it| it.contains("--format")).collect();
+    ensure!(
+        matches!(runs[..], [run] if run.contains("--lib") && run.contains(" --ignored")),
+        "{calls}"
+    );
     Ok(())
 }
 
