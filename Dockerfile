@@ -19,6 +19,8 @@ ARG BUILDARCH
 ARG TARGETARCH
 # Writes the list of dependencies into the binary, where scanners read it.
 ARG CARGO_AUDITABLE_VERSION=0.7.7
+# A release names the compiler of its tests here. The default is the compiler of the image.
+ARG RUST_TOOLCHAIN=
 WORKDIR /src
 
 # Installs a compiler and a linker if the image is for another processor.
@@ -29,6 +31,10 @@ RUN set -eu; \
       *) echo "TARGETARCH is $TARGETARCH: it must be amd64 or arm64" >&2; exit 1 ;; \
     esac > /machine; \
     machine=$(cat /machine); \
+    if [ -n "$RUST_TOOLCHAIN" ]; then \
+      rustup toolchain install "$RUST_TOOLCHAIN" --profile minimal --no-self-update; \
+      rustup default "$RUST_TOOLCHAIN"; \
+    fi; \
     rustup target add "$machine-unknown-linux-gnu"; \
     if [ "$BUILDARCH" != "$TARGETARCH" ]; then \
       apt-get update; \

@@ -15,9 +15,14 @@ concurrency:
 permissions: {}
 
 jobs:
-  test:
+  gate:
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, slow, cluster, cert-manager, lints]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     permissions:
       contents: read
     steps:
@@ -31,8 +36,10 @@ jobs:
       - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
         with:
           python-version-file: .python-version
-      # The control plane and Helm take long to build. A release runs no cached
-      # program, because each of its jobs can upload files that the release then signs.
+      - id: rust
+        uses: ./.github/actions/rust
+      # A release runs no cached program, because each of its jobs can upload files that the
+      # release then signs.
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         if: github.ref_type != 'tag'
         with:
@@ -40,21 +47,14 @@ jobs:
             ~/.cache/sriov-operator
             ~/.cargo/registry
             ~/.cargo/advisory-dbs
-          key: ci-${{ hashFiles('Cargo.lock', 'tests/**/go.sum', '.ci/*') }}
-          restore-keys: ci-
-      # With `stable`, the new lints of a Rust release would fail unrelated pull requests.
-      - run: rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt && rustup default "$RUST"
-        env:
-          RUST: 1.100.1
-      # The key has the version of the compiler, because this file names it.
-      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
-        if: github.ref_type != 'tag'
-        with:
-          path: target/debug
-          key: dependencies-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/run', '.github/workflows/ci.yaml') }}
-      - run: .ci/run
+            target/debug
+            target/lints/debug
+          key: ${{ matrix.part }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.*', 'tests/tools/**/go.sum', '.ci/*') }}
+      - run: .ci/run ${{ matrix.part }}
       - name: Keep only the dependencies for the cache
-        run: cargo clean --package sriov-operator
+        run: |
+          cargo clean --package sriov-operator
+          cargo clean --package sriov-operator --target-dir target/lints
 
   image:
     runs-on: ubuntu-24.04
@@ -65,10 +65,13 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - id: rust
+        uses: ./.github/actions/rust
       - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
       - uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
         with:
           platforms: linux/amd64,linux/arm64
+          build-args: RUST_TOOLCHAIN=${{ steps.rust.outputs.version }}
           push: false
           cache-from: type=gha
           cache-to: type=gha,mode=max
@@ -96,7 +99,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       - run: cargo check --locked --bins
 
   # Makes the files of a release, without a registry and without signatures.
@@ -113,7 +116,7 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       - run: make release
       - name: Start the program on RHEL 8
         run: |

@@ -37,7 +37,8 @@ jobs:
           cache-from: type=gha
           cache-to: type=gha,mode=max
       - run: docker build --tag "$NODE_IMAGE" tests/e2e/node
-      # The runner has kind, kubectl, Helm and Rust.
+      - uses: ./.github/actions/rust
+      # The runner has kind, kubectl and Helm.
       - run: |
           mkdir -p target
           kind create cluster --config tests/e2e/kind.yaml

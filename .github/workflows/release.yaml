@@ -36,15 +36,21 @@ jobs:
           echo "version=$version" >>"$GITHUB_OUTPUT"
           echo "registry=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}" >>"$GITHUB_OUTPUT"
 
-  # Each job that pushes or signs needs this one.
+  # Each job that pushes or signs needs these two.
   ci:
     needs: version
     permissions:
       contents: read
     uses: ./.github/workflows/ci.yaml
 
+  full:
+    needs: version
+    permissions:
+      contents: read
+    uses: ./.github/workflows/full.yaml
+
   image:
-    needs: [version, ci]
+    needs: [version, ci, full]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:
@@ -61,6 +67,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - id: rust
+        uses: ./.github/actions/rust
       # The program in the image prints this name.
       - run: deploy/release.sh image "$IMAGE:$VERSION"
       - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
@@ -75,7 +83,9 @@ jobs:
           # Build the checkout, which contains the new name of the image, and not the commit.
           context: .
           platforms: linux/amd64,linux/arm64
-          build-args: SRIOV_OPERATOR_COMMIT=${{ github.sha }}
+          build-args: |
+            SRIOV_OPERATOR_COMMIT=${{ github.sha }}
+            RUST_TOOLCHAIN=${{ steps.rust.outputs.version }}
           push: true
           sbom: true
           provenance: mode=max
@@ -108,7 +118,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: rustup toolchain install stable --profile minimal --target ${{ matrix.target }} && rustup default stable
+      - uses: ./.github/actions/rust
+        with:
+          target: ${{ matrix.target }}
       - run: |
           deploy/release.sh image "$IMAGE"
           deploy/release.sh binary "$TARGET"
@@ -142,7 +154,7 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       - run: |
           deploy/release.sh image "$IMAGE"
           deploy/release.sh manifests
@@ -155,7 +167,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [version, ci, binaries, manifests]
+    needs: [version, ci, full, binaries, manifests]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

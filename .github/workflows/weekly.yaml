@@ -9,6 +9,33 @@ on:
 permissions: {}
 
 jobs:
+  full:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/full.yaml
+
+  # Has only the tools that the README names, so curl downloads the files of releases.txt.
+  fresh-machine:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - name: Run the demo and the tests without conda, Go and root
+        run: |
+          docker run --rm --volume "$PWD:/source:ro" --volume "$(rustc --print sysroot):/rust:ro" debian:13 bash -ec '
+            apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl gcc git libc6-dev make
+            useradd --create-home user && cp -R /source /home/user/source && chown -R user /home/user
+            runuser -u user -- env PATH="/rust/bin:$PATH" make -C /home/user/source demo test'
+
   long:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -22,16 +49,7 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
-      # Reads the cache of ci.yaml, which matches only with the same paths.
-      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
-        with:
-          path: |
-            ~/.cache/sriov-operator
-            ~/.cargo/registry
-            ~/.cargo/advisory-dbs
-          key: ci-${{ hashFiles('Cargo.lock', 'tests/**/go.sum', '.ci/*') }}
-          restore-keys: ci-
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       # Without --keep-going, a failed test would hide a new advisory.
       - run: make long deny --keep-going
 
@@ -49,7 +67,7 @@ jobs:
         with:
           go-version: "1.27"
           cache: false
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       - name: Download the latest release of Kubernetes
         run: |
           mkdir "$RUNNER_TEMP/kubernetes"
@@ -64,7 +82,7 @@ jobs:
           ./kube-apiserver --version
           echo "KUBEBUILDER_ASSETS=$PWD" >>"$GITHUB_ENV"
       # Without this build, the tests would download an old etcd.
-      - run: tests/tools/control-plane/build.sh etcd
+      - run: cp "$(tests/tools/control-plane/build.sh etcd)/etcd" "$KUBEBUILDER_ASSETS"
       - run: make test
 
   # Users build with the Go that they have. This job has no cache, so it compiles each program.
@@ -96,8 +114,7 @@ jobs:
         with:
           persist-credentials: false
       - run: sudo apt-get update && sudo apt-get install --yes valgrind
-      # Another compiler gives other counts.
-      - run: rustup toolchain install 1.100.1 --profile minimal && rustup default 1.100.1
+      - uses: ./.github/actions/rust
       - run: cargo bench --locked --profile dist --bench bench -- instructions
 
   simulation:
@@ -109,6 +126,6 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/rust
       # The range is fixed, so that only a change of the code makes this job fail.
       - run: make simulate SIM_SEEDS=830000..830498
