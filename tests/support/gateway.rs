@@ -152,8 +152,6 @@ impl Handler {
             .uri()
             .query()
             .is_some_and(|query| query.contains("watch="));
-        let is_write =
-            request.method() != http::Method::GET && !request.uri().path().ends_with("/events");
         let trouble = *self.trouble.borrow();
         match trouble {
             Trouble::Silence => self.silence().await,
