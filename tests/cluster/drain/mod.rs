@@ -1,6 +1,7 @@
 //! Drains: the operator drains a node if its config daemon requests a drain, limits the number of
 //! concurrent drains, and ends the drain if the config daemon no longer needs it.
 
+mod away;
 mod claims;
 mod device_plugin;
 mod evictions;

@@ -3,7 +3,7 @@
 
 use super::{configured::*, dra::*, *};
 use crate::support::kinds::{
-    DAEMON_SET, DEVICE_ATTRIBUTES, DEVICE_CLASS, Kind, POOL, RESOURCE_POLICY, SLICE,
+    CONFIG, DAEMON_SET, DEVICE_ATTRIBUTES, DEVICE_CLASS, Kind, POOL, RESOURCE_POLICY, SLICE,
 };
 use crate::support::world::condition;
 use crate::support::{assets, chart, cli, cluster::client, helm, operator::pod_kubeconfig};
@@ -241,4 +241,48 @@ async fn a_restored_class_loses_the_settings_that_no_policy_has() -> Result<()> 
         Ok(())
     })
     .await
+}
+
+/// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
+#[tokio::test]
+async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> Result<()> {
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let mut scene = with_dra(install).await?;
+    let admin = &scene.admin().clone();
+    start_driver(admin).await?;
+    publish(admin, "one").await?;
+    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
+    admin
+        .merge(
+            CONFIG,
+            "default",
+            &json!({ "spec": { "disableDrain": true } }),
+        )
+        .await?;
+    admin.create(&unkillable_pod("app", "one")).await?;
+    report(
+        admin,
+        "one",
+        "InProgress",
+        &json!({ "numVfs": 0, "Vfs": null }),
+    )
+    .await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
+    pods::new_plugin(admin, "driver").await?;
+    pods::starts(admin, "driver").await?;
+    let driver = format!("{NAMESPACE}/driver");
+    throughout(A_WHILE, "the driver", async || {
+        admin.must_get(POD, &driver).await.map(drop)
+    })
+    .await?;
+
+    scene.operator.kill();
+    set_drain_request(admin, "one", IDLE).await?;
+    report(admin, "one", "Succeeded", &json!({})).await?;
+    scene.operator.start()?;
+    scene.is_deleted(POD, &driver).await?;
+    scene.was_allowed_everything()
 }

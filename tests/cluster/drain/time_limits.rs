@@ -46,3 +46,30 @@ async fn a_late_drain_is_reported_and_can_delete_protected_pods() -> Result<()> 
     ensure!(annotation(&state, STARTED) == started, "{state}");
     scene.was_allowed_everything()
 }
+
+#[tokio::test]
+async fn a_new_request_does_not_wait_for_a_drain_that_was_given_up() -> Result<()> {
+    const GIVEN_UP: &str = "sriovnetwork.openshift.io/drain-given-up";
+    let scene = scene().await?;
+    let admin = scene.admin();
+    join(admin, "one", &json!({})).await?;
+    guarded_pod(admin, "one").await?;
+    pool(admin, "4s", Some("give-up")).await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    has_event(admin, "one", "Warning", "DrainGivenUp", "guarded").await?;
+    let waits = "the operator gave up the drain of the node at";
+    has_event(admin, "one", "Warning", "DrainBlocked", waits).await?;
+    admin
+        .merge(POOL, "all", &annotations("1h", Some("give-up")))
+        .await?;
+    set_drain_request(admin, "one", IDLE).await?;
+    eventually(PATIENCE, "the end of the wait", async || {
+        let state = admin.must_get(NODE_STATE, "one").await?;
+        ensure!(annotation(&state, GIVEN_UP).is_empty(), "{state}");
+        Ok(())
+    })
+    .await?;
+    set_drain_request(admin, "one", DRAIN).await?;
+    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
+    scene.was_allowed_everything()
+}

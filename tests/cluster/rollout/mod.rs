@@ -4,5 +4,6 @@ mod accidents;
 mod conditions;
 mod exit_codes;
 mod hold;
+mod lost_daemons;
 mod monitoring;
 mod plugin_maps;

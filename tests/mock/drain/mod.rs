@@ -1,6 +1,5 @@
 //! The variants of drains. `tests/cluster/drain` proves each kind of request with a real API server.
 
-mod away;
 mod device_plugin;
 mod evictions;
 mod holds;

@@ -1,15 +1,7 @@
 //! Failures and upgrades during the move to the DRA driver.
 
 use super::{configured::*, dra::*, *};
-use crate::support::kinds::{CONFIG, DAEMON_SET};
-
-/// Takes the node `one` to the last step of its move.
-async fn start_driver(admin: &User) -> Result<()> {
-    set_gate(admin, true).await?;
-    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
-    offer(admin, "one", "0").await?;
-    reaches(admin, "one", ["dra", "Start", "DRA"]).await
-}
+use crate::support::kinds::DAEMON_SET;
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Result<()> {
@@ -24,46 +16,6 @@ async fn a_node_that_fails_during_its_move_stays_drained_until_a_success() -> Re
     has_drain_state(admin, "one", COMPLETE, UNSCHEDULABLE).await?;
     set_drain_request(admin, "one", IDLE).await?;
     wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await
-}
-
-/// With `disableDrain`, an old request can begin a drain during an attempt of the config daemon.
-#[tokio::test(start_paused = true)]
-async fn a_driver_that_starts_during_an_attempt_restarts_after_the_success() -> Result<()> {
-    let mut scene = with_dra(async |_| Ok(())).await?;
-    let admin = &scene.admin().clone();
-    start_driver(admin).await?;
-    publish(admin, "one").await?;
-    wait_for_drain_state(admin, "one", IDLE, SCHEDULABLE).await?;
-    admin
-        .merge(
-            CONFIG,
-            "default",
-            &json!({ "spec": { "disableDrain": true } }),
-        )
-        .await?;
-    admin.create(&unkillable_pod("app", "one")).await?;
-    report(
-        admin,
-        "one",
-        "InProgress",
-        &json!({ "numVfs": 0, "Vfs": null }),
-    )
-    .await?;
-    set_drain_request(admin, "one", DRAIN).await?;
-    wait_for_drain_state(admin, "one", DRAINING, UNSCHEDULABLE).await?;
-    pods::new_plugin(admin, "driver").await?;
-    pods::starts(admin, "driver").await?;
-    let driver = format!("{NAMESPACE}/driver");
-    throughout(A_WHILE, "the driver", async || {
-        admin.must_get(POD, &driver).await.map(drop)
-    })
-    .await?;
-
-    scene.operator.kill();
-    set_drain_request(admin, "one", IDLE).await?;
-    report(admin, "one", "Succeeded", &json!({})).await?;
-    scene.operator.start()?;
-    scene.is_deleted(POD, &driver).await
 }
 
 #[tokio::test(start_paused = true)]

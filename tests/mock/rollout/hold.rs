@@ -8,7 +8,7 @@ use crate::steps::rollout::{
     CANARY_NODES, CANARY_READY_FOR, NODES, PAUSED, Rollout, WORKER, policy,
 };
 use crate::support::cli;
-use crate::support::config_daemons::{COMPLETE, CURRENT, DaemonBehavior, annotation, set_ready};
+use crate::support::config_daemons::{DaemonBehavior, set_ready};
 use crate::support::kinds::{NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::world::condition;
 
@@ -125,68 +125,6 @@ async fn a_failed_canary_stops_the_rollout_until_the_policy_is_corrected() -> Re
             Ok(nodes.all(|(node, vfs)| vfs == 8 || *node == trial.canaries[0]))
         })
         .await
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow: make test-all"]
-async fn no_further_node_begins_a_change_with_which_one_reboots_in_a_loop() -> Result<()> {
-    let mut rollout = Rollout::with_nodes(3, &[]).await?;
-    for node in &NODES[..3] {
-        rollout
-            .daemons
-            .set_behavior(node, DaemonBehavior::LoopWith(8));
-    }
-    rollout.change(8).await?;
-    rollout
-        .run_until("the policy must name the loop", async |rollout| {
-            let policy = rollout.admin.must_get(POLICY, "fast").await?;
-            Ok(condition(&policy, "Degraded")
-                .is_ok_and(|degraded| text(&degraded, "/message").contains("reboots in a loop")))
-        })
-        .await?;
-    let count_with = async |rollout: &Rollout, type_: &str| -> Result<usize> {
-        let states = rollout.admin.list(NODE_STATE).await?;
-        let conditions = states
-            .iter()
-            .filter_map(|state| condition(state, type_).ok());
-        Ok(conditions
-            .filter(|found| text(found, "/message").contains("reboots in a loop"))
-            .count())
-    };
-    rollout
-        .run_until("the node state must name the loop", async |rollout| {
-            Ok(count_with(rollout, "Degraded").await? == 1)
-        })
-        .await?;
-
-    let limit = json!({ "spec": { "maxUnavailable": 3 } });
-    rollout.admin.merge(POOL, "workers", &limit).await?;
-    rollout
-        .run_until("the other drains must be blocked", async |rollout| {
-            Ok(count_with(rollout, "DrainDegraded").await? == 2)
-        })
-        .await?;
-    ensure!(rollout.drains().await? == 1);
-
-    // With a policy of its own, a node no longer has the settings of the loop.
-    let states = rollout.admin.list(NODE_STATE).await?;
-    let waiting = states.iter().find(|it| annotation(it, CURRENT) != COMPLETE);
-    let waiting = text(waiting.context("a node must wait")?, "/metadata/name");
-    let label = json!({ "metadata": { "labels": { "own": "" } } });
-    rollout.admin.merge(NODE, waiting, &label).await?;
-    let mut own = policy(8);
-    let patch = json!({
-        "metadata": { "name": "own" }, "spec": { "priority": 1, "nodeSelector": { "own": "" } },
-    });
-    json_patch::merge(&mut own, &patch);
-    rollout.admin.create(&own).await?;
-    rollout.until_drained(&[waiting]).await?;
-    rollout.admin.delete(POLICY, "own").await?;
-
-    rollout.change(6).await?;
-    rollout.until(&[6; 3]).await?;
-    rollout.until_ready().await?;
-    rollout.scene.was_allowed_everything()
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,6 +4,5 @@ mod accidents;
 mod conditions;
 mod hold;
 mod late_watches;
-mod lost_daemons;
 mod previews;
 mod reverts;

@@ -82,6 +82,12 @@ impl Operator {
         self.skips_settle_time = false;
     }
 
+    /// Returns false if the chart would give this replica more permissions than the manifests do.
+    pub(super) fn has_default_roles(&self) -> bool {
+        self.flags["--cluster-type"] == "kubernetes"
+            && !self.flags.contains_key("--sriov-dra-driver-image")
+    }
+
     fn arguments(&self) -> Vec<String> {
         let flags = self.flags.iter();
         let flags = flags.map(|(flag, value)| format!("{flag}={value}"));

@@ -46,3 +46,12 @@ impl Scene {
         roles::ensure_allowed(&self.cluster.calls()?)
     }
 }
+
+impl Drop for Scene {
+    /// A real API server would deny the request, so a missing permission fails each test.
+    fn drop(&mut self) {
+        if !std::thread::panicking() && self.operator.has_default_roles() {
+            self.was_allowed_everything().unwrap();
+        }
+    }
+}

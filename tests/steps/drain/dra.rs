@@ -89,3 +89,11 @@ pub(crate) async fn stays_at(admin: &User, node: &str, expected: [&str; 3]) -> R
     )
     .await
 }
+
+/// Takes the node `one` to the last step of its move.
+pub(crate) async fn start_driver(admin: &User) -> Result<()> {
+    set_gate(admin, true).await?;
+    annotate_pool(admin, &json!({ MODE: "dra" })).await?;
+    offer(admin, "one", "0").await?;
+    reaches(admin, "one", ["dra", "Start", "DRA"]).await
+}

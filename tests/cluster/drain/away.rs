@@ -3,7 +3,7 @@
 use super::{configured::*, *};
 use crate::support::config_daemons::set_ready;
 
-#[tokio::test(start_paused = true)]
+#[tokio::test]
 async fn a_drain_lasts_while_the_config_daemon_is_away_and_ends_when_it_is_gone() -> Result<()> {
     let scene = configured(&["one", "two"], &[]).await?;
     let admin = scene.admin();

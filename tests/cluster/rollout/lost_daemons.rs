@@ -10,7 +10,7 @@ use crate::support::scene::PATIENCE;
 use crate::support::wait::eventually;
 use crate::support::world::condition;
 
-#[tokio::test(start_paused = true)]
+#[tokio::test]
 async fn the_config_names_each_node_until_it_is_back_or_retired() -> Result<()> {
     let mut rollout = Rollout::with_nodes(4, &["--node-progress-timeout=5s"]).await?;
     rollout.until_ready().await?;
