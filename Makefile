@@ -42,9 +42,9 @@ test: tools ## run the quick tests; TIER=unit, offline, cluster or timed for a w
 test-all: tools ## run all tests of the four tiers
 	@exec tests/tools/run.sh all
 
-test-newest: tools ## run the cluster tests with the newest supported Kubernetes (needs Go)
+test-newest: tools ## run the cluster and the timed tests with the newest supported Kubernetes (needs Go)
 	@KUBEBUILDER_ASSETS=$$(tests/tools/control-plane/build.sh); export KUBEBUILDER_ASSETS; \
-	TIER=cluster exec tests/tools/run.sh all
+	TIER="cluster timed" exec tests/tools/run.sh all
 
 # The default is the tests in which older API servers differ. They accept fewer CEL expressions,
 # lack ResourceClaims, report a missing CRD in plain text, and treat malformed metadata differently.

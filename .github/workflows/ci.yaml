@@ -54,7 +54,7 @@ jobs:
       - name: Keep only the dependencies for the cache
         run: |
           cargo clean --package sriov-operator
-          cargo clean --package sriov-operator --target-dir target/lints
+          CARGO_TARGET_DIR=target/lints cargo clean --package sriov-operator
 
   image:
     runs-on: ubuntu-24.04

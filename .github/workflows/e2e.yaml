@@ -27,9 +27,12 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - id: rust
+        uses: ./.github/actions/rust
       - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
       - uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
         with:
+          build-args: RUST_TOOLCHAIN=${{ steps.rust.outputs.version }}
           load: true
           tags: |
             ${{ env.IMAGE }}
@@ -37,7 +40,6 @@ jobs:
           cache-from: type=gha
           cache-to: type=gha,mode=max
       - run: docker build --tag "$NODE_IMAGE" tests/e2e/node
-      - uses: ./.github/actions/rust
       # The runner has kind, kubectl and Helm.
       - run: |
           mkdir -p target

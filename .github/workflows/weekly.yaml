@@ -51,7 +51,7 @@ jobs:
           cache: false
       - uses: ./.github/actions/rust
       # Without --keep-going, a failed test would hide a new advisory.
-      - run: make long deny --keep-going
+      - run: KUBEBUILDER_ASSETS=$(make -s control-plane) make long deny --keep-going
 
   # A release of Kubernetes can change an answer that the operator reads.
   latest-kubernetes:

@@ -46,8 +46,11 @@ fn all_jobs_get_their_compiler_from_one_action() -> Result<()> {
     let version = action["runs"]["steps"][0]["env"]["RUST"].to_string();
     let required = concat!('"', env!("CARGO_PKG_RUST_VERSION"), '.');
     ensure!(version.starts_with(required), "{version}");
-    let image = jobs("release")?["image"].to_string();
-    ensure!(image.contains("RUST_TOOLCHAIN=${{ steps.rust.outputs.version }}"));
+    for (workflow, job) in [("release", "image"), ("ci", "image"), ("e2e", "kind")] {
+        let steps = jobs(workflow)?[job].to_string();
+        let argument = "RUST_TOOLCHAIN=${{ steps.rust.outputs.version }}";
+        ensure!(steps.contains(argument), "{workflow}: {job}");
+    }
     Ok(())
 }
 
