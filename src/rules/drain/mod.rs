@@ -20,8 +20,8 @@
 //! A pool can limit the time of a drain. If the operator gives up a drain, the node state returns
 //! from Draining to Idle, and `drain-given-up` says since when the node waits for the next attempt.
 //!
-//! `DrainComplete` returns to Draining, with `drain-reopened`, if somebody uncordons the node, or
-//! if the node reboots in a loop.
+//! `DrainComplete` returns to Draining, with `drain-reopened`, if somebody uncordons the node, if
+//! a new spec needs a reboot, or if the node reboots in a loop.
 //!
 //! The operator sets `cordoned-by` in the same write that cordons a node, so that it never
 //! uncordons a node that an administrator cordoned. `drain-started` marks the drains of this

@@ -13,7 +13,7 @@ use super::{
     EXTERNAL_DRAINER, REBOOT_REQUIRED, protocol::is_draining_or_drained,
 };
 use crate::{
-    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec},
+    api::{SriovNetworkNodeState, SriovNetworkNodeStateSpec, annotations::DRAIN_REOPENED},
     base::time::annotation_text,
     rules::{
         model::daemon_settings::DaemonSettings,
@@ -39,6 +39,8 @@ pub(crate) fn full_drain_annotations(
     let mut annotations = json!({ DESIRED_STATE: REBOOT_REQUIRED });
     if current == Some(DRAIN_COMPLETE) {
         annotations[CURRENT_STATE] = DRAINING.into();
+        // The config daemon can still finish the earlier spec, and end the drain without a reboot.
+        annotations[DRAIN_REOPENED] = "true".into();
         // The time limit of the first evictions can have expired long ago.
         if started_by_operator {
             annotations[DRAIN_STARTED] = annotation_text(now).into();
@@ -99,7 +101,7 @@ mod tests {
     #[test]
     fn a_spec_with_a_reboot_raises_each_partial_drain() {
         let raised = json!({DESIRED_STATE: REBOOT_REQUIRED});
-        let reopened = json!({DESIRED_STATE: REBOOT_REQUIRED, CURRENT_STATE: DRAINING});
+        let reopened = json!({DESIRED_STATE: REBOOT_REQUIRED, CURRENT_STATE: DRAINING, DRAIN_REOPENED: "true"});
         for (request, current, external, expected) in [
             (IDLE, IDLE, "false", None),
             (DRAIN_REQUIRED, IDLE, "false", Some(&raised)),

@@ -292,7 +292,9 @@ impl ConfigDaemon {
                 .ok();
             self.unblock_plugin();
         }
-        let is_drained = self.state().annotation(CURRENT_STATE) == DRAIN_COMPLETE
+        let is_drained = [state, &self.state()]
+            .iter()
+            .any(|it| it.annotation(CURRENT_STATE) == DRAIN_COMPLETE)
             || self.server.truth().is_uncordoned_early;
         if is_drained && self.server.truth().drain_use == DrainUse::Unfinished {
             self.server

@@ -285,3 +285,23 @@ fn one_pod_of_a_pair_works_at_each_moment() {
         });
     }
 }
+
+#[test]
+fn a_pod_restarts_before_the_uncordon_if_a_change_ends_in_a_reopened_drain() {
+    in_virtual_time(async {
+        let world = cluster_with_agents().await;
+        edit_policy(&world, |settings| settings.num_vfs = 8);
+        let drained = || world.servers.iter().find(|it| is_drained(&world, it));
+        wait_for(&world, "a drain", || drained().is_some()).await;
+        let server = drained().unwrap();
+        let before = find_pod(&world, server, ASKING);
+        sleep(Duration::from_secs(5)).await;
+        edit_policy(&world, |settings| settings.is_vfio = true);
+        wait_for(&world, "the larger drain", || !is_drained(&world, server)).await;
+        assert!(world.state(server).is_in_drain());
+        wait_for(&world, "the uncordon", || !world.node(server).is_cordoned()).await;
+        assert_ne!(find_pod(&world, server, ASKING), before);
+        wait_for(&world, "the rollout", || is_rolled_out(&world)).await;
+        assert_no_harm(&world);
+    });
+}
