@@ -73,6 +73,7 @@ pub(super) fn on_policy(
             queue.add(PolicyKey::Node(node));
         }
         queue.add_waiting();
+        queue.add_waiting_for(&change.key.name);
     }
     if change.has_changed(|policy| policy.parsed.as_ref().err()) {
         queue.decide_soon();

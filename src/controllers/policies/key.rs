@@ -64,6 +64,14 @@ impl PolicyQueue {
         }
     }
 
+    /// Reconciles the nodes that wait for a change of a policy. No version of the policy selects
+    /// those that wait to lose it.
+    pub(super) fn add_waiting_for(&self, policy: &str) {
+        for node in self.delays.read(|it| it.waiting_for_policy(policy)) {
+            self.add(PolicyKey::Node(node));
+        }
+    }
+
     /// Returns the outcome of a reconcile that has not compared its node. The node stays pending.
     pub(super) fn postpone(&self, node: &str, delay: Duration) -> ReconcileOutcome {
         self.record_step(&PolicyKey::Node(node.into()), ReconcileStep::Queued);

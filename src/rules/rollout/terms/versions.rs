@@ -43,6 +43,11 @@ impl Change {
         Self::new(ALLOCATION, mode.as_str())
     }
 
+    /// Returns the name of the policy, if the subject is one.
+    pub(crate) fn policy(&self) -> Option<&str> {
+        self.subject.strip_prefix(POLICY)
+    }
+
     pub(crate) fn is_move(&self) -> bool {
         *self.subject == *ALLOCATION
     }

@@ -184,6 +184,16 @@ impl RolloutTracker {
             .collect()
     }
 
+    /// Returns the nodes whose waiting change includes a change or the removal of a policy.
+    pub(crate) fn waiting_for_policy(&self, policy: &str) -> Vec<Box<str>> {
+        let waits = |node: &NodeRolloutFacts| {
+            let mut changes = node.waiting.iter().flat_map(|it| &it.content.changes);
+            changes.any(|change| change.policy() == Some(policy))
+        };
+        let nodes = self.nodes.iter().filter(|(_, node)| waits(node));
+        nodes.map(|(name, _)| name.clone()).collect()
+    }
+
     /// Returns true while many nodes wait for their spec.
     pub(crate) fn has_backlog(&self) -> bool {
         self.reconciles
