@@ -96,7 +96,7 @@ impl PolicyController {
         let compared = ComparedNode {
             node: &snapshot.node,
             stored: known.map(|known| &known.body),
-            was_applied: state.is_some_and(|state| self.table.was_applied(name, state)),
+            success: state.map_or_default(|state| self.table.success(name, state)),
             selected,
             spec: &plan.spec,
             spec_hash,

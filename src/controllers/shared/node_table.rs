@@ -21,6 +21,7 @@ use crate::{
         rollout::{
             progress::judge::{JudgeSettings, NodeHistory, NodeVerdict},
             stored::NodeStateSummary,
+            terms::SeenSuccess,
         },
     },
     settings::ComponentSettings,
@@ -209,13 +210,14 @@ impl NodeTable {
         self.rows.lock().get(name)
     }
 
-    /// Returns true if this leader has seen a success for the spec of this node state.
-    pub(crate) fn was_applied(&self, name: &str, state: &Cached<NodeStateSummary>) -> bool {
-        self.rows.lock().by_name.get(name).is_some_and(|row| {
-            row.state.uid == state.uid
-                && row.state.generation == state.generation
-                && row.judged.as_ref().is_some_and(|it| it.0.was_applied())
-        })
+    /// Returns the success that this leader has seen since this node state got its spec.
+    pub(crate) fn success(&self, name: &str, state: &Cached<NodeStateSummary>) -> SeenSuccess {
+        let rows = self.rows.lock();
+        rows.by_name
+            .get(name)
+            .filter(|row| row.state.uid == state.uid && row.state.generation == state.generation)
+            .and_then(|row| row.judged.as_ref())
+            .map_or_default(|it| it.0.success())
     }
 
     /// Returns the nodes whose phase is a failure, sorted by name.

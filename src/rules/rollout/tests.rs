@@ -12,7 +12,7 @@ use super::{
     hold::Trials,
     progress::judge::{JudgeSettings, NodeHistory},
     stored::{NodeStateSummary, StoredPolicy},
-    terms::{origin::SpecOrigin, versions::Versions},
+    terms::{SeenSuccess, origin::SpecOrigin, versions::Versions},
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, SriovOperatorConfig, annotations::SPEC_ORIGIN},
@@ -68,7 +68,7 @@ fn write_state(case: &Value, nics: &[Value], stored_state: Option<&Value>) -> (V
         selected: &selected,
         spec: &spec,
         spec_hash: hash_spec(&spec),
-        was_applied: stored.is_some(),
+        success: stored.as_ref().map_or_default(|_| SeenSuccess::StoredSpec),
         is_drifted: false,
         has_other_plugin_config: false,
         lack_of_room: None,

@@ -33,7 +33,7 @@ use crate::{
             },
             hold::{HoldDecision, RolloutInput, RolloutMember, decide, rollout_settings},
             stored::NodeStateSummary,
-            terms::{NodeWait, WaitReason},
+            terms::{NodeWait, SeenSuccess, WaitReason},
         },
     },
 };
@@ -320,7 +320,7 @@ impl<'a> Predictor<'a> {
             selected: &selected,
             spec: &plan.spec,
             spec_hash: hash_spec(&plan.spec),
-            was_applied: false,
+            success: SeenSuccess::None,
             is_drifted: false,
             has_other_plugin_config: has_plugin_config && plugin_edit.is_some(),
             lack_of_room,

@@ -19,7 +19,7 @@ use crate::{
             hold::{PendingChange, is_drain_needed},
             stored::NodeStateSummary,
             terms::{
-                DaemonReport, NodeWait, WaitReason,
+                DaemonReport, NodeWait, SeenSuccess, WaitReason,
                 origin::{SelectedBy, SpecOrigin},
                 shrunk::policies_of,
                 versions::{Change, ChangeContent, Versions},
@@ -48,9 +48,7 @@ pub(crate) struct ComparedNode<'a> {
     pub(crate) node: &'a NodeSummary,
     /// The node state, or the deleted one. `None` if its content is unknown.
     pub(crate) stored: Option<&'a NodeStateSummary>,
-    /// True if the judge has seen a success for the stored spec. The report does not show that
-    /// success while the config daemon applies the spec again, for example after a boot.
-    pub(crate) was_applied: bool,
+    pub(crate) success: SeenSuccess,
     pub(crate) selected: &'a SelectedNode,
     /// The desired spec, and its [`hash_spec`].
     pub(crate) spec: &'a SriovNetworkNodeStateSpec,
@@ -233,7 +231,11 @@ impl ComparedNode<'_> {
             let nics = ConfiguredNics::new(self.spec);
             self.record_shrunk(&mut origin, &nics);
             self.update_shrunk(&mut origin, &next, &nics);
-            let was_applied = self.was_applied || self.is_applied();
+            // The first settings can precede the success for the empty spec, which has no work.
+            let is_untouched =
+                origin.is_first_and_empty() && self.stored.is_some_and(|it| !it.has_vfs());
+            let was_applied =
+                self.success == SeenSuccess::StoredSpec || self.is_applied() || is_untouched;
             origin.replace(self.spec, self.versions(), was_applied);
             if let Some(stored) = self.stored
                 && let Some(former) = stored
@@ -335,8 +337,13 @@ impl ComparedNode<'_> {
     }
 
     fn stored_origin(&self) -> SpecOrigin {
-        self.stored
-            .map_or_default(|stored| (*stored.origin).clone())
+        let mut origin: SpecOrigin = self
+            .stored
+            .map_or_default(|stored| (*stored.origin).clone());
+        if self.success == SeenSuccess::PreviousSpec {
+            origin.finish_previous_spec();
+        }
+        origin
     }
 
     fn versions(&self) -> Versions {

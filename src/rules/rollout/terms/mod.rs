@@ -13,7 +13,7 @@ pub(crate) mod versions;
 
 pub(crate) use self::{
     canary_mark::{CanaryMark, MarkChange},
-    node::{DaemonReport, DrainPhase, NodeMotion, NodeReadiness},
+    node::{DaemonReport, DrainPhase, NodeMotion, NodeReadiness, SeenSuccess},
     offer_record::{OFFERED, Offer, OfferRecord},
     phase::{NodePhase, PHASE},
     reason::{NodeWait, WaitReason},

@@ -45,6 +45,17 @@ impl DaemonReport {
     }
 }
 
+/// The last spec for which the judge has seen a success. The report does not show that success
+/// while the config daemon works again, for example after a boot.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum SeenSuccess {
+    #[default]
+    None,
+    /// The config daemon has finished the previous spec after the node got the stored one.
+    PreviousSpec,
+    StoredSpec,
+}
+
 /// The phase of a drain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DrainPhase {

@@ -32,6 +32,9 @@ pub(crate) struct SpecOrigin {
     spec: Option<u32>,
     /// The hash of the last earlier spec that the node has applied.
     applied_before: Option<u32>,
+    /// The hash of the previous spec, if it had no result yet. The node can still finish it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unfinished: Option<u32>,
     /// The resources that have left the spec, as in the annotation `former-resources`. A Node that
     /// registers again loses that annotation, and its pods keep their VFs.
     #[serde(skip_serializing_if = "str::is_empty")]
@@ -117,13 +120,15 @@ impl SpecOrigin {
         versions: Versions,
         is_applied: bool,
     ) {
+        let stored = if self.versions.is_empty() {
+            Some(EMPTY_SPEC)
+        } else {
+            self.spec
+        };
         if is_applied {
-            self.applied_before = if self.versions.is_empty() {
-                Some(EMPTY_SPEC)
-            } else {
-                self.spec
-            };
+            self.applied_before = stored;
         }
+        self.unfinished = stored.filter(|_| !is_applied && !self.is_first_and_empty());
         self.spec = hash(spec, &versions);
         self.versions = versions;
     }
@@ -131,6 +136,17 @@ impl SpecOrigin {
     /// Records that the node has applied the stored spec, so that no earlier one is a restoration.
     pub(crate) fn forget_earlier_spec(&mut self) {
         self.applied_before = None;
+        self.unfinished = None;
+    }
+
+    /// Records that the node has applied the previous spec after it got the stored one.
+    pub(crate) fn finish_previous_spec(&mut self) {
+        self.applied_before = self.unfinished.take().or(self.applied_before);
+    }
+
+    /// Returns true if the spec has no settings, and no earlier spec is known.
+    pub(crate) fn is_first_and_empty(&self) -> bool {
+        self.versions.is_empty() && self.applied_before.is_none() && self.unfinished.is_none()
     }
 
     /// Returns true if the node had applied this spec before it got the stored one.

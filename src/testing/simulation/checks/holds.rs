@@ -208,12 +208,8 @@ pub(super) fn check_settled(world: &World, server: &Server) {
             !nic.differs(entry)
         }
     });
-    // A known limit: a node can get its first settings before it has reported a success, so the
-    // operator cannot tell that their removal is a harmless revert.
-    let is_unknown = is_paused && specs::settings(&truth.applied_spec).is_empty();
-    let is_revert = !truth.applied_spec.is_null()
-        && !is_unknown
-        && specs::is_wanted(world, server, &truth.applied_spec);
+    let is_revert =
+        !truth.applied_spec.is_null() && specs::is_wanted(world, server, &truth.applied_spec);
     if is_drained && !is_paused {
         fail(
             Check::Holds,

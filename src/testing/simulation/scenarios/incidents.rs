@@ -1,7 +1,7 @@
 //! Scripts that lead to a rare or harmful situation. The checks of a seed then judge the operator,
 //! until the cluster has settled and is repaired.
 
-use std::rc::Rc;
+use std::{rc::Rc, time::Duration};
 
 use jiff::SignedDuration;
 use tokio::time::sleep;
@@ -265,4 +265,42 @@ fn a_policy_changes_again_while_a_node_waits_for_the_canary_of_its_removal() {
         // The new version is another change, which needs its own canary.
         assert_ne!(trials(), before);
     });
+}
+
+#[test]
+fn a_window_does_not_hold_the_removal_of_first_settings_that_never_applied() {
+    in_virtual_time(async {
+        let world = new_cluster(Platform::default(), ServerPace::RECORDED, 1, |intent| {
+            add_pool(intent, 0);
+            intent.policies.get_mut(&0).unwrap().settings.is_vfio = true;
+        });
+        start_with_checks(&world);
+        let server = &world.servers[0];
+        sleep(minutes(5)).await;
+        wait_for_request(&world, server).await;
+        act(&world, "close the window", |_, it| close_window(it));
+        sleep(minutes(1)).await;
+        act(&world, "delete the policy", |_, it| it.policies.clear());
+        wait_for(&world, "the empty spec", || wanted_vfs(&world, server) == 0).await;
+        assert_no_harm(&world);
+    });
+}
+
+#[test]
+fn a_pause_does_not_hold_the_return_to_a_spec_that_the_node_finished_late() {
+    run(
+        |_| {},
+        async |world, server| {
+            edit(world, |it| it.num_vfs = 8);
+            wait_for(world, "the drain", || is_drained(world, server)).await;
+            sleep(Duration::from_secs(5)).await;
+            edit(world, |it| it.num_vfs = 6);
+            wait_for(world, "the spec", || wanted_vfs(world, server) == 6).await;
+            act(world, "pause", |_, it| it.holds.is_paused = true);
+            sleep(minutes(5)).await;
+            assert_eq!(server.truth().nics[0].num_vfs(), 8);
+            edit(world, |it| it.num_vfs = 8);
+            wait_for(world, "the return", || wanted_vfs(world, server) == 8).await;
+        },
+    );
 }

@@ -25,7 +25,7 @@ use crate::{
         },
         rollout::{
             stored::NodeStateSummary,
-            terms::{DaemonReport, origin::SpecOrigin, versions::ChangeContent},
+            terms::{DaemonReport, SeenSuccess, origin::SpecOrigin, versions::ChangeContent},
         },
     },
     testing::{custom_resource, merged, node, node_state, object, policy_spec, reported_nic},
@@ -94,7 +94,7 @@ impl TestNode {
             selected: &selected,
             spec: &spec,
             spec_hash: hash_spec(&spec),
-            was_applied: false,
+            success: SeenSuccess::None,
             is_drifted: false,
             has_other_plugin_config: false,
             lack_of_room: None,

@@ -13,7 +13,7 @@ use crate::{
             hash_spec,
             placement::{DaemonPlacement, find_placement},
         },
-        rollout::{change::next::ComparedNode, stored::WrittenState},
+        rollout::{change::next::ComparedNode, stored::WrittenState, terms::SeenSuccess},
     },
     testing::{merged, object},
 };
@@ -99,7 +99,7 @@ impl Scene {
         let compared = ComparedNode {
             node: &NodeSummary::default(),
             stored: Some(&self.state),
-            was_applied: true,
+            success: SeenSuccess::StoredSpec,
             selected: &selected,
             spec: &self.spec,
             spec_hash,

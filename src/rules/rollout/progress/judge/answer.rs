@@ -12,7 +12,7 @@ use crate::{
         rollout::{
             conditions::ConditionKind,
             stored::NodeStateSummary,
-            terms::{DaemonReport, NodePhase},
+            terms::{DaemonReport, NodePhase, SeenSuccess},
         },
     },
 };
@@ -25,6 +25,7 @@ pub(super) struct SpecAnswer {
     due: Timestamp,
     /// The error in the report is older than the spec.
     has_old_error: bool,
+    pub(super) success: SeenSuccess,
 }
 
 /// The steps of the config daemon for one spec, in their order.
@@ -35,8 +36,6 @@ enum Reaction {
     /// The config daemon has written a report, which can be the end of its work on an earlier spec.
     Reported,
     Read,
-    /// The config daemon has read the spec, and has then reported its settings at least once.
-    Applied,
 }
 
 impl SpecAnswer {
@@ -75,6 +74,7 @@ impl SpecAnswer {
                 _ => Timestamp::MIN,
             },
             has_old_error: is_missing || state.is_in_progress && was_accepted,
+            success: SeenSuccess::None,
         }
     }
 
@@ -90,9 +90,10 @@ impl SpecAnswer {
                 reaction: Reaction::Missing,
                 due: after(now, READ_WITHIN),
                 has_old_error: true,
+                success: SeenSuccess::None,
             };
         } else if seen.is_in_progress && !before.is_in_progress {
-            self.reaction = self.reaction.max(Reaction::Read);
+            self.reaction = Reaction::Read;
         }
         if self.reaction == Reaction::Missing && has_report {
             self.reaction = Reaction::Reported;
@@ -106,13 +107,13 @@ impl SpecAnswer {
     /// Records the result of [`Self::report`]. A success is for an earlier spec if the config
     /// daemon has not read the current one yet.
     pub(super) fn record_result(&mut self, report: &DaemonReport) {
-        if self.reaction == Reaction::Read && *report == DaemonReport::Applied {
-            self.reaction = Reaction::Applied;
+        match (self.reaction, report) {
+            (Reaction::Read, DaemonReport::Applied) => self.success = SeenSuccess::StoredSpec,
+            (Reaction::Reported, DaemonReport::Differing(_)) => {
+                self.success = SeenSuccess::PreviousSpec;
+            }
+            _ => {}
         }
-    }
-
-    pub(super) fn was_applied(&self) -> bool {
-        self.reaction == Reaction::Applied
     }
 
     /// Returns the time that the config daemon still has to read the spec.

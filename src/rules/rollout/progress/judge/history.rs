@@ -19,7 +19,7 @@ use crate::{
         node::config_daemon::failures::{SETTLING, ended_reboots},
         rollout::{
             stored::NodeStateSummary,
-            terms::{DaemonReport, DrainPhase, NodePhase, WaitReason},
+            terms::{DaemonReport, DrainPhase, NodePhase, SeenSuccess, WaitReason},
         },
     },
 };
@@ -249,9 +249,8 @@ impl NodeHistory {
         verdict
     }
 
-    /// Returns true if the node has applied its spec, even if it applies that spec again now.
-    pub(crate) fn was_applied(&self) -> bool {
-        self.answer.was_applied()
+    pub(crate) fn success(&self) -> SeenSuccess {
+        self.answer.success
     }
 
     /// Returns the time that the config daemon still has to answer a new spec.
