@@ -76,9 +76,10 @@ fn write_state(case: &Value, nics: &[Value], stored_state: Option<&Value>) -> (V
         wait: None,
         in_use: None,
     };
-    // The released origins have no models of NICs, which are no hashes.
+    // The released origins lack these facts, which are no hashes.
     let mut origin = compared.new_origin(Some(1), &[], true);
     origin.nics = KnownNics::default();
+    origin.had_vfs = false;
     let origin = origin.annotation();
     let mut state = node_state(NAMESPACE, "a", &json!(spec), &status);
     state["metadata"]["annotations"] = json!({SPEC_ORIGIN: origin});

@@ -38,7 +38,6 @@ mod world;
 use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 
 use self::{
-    checks::Check,
     journal::Detail,
     seeds::{seed, situations::SITUATIONS, summary::Summary},
 };
@@ -103,33 +102,6 @@ fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);
     summary.assert_passed();
     summary.assert_situations();
-}
-
-/// If a seed passes, make sure that its fault is gone, and remove it here.
-#[test]
-#[ignore = "slow: make test-all"]
-fn pinned_seeds_with_known_faults_fail_only_their_rules() {
-    let known: [(u64, &[(Check, &str)]); 2] = [
-        (
-            820_013,
-            &[(
-                Check::Holds,
-                "a hold keeps a node from the spec that it last applied",
-            )],
-        ),
-        // A new Node with exchanged NICs shows no loss.
-        (
-            910_240,
-            &[(
-                Check::Settling,
-                "a held node offers less than before, and is not Degraded",
-            )],
-        ),
-    ];
-    for (seed, rules) in known {
-        let failures = seed::run(seed, Detail::Steps).failures;
-        assert!(failures.keys().eq(rules), "seed {seed}: {failures:#?}");
-    }
 }
 
 #[test]

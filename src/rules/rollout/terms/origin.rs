@@ -35,6 +35,9 @@ pub(crate) struct SpecOrigin {
     /// The hash of the previous spec, if it had no result yet. The node can still finish it.
     #[serde(skip_serializing_if = "Option::is_none")]
     unfinished: Option<u32>,
+    /// True if the last spec that the node applied before the stored one had VFs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) had_vfs: bool,
     /// The resources that have left the spec, as in the annotation `former-resources`. A Node that
     /// registers again loses that annotation, and its pods keep their VFs.
     #[serde(skip_serializing_if = "str::is_empty")]
@@ -127,6 +130,7 @@ impl SpecOrigin {
         };
         if is_applied {
             self.applied_before = stored;
+            self.had_vfs = self.versions.policies().next().is_some();
         }
         self.unfinished = stored.filter(|_| !is_applied && !self.is_first_and_empty());
         self.spec = hash(spec, &versions);
@@ -141,6 +145,7 @@ impl SpecOrigin {
 
     /// Records that the node has applied the previous spec after it got the stored one.
     pub(crate) fn finish_previous_spec(&mut self) {
+        self.had_vfs &= self.unfinished != Some(EMPTY_SPEC);
         self.applied_before = self.unfinished.take().or(self.applied_before);
     }
 

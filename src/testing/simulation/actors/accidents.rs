@@ -90,7 +90,7 @@ fn hide_labels(
 }
 
 /// Deletes the Node of a running server. The kubelet creates it again, and the labels follow later.
-fn register_again(world: &Rc<World>, server: &Rc<Server>) -> bool {
+pub(crate) fn register_again(world: &Rc<World>, server: &Rc<Server>) -> bool {
     let node = world.node(server);
     // The manual demands a drain before the deletion of a Node that uses DRA.
     let uses_dra = node.has_annotation(ALLOCATION) || node.has_annotation(ALLOCATION_MOVE);

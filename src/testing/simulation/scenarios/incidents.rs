@@ -14,10 +14,10 @@ use crate::{
     base::time,
     testing::simulation::{
         actors::{
-            accidents::replace_config,
+            accidents::{register_again, replace_config},
             administrator::act,
             faults::{break_server, disturb, glitch, replace},
-            nic::NicGlitch,
+            nic::{MAX_MTU, NicGlitch},
             operator::Platform,
             server::{Server, ServerFault, ServerPace},
         },
@@ -301,6 +301,28 @@ fn a_pause_does_not_hold_the_return_to_a_spec_that_the_node_finished_late() {
             assert_eq!(server.truth().nics[0].num_vfs(), 8);
             edit(world, |it| it.num_vfs = 8);
             wait_for(world, "the return", || wanted_vfs(world, server) == 8).await;
+        },
+    );
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn a_held_node_registers_again_after_a_failed_change_has_removed_its_vfs() {
+    run(
+        |_| {},
+        async |world, server| {
+            edit(world, |it| it.mtu = Some(MAX_MTU + 1));
+            let has_no_vfs = || server.truth().nics[0].num_vfs() == 0;
+            wait_for(world, "the failure", has_no_vfs).await;
+            act(world, "forbid drains", |_, it| set_limit(it, 0));
+            sleep(minutes(1)).await;
+            assert!(register_again(world, server));
+            sleep(minutes(5)).await;
+            edit(world, |it| it.is_vfio = true);
+            wait_for_request(world, server).await;
+            act(world, "close the window", |_, it| close_window(it));
+            let is_degraded = || world.state(server).reason("Degraded") == "ResourceNotOffered";
+            wait_for(world, "the loss", is_degraded).await;
         },
     );
 }

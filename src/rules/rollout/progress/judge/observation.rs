@@ -44,8 +44,12 @@ fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
     let has_earlier_vfs = state.written.configures
         && state.has_vfs()
         && offers.is_some_and(|it| it.node == node.identity);
-    let may_have_vfs =
-        state.vfs.iter().any(|(_, count)| *count > 0) || state.has_report_gaps() || has_earlier_vfs;
+    // A failed change can have removed the VFs, and a Node that registers again has no offers.
+    let had_vfs = state.written.configures && state.origin.had_vfs;
+    let may_have_vfs = had_vfs
+        || state.vfs.iter().any(|(_, count)| *count > 0)
+        || state.has_report_gaps()
+        || has_earlier_vfs;
     let mut resources = state.written.resources.with_former(node.former_resources());
     may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }
