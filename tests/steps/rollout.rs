@@ -24,7 +24,8 @@ pub(crate) const NODES: [&str; 5] = ["w-0", "w-1", "w-2", "w-3", "w-4"];
 /// The time during which something must not happen. The operator decides within two seconds.
 pub(crate) const A_WHILE: Duration = Duration::from_secs(4);
 
-/// A cluster whose nodes have four virtual functions each, and one pool.
+/// A cluster whose nodes have four virtual functions each, and one pool. The second node has an
+/// older config daemon.
 pub(crate) struct Rollout {
     pub(crate) scene: Scene,
     pub(crate) admin: User,
@@ -81,10 +82,14 @@ impl Rollout {
             scene.operator.argument(argument);
         }
         scene.operator.start()?;
+        let mut daemons = ConfigDaemons::default();
+        if count > 1 {
+            daemons.downgrade("w-1");
+        }
         let mut rollout = Self {
             scene,
             admin,
-            daemons: ConfigDaemons::default(),
+            daemons,
         };
         rollout.until(&vec![4; count]).await?;
         Ok(rollout)

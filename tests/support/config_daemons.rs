@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use http::Method;
 use serde_json::{Value, json};
 
 use super::NAMESPACE;
@@ -24,6 +25,9 @@ pub(crate) const STATE: &str = "sriovnetwork.openshift.io/state";
 pub(crate) const CURRENT: &str = "sriovnetwork.openshift.io/current-state";
 pub(crate) const DESIRED: &str = "sriovnetwork.openshift.io/desired-state";
 
+/// The message of the conditions that a config daemon writes.
+pub(crate) const DAEMON_MESSAGE: &str = "of the config daemon";
+
 /// The number of attempts and reboots after which a config daemon that fails is idle, as a real one
 /// is during its backoff.
 const RETRIES: u32 = 6;
@@ -36,6 +40,41 @@ pub(crate) async fn set_drain_request(admin: &User, node: &str, what: &str) -> R
         .merge(NODE_STATE, node, &annotate(DESIRED))
         .await
         .map(drop)
+}
+
+/// Writes a report as version 1.7 does: with `Ready` and `Progressing`, and by a forced apply.
+/// `state` is the node state that the config daemon has read.
+pub(crate) async fn apply_report(admin: &User, state: &Value, mut status: Value) -> Result<()> {
+    let [ready, progressing] = match text(&status, "/syncStatus") {
+        "InProgress" => [("False", "NotReady"), ("True", "ApplyingConfiguration")],
+        "Succeeded" => [
+            ("True", "NodeConfigurationReady"),
+            ("False", "NotProgressing"),
+        ],
+        _ => [("False", "NotReady"), ("False", "NotProgressing")],
+    };
+    let condition = |type_: &str, (status, reason): (&str, &str)| {
+        json!({
+            "type": type_, "status": status, "reason": reason, "message": DAEMON_MESSAGE,
+            "observedGeneration": state["metadata"]["generation"], "lastTransitionTime": "2026-01-01T00:00:00Z",
+        })
+    };
+    status["conditions"] = json!([
+        condition("Progressing", progressing),
+        condition("Ready", ready)
+    ]);
+    let name = text(state, "/metadata/name");
+    let applied = json!({
+        "apiVersion": NODE_STATE.api_version, "kind": NODE_STATE.name, "metadata": { "name": name },
+        "status": status,
+    });
+    let path = format!(
+        "{}/{name}/status?fieldManager=sriov-network-config-daemon&force=true",
+        NODE_STATE.collection(None)
+    );
+    let content_type = "application/apply-patch+yaml";
+    let answer = admin.call(Method::PATCH, &path, content_type, Some(&applied));
+    answer.await?.object().map(drop)
 }
 
 /// Writes the condition `Ready` of a node.
@@ -68,6 +107,7 @@ pub(crate) struct ConfigDaemons {
 
 /// The config daemon of one node.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ConfigDaemon {
     /// The generation of the node state that the node has.
     applied: i64,
@@ -80,6 +120,8 @@ pub(crate) struct ConfigDaemon {
     is_asking: bool,
     /// Never withdraws a request, as version 1.6 and later.
     keeps_request: bool,
+    /// Writes no conditions, as the versions before 1.7.
+    is_old: bool,
     pub(crate) behavior: DaemonBehavior,
     is_down: bool,
     /// The number of failed attempts or of reboots for this generation.
@@ -129,6 +171,12 @@ impl ConfigDaemons {
 
     pub(crate) fn set_behavior(&mut self, node: &str, behavior: DaemonBehavior) {
         self.nodes.entry(node.to_owned()).or_default().behavior = behavior;
+    }
+
+    /// Gives a node a config daemon that is older than 1.7.
+    #[allow(dead_code, reason = "the demo has no such node")]
+    pub(crate) fn downgrade(&mut self, node: &str) {
+        self.nodes.entry(node.to_owned()).or_default().is_old = true;
     }
 
     /// Makes the config daemons keep a request that they no longer need.
@@ -245,10 +293,11 @@ impl ConfigDaemon {
             DaemonStep::Report(sync_status, interfaces) => {
                 let nics = nics::reported(&state["status"]["interfaces"], &interfaces);
                 let status = json!({ "syncStatus": sync_status, "interfaces": nics });
-                admin
-                    .merge_status(NODE_STATE, name, &status)
-                    .await
-                    .map(drop)
+                if self.is_old {
+                    admin.merge_status(NODE_STATE, name, &status).await?;
+                    return Ok(());
+                }
+                apply_report(admin, state, status).await
             }
             DaemonStep::Ask(what) => set_drain_request(admin, name, what).await,
             DaemonStep::ReplacePlugin => self.replace_plugin(admin, name).await,

@@ -62,10 +62,15 @@ fn condition_path(condition: &Value) -> String {
     format!("{CONDITIONS}\nk:{{\"type\":{}}}", condition["type"])
 }
 
+fn is_condition(path: &str) -> bool {
+    let parents = path.rsplit_once(SEPARATOR);
+    parents.is_some_and(|(parents, _)| parents == CONDITIONS)
+}
+
 fn entries(object: &Value) -> Vec<ManagedEntry<'_>> {
     fn collect(tree: &Value, path: String, found: &mut BTreeSet<String>) {
         match tree.as_object() {
-            Some(members) if !members.is_empty() => {
+            Some(members) if !members.is_empty() && !is_condition(&path) => {
                 for (name, member) in members {
                     collect(member, format!("{path}\n{name}"), found);
                 }
@@ -188,7 +193,13 @@ impl ManagedEntry<'_> {
         }
         for path in &self.owned {
             let names = path.split(SEPARATOR).skip(1);
-            *names.fold(&mut entry["fieldsV1"], |at, name| &mut at[name]) = json!({});
+            let field = names.fold(&mut entry["fieldsV1"], |at, name| &mut at[name]);
+            // The operator finds the owner of a condition by its status.
+            *field = if is_condition(path) {
+                json!({ "f:status": {} })
+            } else {
+                json!({})
+            };
         }
         entry
     }

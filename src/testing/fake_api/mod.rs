@@ -239,6 +239,20 @@ impl FakeWriter<'_> {
         self.api.0.lock().patch(&request, &patch).ok();
     }
 
+    /// Applies the status with force.
+    pub(crate) fn apply_status(&self, collection: &str, name: &str, status: Value) {
+        let mut request = self.request(collection, name);
+        request.subresource = "status".into();
+        request.query.insert("force".into(), "true".into());
+        let mut state = self.api.0.lock();
+        let live = state.get(&request.path).unwrap_or_default();
+        let mut config = Value::from_iter([("status", status)]);
+        for field in ["apiVersion", "kind"] {
+            config[field] = live[field].clone();
+        }
+        state.apply(&request, &config).ok();
+    }
+
     /// Deletes an object. Without `grace_seconds`, a pod gets its own grace period.
     pub(crate) fn delete(&self, collection: &str, name: &str, grace_seconds: Option<u64>) {
         let options = Value::from_iter([("gracePeriodSeconds", grace_seconds)]);

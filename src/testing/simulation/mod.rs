@@ -39,11 +39,15 @@ use std::{collections::BTreeSet, env, ops::Range, time::Duration};
 
 use self::{
     journal::Detail,
-    seeds::{seed, situations::SITUATIONS, summary::Summary},
+    seeds::{pinned, seed, situations::SITUATIONS, summary::Summary},
 };
 use crate::base::time;
 
 const FIXED_SEEDS: Range<u64> = 0..8;
+
+fn assert_passed(seeds: &'static [u64]) {
+    Summary::of_seeds(seeds.iter().copied(), Duration::MAX).assert_passed();
+}
 
 #[test]
 fn the_first_seed_passes_all_checks() {
@@ -56,43 +60,34 @@ fn fixed_seeds_pass_all_checks() {
     Summary::of_seeds(FIXED_SEEDS.skip(1), Duration::MAX).assert_passed();
 }
 
-/// In these seeds, the leader changes after the reboot of a drained node, and after its uncordon.
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_new_leader_restarts_only_the_right_pods() {
-    Summary::of_seeds([27_010_437, 27_010_465].into_iter(), Duration::MAX).assert_passed();
+    assert_passed(pinned::NEW_LEADERS);
 }
 
-/// In this seed, a pool is created while a drained node lacks the label that the pool selects.
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_new_pool_counts_a_drained_node_without_its_label() {
-    Summary::of_seeds([27_010_454].into_iter(), Duration::MAX).assert_passed();
+    assert_passed(pinned::NEW_POOL);
 }
 
-/// In these seeds, a canary fails after it has passed, NICs exchange their names and lose a
-/// resource, and VFs without a driver count as lost settings.
 #[test]
 #[ignore = "slow: make test-all"]
 fn the_checks_accept_true_failures() {
-    let seeds = [27_010_428, 27_010_599, 1_799_097_495_195, 910_084];
-    Summary::of_seeds(seeds.into_iter(), Duration::MAX).assert_passed();
+    assert_passed(pinned::TRUE_FAILURES);
 }
 
-/// In this seed, the canary of a deleted policy passes between two restores.
 #[test]
 #[ignore = "slow: make test-all"]
 fn a_canary_proves_a_deletion_after_a_restore() {
-    Summary::of_seeds([2_701_050_906].into_iter(), Duration::MAX).assert_passed();
+    assert_passed(pinned::RESTORES);
 }
 
-/// In these seeds, only the node state records the former resource of a pod, and an old config
-/// daemon requests a reboot while the same files disable its plugin.
 #[test]
 #[ignore = "slow: make test-all"]
 fn the_plan_names_the_pods_of_unusual_drains() {
-    let seeds = [2_701_051_084, 2_701_051_096];
-    Summary::of_seeds(seeds.into_iter(), Duration::MAX).assert_passed();
+    assert_passed(pinned::UNUSUAL_DRAINS);
 }
 
 #[test]

@@ -62,6 +62,24 @@ pub(super) const RESTART_AFTER_DRAIN: &str = "sriovnetwork.openshift.io/restart-
 pub(super) const ALLOCATION: &str = "sriovnetwork.openshift.io/device-allocation";
 pub(super) const ALLOCATION_MOVE: &str = "sriovnetwork.openshift.io/device-allocation-move";
 
+/// The message of the conditions that the config daemon 1.7 writes.
+pub(super) const DAEMON_MESSAGE: &str = "of the config daemon";
+/// The causes that keep a node from its change, each with its reason of `Progressing`.
+const WAITS: [(&str, &str); 12] = [
+    ("Paused", "Paused"),
+    ("InvalidPolicy", "Paused"),
+    ("InvalidHold", "Paused"),
+    ("TrialNotStored", "Paused"),
+    ("WaitingForCanary", "WaitingForCanary"),
+    ("CanaryFailed", "CanaryFailed"),
+    ("OutsideMaintenanceWindow", "OutsideMaintenanceWindow"),
+    ("LabelMissing", "LabelMissing"),
+    ("ObjectMissing", "ObjectMissing"),
+    ("NoPolicy", "NoPolicy"),
+    ("ResourceInUse", "ResourceInUse"),
+    ("PluginConfigFull", "DevicePluginConfigFull"),
+];
+
 pub(super) const IDLE: &str = "Idle";
 pub(super) const DRAIN_REQUIRED: &str = "Drain_Required";
 pub(super) const REBOOT_REQUIRED: &str = "Reboot_Required";
@@ -83,6 +101,11 @@ pub(super) trait ObjectFields {
     /// Returns true if the condition has the status `True`.
     fn is(&self, type_: &str) -> bool;
     fn reason(&self, type_: &str) -> &str;
+    /// Returns the reason why a node state keeps its settings, also while the config daemon owns
+    /// `Progressing`.
+    fn wait(&self) -> &'static str;
+    /// Returns true if the text of that wait contains this text.
+    fn waits_with(&self, text: &str) -> bool;
     /// Returns true if the drain of this node state has begun and not ended.
     fn is_in_drain(&self) -> bool;
     fn is_cordoned(&self) -> bool;
@@ -141,6 +164,16 @@ impl ObjectFields for Value {
         self.condition(type_)["reason"].text()
     }
 
+    fn wait(&self) -> &'static str {
+        let cause = first_cause(self);
+        let row = WAITS.iter().find(|row| cause["reason"] == row.0);
+        row.map_or("", |row| row.1)
+    }
+
+    fn waits_with(&self, text: &str) -> bool {
+        !self.wait().is_empty() && first_cause(self)["text"].text().contains(text)
+    }
+
     fn is_in_drain(&self) -> bool {
         [DRAINING, DRAIN_COMPLETE].contains(&self.annotation(CURRENT_STATE))
     }
@@ -148,6 +181,11 @@ impl ObjectFields for Value {
     fn is_cordoned(&self) -> bool {
         self["spec"]["unschedulable"] == true
     }
+}
+
+fn first_cause(state: &Value) -> Value {
+    let causes = state.condition("Causes")["message"].text();
+    causes.parse::<Value>().map_or_default(|all| all[0].clone())
 }
 
 /// Returns the entry of a NIC in the spec or the status of a node state, or null.

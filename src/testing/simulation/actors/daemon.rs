@@ -28,13 +28,16 @@ use crate::testing::{
 
 /// The longest wait for a pod of the device plugin.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const REBOOT_LIMIT: &str =
+    "reached maximum number of allowed reboots (5) while trying to configure node";
 const FIRST_BACKOFF: Duration = Duration::from_millis(5);
 const LONGEST_BACKOFF: Duration = Duration::from_secs(1000);
 
 /// One process of the config daemon.
 pub(crate) struct ConfigDaemon {
     world: Rc<World>,
-    server: Rc<Server>,
+    pub(super) server: Rc<Server>,
+    pub(super) version: DaemonVersion,
     has_firmware_plugin: bool,
     uses_systemd: bool,
     /// The number outlasts a node state that is created again.
@@ -48,14 +51,25 @@ enum Requeue {
     Never,
     /// The config daemon looks at the host every 30 seconds.
     Poll,
+    /// The same, while the config daemon waits for its drain.
+    Drain,
     Backoff,
 }
 
 impl ConfigDaemon {
     pub(crate) async fn run(world: Rc<World>, server: Rc<Server>, arguments: Vec<Value>) {
+        let version = if world.platform.is_mixed && server.random.percent(50) {
+            DaemonVersion::V1_7
+        } else {
+            world.platform.daemons
+        };
+        world
+            .journal
+            .count(format!("server: with config daemon {version:?}"));
         let mut daemon = Self {
             world,
             server,
+            version,
             has_firmware_plugin: !arguments.contains(&"--disable-plugins=mellanox".into()),
             uses_systemd: arguments.contains(&"--use-systemd-service".into()),
             applied_generation: 0,
@@ -75,7 +89,7 @@ impl ConfigDaemon {
                 .change(|truth| truth.work.is_asleep = is_asleep);
             backoff = match requeue {
                 Requeue::Backoff => LONGEST_BACKOFF.min(backoff * 2),
-                Requeue::Never | Requeue::Poll => FIRST_BACKOFF,
+                Requeue::Never | Requeue::Poll | Requeue::Drain => FIRST_BACKOFF,
             };
             let server = &daemon.server;
             let changed = async {
@@ -90,7 +104,7 @@ impl ConfigDaemon {
                     Requeue::Backoff => sleep(backoff).await,
                     // A poll without a change of the host has no effect, so the simulation skips
                     // it.
-                    Requeue::Poll => {
+                    Requeue::Poll | Requeue::Drain => {
                         server
                             .wait_until(|| server.truth().host_changes != host_changes)
                             .await;
@@ -102,6 +116,7 @@ impl ConfigDaemon {
                 biased;
                 () = changed => {}
                 () = requeued => {}
+                () = daemon.report_wait(&state), if matches!(requeue, Requeue::Drain) => {}
             }
         }
     }
@@ -115,7 +130,9 @@ impl ConfigDaemon {
             || any_nic(&self.server, spec, |nic, entry| {
                 !entry.is_null() && nic.differs(entry)
             });
-        if self.applied_generation == state.generation() && !has_drifted {
+        let has_request =
+            self.version == DaemonVersion::V1_7 && state.annotation(DESIRED_STATE) != IDLE;
+        if self.applied_generation == state.generation() && !has_drifted && !has_request {
             self.stay_idle(state);
             return Requeue::Poll;
         }
@@ -134,7 +151,11 @@ impl ConfigDaemon {
             }
             truth.work.is_open = true;
         });
-        self.report("InProgress", state["status"]["lastSyncError"].clone());
+        self.report(
+            state,
+            "InProgress",
+            state["status"]["lastSyncError"].clone(),
+        );
         self.wants_iommu |= needs_iommu(spec);
         self.run_host_tools().await;
         // The kernel arguments precede the request, so that any boot applies them.
@@ -194,9 +215,13 @@ impl ConfigDaemon {
         let status = &state["status"];
         let is_first_and_empty = state.generation() == 1 && state["spec"]["interfaces"].is_null();
         if is_first_and_empty {
-            self.report("Succeeded", Value::Null);
+            self.report(state, "Succeeded", Value::Null);
         } else if without_vfs(&self.nic_reports()) != without_vfs(&status["interfaces"]) {
-            self.report(status["syncStatus"].text(), status["lastSyncError"].clone());
+            self.report(
+                state,
+                status["syncStatus"].text(),
+                status["lastSyncError"].clone(),
+            );
         }
         if !state["spec"]["interfaces"].is_null() {
             self.unblock_plugin();
@@ -222,12 +247,11 @@ impl ConfigDaemon {
         if state.is_in_drain() {
             // A drain for a reboot evicts more pods, so the latest version ends the other drain
             // first.
-            if needs_reboot && request != REBOOT_REQUIRED && !self.world.platform.has_old_daemons()
-            {
+            if needs_reboot && request != REBOOT_REQUIRED && self.version > DaemonVersion::V1_6 {
                 self.request_after(state, IDLE);
-                return Some(Requeue::Poll);
+                return Some(Requeue::Drain);
             }
-            return (progress != DRAIN_COMPLETE).then_some(Requeue::Poll);
+            return (progress != DRAIN_COMPLETE).then_some(Requeue::Drain);
         }
         if self.world.intent().disables_drain {
             return None;
@@ -247,11 +271,10 @@ impl ConfigDaemon {
                     DRAIN_REQUIRED
                 },
             );
-            return Some(Requeue::Poll);
+            return Some(Requeue::Drain);
         }
         // Only version 1.5 withdraws a request that it no longer needs.
-        (request != IDLE && self.world.platform.daemons != DaemonVersion::V1_5)
-            .then_some(Requeue::Never)
+        (request != IDLE && self.version != DaemonVersion::V1_5).then_some(Requeue::Never)
     }
 
     async fn apply(&mut self, state: &Value, needs_reboot: bool) -> Requeue {
@@ -267,6 +290,12 @@ impl ConfigDaemon {
         if !is_old {
             self.restart_plugin().await;
         }
+        if needs_reboot && !self.count_reboot(state) {
+            self.note("gives up its reboots");
+            self.report(state, "Failed", REBOOT_LIMIT.into());
+            self.server.change(ServerTruth::record_setback);
+            return Requeue::Never;
+        }
         if needs_reboot {
             self.reboot(spec).await;
             return pending().await;
@@ -274,8 +303,8 @@ impl ConfigDaemon {
         if !self.uses_systemd && !self.configure_nics(spec, &nics).await {
             self.note("fails to configure a NIC");
             self.server.change(ServerTruth::record_setback);
-            if self.world.platform.daemons == DaemonVersion::V1_5 {
-                self.report("Failed", "cannot configure sriov interfaces".into());
+            if self.version == DaemonVersion::V1_5 {
+                self.report(state, "Failed", "cannot configure sriov interfaces".into());
             }
             return Requeue::Backoff;
         }
@@ -303,12 +332,13 @@ impl ConfigDaemon {
         self.request(IDLE);
         sleep(self.server.random.seconds(0..=8)).await;
         self.applied_generation = state.generation();
+        self.server.change(|truth| truth.counted_reboots = (0, 0));
         if let Some(Err(error)) = self.boot_result() {
-            self.report("Failed", error.into());
+            self.report(state, "Failed", error.into());
             self.server.change(ServerTruth::record_setback);
             return Requeue::Poll;
         }
-        self.report("Succeeded", Value::Null);
+        self.report(state, "Succeeded", Value::Null);
         self.server.change(|truth| {
             truth.applied_spec = spec.clone();
             truth.record_idle();
@@ -385,6 +415,19 @@ impl ConfigDaemon {
         self.server.wait_until(|| holders().is_empty()).await;
     }
 
+    /// Returns false if version 1.7 has rebooted the node too often for this generation.
+    fn count_reboot(&self, state: &Value) -> bool {
+        self.version < DaemonVersion::V1_7
+            || self.server.change(|truth| {
+                let (generation, count) = &mut truth.counted_reboots;
+                if std::mem::replace(generation, state.generation()) != state.generation() {
+                    *count = 0;
+                }
+                *count += 1;
+                *count <= 5
+            })
+    }
+
     async fn reboot(&self, spec: &Value) {
         self.note("reboots the node");
         self.server.change(|truth| {
@@ -451,34 +494,17 @@ impl ConfigDaemon {
         }
     }
 
-    fn report(&self, sync_status: &str, error: Value) {
-        let mut status = json!({ "syncStatus": sync_status, "system": { "rdmaMode": "shared" } });
-        status["lastSyncError"] = error;
-        status["interfaces"] = self.nic_reports();
-        self.writer()
-            .merge_status(STATES, &self.server.name, status);
-    }
-
-    fn nic_reports(&self) -> Value {
-        let nics: Vec<Value> = self.server.truth().found_nics().map(Nic::report).collect();
-        if nics.is_empty() {
-            Value::Null
-        } else {
-            nics.into()
-        }
-    }
-
     fn plugin_pods(&self) -> Vec<Arc<Value>> {
         let mut pods = self.world.pods_on(&self.server.name);
         pods.retain(|pod| pod.label("app") == DEVICE_PLUGIN);
         pods
     }
 
-    fn state(&self) -> Arc<Value> {
+    pub(super) fn state(&self) -> Arc<Value> {
         self.world.state(&self.server)
     }
 
-    fn writer(&self) -> FakeWriter<'_> {
+    pub(super) fn writer(&self) -> FakeWriter<'_> {
         self.world.api.writer("config-daemon")
     }
 

@@ -13,6 +13,7 @@ pub(super) mod accidents;
 pub(super) mod administrator;
 pub(super) mod agents;
 pub(super) mod daemon;
+mod daemon_reports;
 pub(super) mod faults;
 pub(super) mod fleet;
 pub(super) mod installation;

@@ -43,6 +43,8 @@ const OTHER_CONTROLLERS: [&str; 4] = [
 pub(crate) struct Platform {
     pub(crate) is_openshift: bool,
     pub(crate) daemons: DaemonVersion,
+    /// Each new pod of the config daemon has either that version or 1.7.
+    pub(crate) is_mixed: bool,
     /// The seed has accidents, and nodes that join and leave.
     pub(crate) has_accidents: bool,
     pub(crate) has_dra: bool,
@@ -53,20 +55,23 @@ pub(crate) struct Platform {
     pub(crate) has_period: bool,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum DaemonVersion {
     /// Reports its failures, and withdraws a request that it no longer needs.
     V1_5,
     /// Keeps each request, even if its drain becomes a reboot.
     V1_6,
     /// Asks again if its drain becomes a reboot, and lets the device plugin wait for its work.
+    Commit249e200,
+    /// Also applies `Ready` and `Progressing`, and fails after five reboots for one spec.
     #[default]
-    Latest,
+    V1_7,
 }
 
 impl Platform {
+    /// Returns true if a config daemon cannot let the device plugin wait.
     pub(crate) fn has_old_daemons(self) -> bool {
-        self.daemons != DaemonVersion::Latest
+        self.daemons < DaemonVersion::Commit249e200
     }
 }
 

@@ -8,6 +8,7 @@ use tokio::{task::spawn_local, time::sleep};
 
 use super::{
     administrator,
+    daemon::REBOOT_LIMIT,
     kubelet::key,
     server::{Server, ServerTruth},
 };
@@ -60,12 +61,13 @@ async fn restart_daemon(world: Rc<World>, server: Rc<Server>) {
     }
 }
 
-/// Reboots a repaired server whose condition says that the operator has stopped its reboots.
+/// Reboots a repaired server whose condition says that its reboots have been stopped.
 async fn reboot_stopped(world: Rc<World>, server: Rc<Server>) {
     let is_asked = || {
         let state = world.state(&server);
         let message = state.condition("Degraded")["message"].text();
-        message.contains("when you reboot the node") && server.truth().has_daemon_since.is_some()
+        (message.contains("when you reboot the node") || message.contains(REBOOT_LIMIT))
+            && server.truth().has_daemon_since.is_some()
     };
     loop {
         server.wait_until(is_asked).await;
@@ -99,10 +101,9 @@ async fn give_up_canary(world: Rc<World>, server: Rc<Server>) {
 async fn start_again(world: Rc<World>, server: Rc<Server>) {
     let is_asked = || {
         let state = world.state(&server);
-        let message = state.condition("Progressing")["message"].text();
         world.intent().policies.is_empty()
-            && message.contains("delete its SriovNetworkNodeState")
-            && state.reason("Progressing") == "NoPolicy"
+            && state.waits_with("delete its SriovNetworkNodeState")
+            && state.wait() == "NoPolicy"
     };
     server.wait_until(is_asked).await;
     world.journal.count("action: delete a kept node state");
@@ -129,12 +130,7 @@ async fn accept_loss(world: Rc<World>, server: Rc<Server>) {
 
 /// Removes the trial of a pool whose canaries are gone, if the hold of this node asks for that.
 async fn start_new_trial(world: Rc<World>, server: Rc<Server>) {
-    let is_asked = || {
-        let state = world.state(&server);
-        state.condition("Progressing")["message"]
-            .text()
-            .contains(TRIALS)
-    };
+    let is_asked = || world.state(&server).waits_with(TRIALS);
     loop {
         server.wait_until(is_asked).await;
         // The other steps of the repair can end the hold.

@@ -166,6 +166,8 @@ pub(crate) struct ServerTruth {
     /// number of VFs.
     pub(crate) lost_by_rename: BTreeMap<String, u64>,
     pub(crate) boot_service: Option<BootService>,
+    /// The generation and the number of reboots that the config daemon 1.7 stores on the host.
+    pub(crate) counted_reboots: (u64, u32),
     pub(crate) work: SpecWork,
     /// The config daemon has really failed or stalled, and has not succeeded since.
     pub(crate) is_failing: bool,

@@ -346,7 +346,7 @@ fn takes_part(world: &World, server: &Server) -> bool {
 fn hold_of(state: &Value) -> Option<&str> {
     HOLD_REASONS
         .into_iter()
-        .find(|reason| *reason == state.reason("Progressing"))
+        .find(|reason| *reason == state.wait())
 }
 
 fn has_problem(state: &Value) -> bool {
@@ -354,7 +354,11 @@ fn has_problem(state: &Value) -> bool {
 }
 
 fn reasons(state: &Value) -> [&str; 3] {
-    ["Progressing", "Degraded", "DrainDegraded"].map(|type_| state.reason(type_))
+    [
+        state.wait(),
+        state.reason("Degraded"),
+        state.reason("DrainDegraded"),
+    ]
 }
 
 fn commands(world: &World) -> Commands {

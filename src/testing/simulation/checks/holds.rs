@@ -165,14 +165,14 @@ pub(super) fn check_settled(world: &World, server: &Server) {
     let intent = world.intent();
     let state = world.state(server);
     let truth = server.truth();
-    let is_held = is_held(world, name, true) || HOLD_REASONS.contains(&state.reason("Progressing"));
+    let is_held = is_held(world, name, true) || HOLD_REASONS.contains(&state.wait());
     if !is_held || truth.is_away() {
         return;
     }
     let fail = |check, rule| world.journal.fail(check, rule, name);
     // A known limit: a node with two obstacles can show only one.
     let is_blocked = state.is("DrainDegraded") && state.is_in_drain();
-    let shows_other_obstacle = is_blocked || state.reason("Progressing") == "NoPolicy";
+    let shows_other_obstacle = is_blocked || state.wait() == "NoPolicy";
     if !state.is("Degraded") && !is_blocked && !truth.is_repeating() && offers_less(world, server) {
         fail(
             Check::Settling,
@@ -189,7 +189,7 @@ pub(super) fn check_settled(world: &World, server: &Server) {
         let has_lost_vfs = truth.nics.iter().all(|nic| nic.num_vfs() == 0)
             && !resources(&truth.applied_spec).is_empty()
             && !resources(&state["spec"]).is_empty();
-        let waits = state.reason("Progressing") == "OutsideMaintenanceWindow";
+        let waits = state.wait() == "OutsideMaintenanceWindow";
         let draining = world.members().filter(|it| world.state(it).is_in_drain());
         let has_place = draining.count() < intent.max_unavailable(name);
         if waits && has_place && has_lost_vfs && is_drain_harmless(world, server) {
@@ -220,7 +220,7 @@ pub(super) fn check_settled(world: &World, server: &Server) {
             Check::Holds,
             "a hold keeps a node from the spec that it last applied",
         );
-    } else if is_paused && state.reason("Progressing") != "Paused" && !shows_other_obstacle {
+    } else if is_paused && state.wait() != "Paused" && !shows_other_obstacle {
         fail(
             Check::Reasons,
             "the conditions of a node do not name its pause",

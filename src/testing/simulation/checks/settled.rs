@@ -18,8 +18,8 @@ use crate::testing::simulation::{
     intent::{Intent, NodeGroup, policy_name},
     journal::describe,
     objects::{
-        CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DESIRED_STATE, DRAIN_COMPLETE, IDLE,
-        NODE_REQUEST, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES,
+        CANARY_SINCE, CURRENT_STATE, DAEMON_LABEL, DAEMON_MESSAGE, DESIRED_STATE, DRAIN_COMPLETE,
+        IDLE, NODE_REQUEST, ObjectFields, POLICIES, REBOOT_REQUIRED, STATES,
     },
     world::World,
 };
@@ -70,10 +70,11 @@ pub(crate) fn check_outcome(world: &World, activity: &Activity) {
             );
         }
         holds::check_settled(world, server);
+        check_own_conditions(world, &state);
         let Some(gap) = find_gap(world, server) else {
             continue;
         };
-        let waits_for_others = state.reason("Progressing") == "WaitingForCanary"
+        let waits_for_others = state.wait() == "WaitingForCanary"
             || state.reason("DrainComplete") == "DrainPending"
             || gap == MODE_GAP;
         let facts = format!("{name}: {gap}; {}", state.condition("Ready")["message"]);
@@ -95,6 +96,22 @@ pub(crate) fn check_outcome(world: &World, activity: &Activity) {
         }
     }
     check_policies(world);
+}
+
+/// Checks that the operator writes `Ready` and `Progressing`, unless the config daemon is at work.
+fn check_own_conditions(world: &World, state: &Value) {
+    let is_of_daemon = |type_| state.condition(type_)["message"] == DAEMON_MESSAGE;
+    let rule = if is_of_daemon("Ready") || is_of_daemon("Progressing") {
+        if state["status"]["syncStatus"] == "InProgress" {
+            return;
+        }
+        "the conditions of a config daemon outlast its work"
+    } else if !state.wait().is_empty() && state.reason("Progressing") != state.wait() {
+        "Progressing does not name the wait of a node"
+    } else {
+        return;
+    };
+    world.journal.fail(Check::Reasons, rule, state.name());
 }
 
 /// Checks in a calm cluster that a drain which has not begun is blocked only while the cause
@@ -234,7 +251,7 @@ fn names_true_obstacle(world: &World, server: &Server) -> bool {
     let name = &server.name;
     let intent = world.intent();
     let state = world.state(server);
-    let is_held = match state.reason("Progressing") {
+    let is_held = match state.wait() {
         "Paused" => intent.is_paused(name) || intent.exceeds(name, &server.truth().nics),
         "OutsideMaintenanceWindow" => holds::is_held(world, name, true),
         "NoPolicy" => intent.policies.is_empty(),

@@ -30,7 +30,7 @@ async fn delete_policy(world: &World) {
     act(world, "delete the policy", |_, it| it.policies.clear());
     sleep(minutes(1)).await;
     for server in world.members() {
-        assert_eq!(world.state(server).reason("Progressing"), "ResourceInUse");
+        assert_eq!(world.state(server).wait(), "ResourceInUse");
     }
 }
 

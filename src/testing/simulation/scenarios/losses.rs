@@ -219,7 +219,7 @@ fn a_canary_that_loses_vfs_of_another_resource_fails() {
         });
         wait_for(&world, "the drain", || world.node(canary).is_cordoned()).await;
         canary.change(|truth| truth.fault = Some(ServerFault::OffersTooFew));
-        let has_failed = || world.state(other).reason("Progressing") == "CanaryFailed";
+        let has_failed = || world.state(other).wait() == "CanaryFailed";
         wait_for(&world, "the failed trial", has_failed).await;
         assert_eq!(wanted_vfs(&world, other), 4);
     });

@@ -36,7 +36,11 @@ fn delete_pods_with_vfs(world: &World) {
 #[test]
 #[ignore = "slow: make test-all"]
 fn two_quick_edits_reboot_no_node_with_pods_although_its_host_tools_are_slow() {
-    for daemons in [DaemonVersion::V1_6, DaemonVersion::Latest] {
+    for daemons in [
+        DaemonVersion::V1_6,
+        DaemonVersion::Commit249e200,
+        DaemonVersion::V1_7,
+    ] {
         in_virtual_time(async {
             let platform = Platform {
                 daemons,

@@ -11,7 +11,7 @@ use crate::testing::{
         actors::{
             installation,
             nic::Nic,
-            operator::Platform,
+            operator::{DaemonVersion, Platform},
             server::{Server, ServerFault, ServerPace},
         },
         intent::Intent,
@@ -84,7 +84,10 @@ fn recorded_node() -> Rc<World> {
     let mut intent = Intent::default();
     intent.zones.insert(NODE.to_owned(), "a");
     Rc::new(World::new(
-        Platform::default(),
+        Platform {
+            daemons: DaemonVersion::Commit249e200,
+            ..Platform::default()
+        },
         vec![server],
         intent,
         Random::new(2),

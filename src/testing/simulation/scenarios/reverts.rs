@@ -7,8 +7,8 @@ use tokio::time::{Instant, sleep};
 
 use super::script::{
     ADMIN, POOL, PROGRESS_TIMEOUT, add_pool, assert_stays, find_pod, has_message, is_drained,
-    is_idle, is_rolled_out, minutes, ready_cluster, ready_cluster_on, wait_exactly, wait_for,
-    wait_for_event, wanted_vfs,
+    is_idle, is_rolled_out, minutes, policy, ready_cluster, ready_cluster_on, wait_exactly,
+    wait_for, wait_for_event, wanted_vfs,
 };
 use crate::testing::simulation::{
     actors::{
@@ -133,7 +133,7 @@ fn a_node_with_a_newer_spec_does_not_count_as_drained_without_its_cordon() {
 #[ignore = "slow: make test-all"]
 fn a_cancellation_survives_each_fault_of_each_write() {
     use WriteFault::{Fails, LosesAnswer, StopsLeader};
-    for daemons in [DaemonVersion::V1_6, DaemonVersion::Latest] {
+    for daemons in [DaemonVersion::V1_6, DaemonVersion::V1_7] {
         in_virtual_time(async {
             let platform = Platform {
                 daemons,
@@ -227,7 +227,7 @@ fn a_config_daemon_that_does_not_stop_blocks_no_other_node_and_is_named() {
         let admin = world.api.writer(ADMIN);
         admin.merge(PODS, &pod, &finalizers(json!(["example.com/stuck"])));
         revert_before_drain(&world, MORE_VFS).await;
-        let restarts = || has_message(&world.state(stuck), "Ready", "restarts the config daemon");
+        let restarts = || has_message(&policy(&world), "Ready", "restarts the config daemon");
         let began = wait_for(&world, "the cancellation", restarts).await;
         set_limit(&world, 1);
         wait_for(&world, "the other node", || world.state(other).is("Ready")).await;
@@ -309,7 +309,7 @@ fn the_deletion_of_a_kept_node_state_ends_the_wait_for_a_policy() {
         let world = reinstall_without_policy().await;
         let server = &world.servers[0];
         let advice = "delete its SriovNetworkNodeState, which drains a node with VFs";
-        let waits = || has_message(&world.state(server), "Progressing", advice);
+        let waits = || world.state(server).waits_with(advice);
         wait_for(&world, "the wait for a policy", waits).await;
         assert_stays(&world, "the settings", || wanted_vfs(&world, server) == 4).await;
         world.api.delete(STATES, &server.name);

@@ -26,7 +26,7 @@ fn select_nic(world: &World, policy: &str, name: &str) {
 }
 
 fn is_held(world: &World, server: &Server) -> bool {
-    has_message(&world.state(server), "Progressing", "correct or delete")
+    world.state(server).waits_with("correct or delete")
 }
 
 #[test]

@@ -279,8 +279,8 @@ fn the_others_follow_a_canary_after_10_minutes_although_the_leader_stops() {
         sleep(CANARY_READY_FOR / 2).await;
         for server in others {
             let state = world.state(server);
-            assert_eq!(state.reason("Progressing"), "WaitingForCanary");
-            assert!(has_message(&state, "Progressing", "ready for 10m"));
+            assert_eq!(state.wait(), "WaitingForCanary");
+            assert!(state.waits_with("ready for 10m"));
             assert!(!state.has_annotation(CANARY_SINCE));
         }
         world.operator.stop();
@@ -314,7 +314,7 @@ fn a_canary_whose_config_daemon_is_away_for_30_minutes_has_failed() {
         let world = lose_canary().await;
         let other = &world.servers[1];
         let limit = (Instant::now(), AWAY_TIME);
-        let has_failed = || world.state(other).reason("Progressing") == "CanaryFailed";
+        let has_failed = || world.state(other).wait() == "CanaryFailed";
         wait_exactly(&world, limit, "the failed trial", has_failed).await;
         assert_eq!(wanted_vfs(&world, other), 4);
     });

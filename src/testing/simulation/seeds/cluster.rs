@@ -10,6 +10,7 @@ use tokio::{
     time::sleep,
 };
 
+use super::pinned::is_pinned;
 use crate::{
     base::time,
     testing::{
@@ -35,6 +36,8 @@ use crate::{
 
 /// Separates the numbers that decide about accidents from the other numbers of a seed.
 const ACCIDENT_STREAM: u64 = 20680;
+/// The same for the version 1.7 of the config daemon.
+const FLEET_STREAM: u64 = 17;
 
 /// Runs a future in virtual time, which begins at the same moment in each run.
 pub(crate) fn in_virtual_time<T>(run: impl Future<Output = T>) -> T {
@@ -91,11 +94,21 @@ pub(crate) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     } else if has_accidents && !has_dra && random.percent(35) {
         DaemonVersion::V1_6
     } else {
-        DaemonVersion::Latest
+        DaemonVersion::Commit249e200
     };
+    // A pinned seed has its situation only with the config daemons for which it was found.
+    let fleet = Random::new(seed ^ FLEET_STREAM).fork();
+    let is_free = !is_pinned(seed);
+    let is_upgraded = is_free && daemons == DaemonVersion::Commit249e200 && fleet.percent(70);
+    let is_mixed = is_free && daemons != DaemonVersion::V1_5 && !is_upgraded && fleet.percent(50);
     let platform = Platform {
         is_openshift,
-        daemons,
+        daemons: if is_upgraded {
+            DaemonVersion::V1_7
+        } else {
+            daemons
+        },
+        is_mixed,
         has_accidents,
         has_dra,
         // A move to DRA would wait without end for the agents with VFs.

@@ -5,6 +5,7 @@
 pub(super) mod cluster;
 pub(super) mod late_watches;
 pub(super) mod mistakes;
+pub(super) mod pinned;
 mod planned_changes;
 pub(super) mod renames;
 mod resets;

@@ -71,9 +71,7 @@ pub(crate) const SITUATIONS: [Situation; 21] = [
     (
         85,
         "two policies change for different nodes that share their canaries",
-        |it| {
-            it.state.reason("Progressing") == "WaitingForCanary" && it.has_canary_of_other_policy()
-        },
+        |it| it.state.wait() == "WaitingForCanary" && it.has_canary_of_other_policy(),
     ),
     (619, "a pause holds the new spec of a failed node", |it| {
         it.is_paused()

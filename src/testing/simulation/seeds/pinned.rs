@@ -1,0 +1,27 @@
+//! The seeds that the tests run for their courses.
+
+use super::situations::SITUATIONS;
+
+/// The leader changes after the reboot of a drained node, and after its uncordon.
+pub(crate) const NEW_LEADERS: &[u64] = &[27_010_437, 27_010_465];
+/// A pool is created while a drained node lacks the label that the pool selects.
+pub(crate) const NEW_POOL: &[u64] = &[27_010_454];
+/// A canary fails after it has passed, NICs exchange their names and lose a resource, and VFs
+/// without a driver count as lost settings.
+pub(crate) const TRUE_FAILURES: &[u64] = &[27_010_428, 27_010_599, 1_799_097_495_195, 910_084];
+/// The canary of a deleted policy passes between two restores.
+pub(crate) const RESTORES: &[u64] = &[2_701_050_906];
+/// Only the node state records the former resource of a pod, and an old config daemon requests a
+/// reboot while the same files disable its plugin.
+pub(crate) const UNUSUAL_DRAINS: &[u64] = &[2_701_051_084, 2_701_051_096];
+
+pub(super) fn is_pinned(seed: u64) -> bool {
+    let lists = [
+        NEW_LEADERS,
+        NEW_POOL,
+        TRUE_FAILURES,
+        RESTORES,
+        UNUSUAL_DRAINS,
+    ];
+    lists.concat().contains(&seed) || SITUATIONS.iter().any(|it| it.0 == seed)
+}
