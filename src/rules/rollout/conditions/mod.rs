@@ -23,6 +23,7 @@
 mod changed_at;
 mod condition;
 mod health;
+mod record;
 mod selected_nodes;
 mod stored;
 
