@@ -37,6 +37,8 @@ pub(crate) struct Cause {
     pub(crate) node: Option<Box<str>>,
     /// The earliest end of a wait.
     pub(crate) end: Option<Timestamp>,
+    /// The description of a wait, which the commands quote.
+    pub(crate) text: Option<Box<str>>,
 }
 
 impl Cause {

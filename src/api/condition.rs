@@ -10,7 +10,7 @@ use crate::base::text::{escape_control, shorten};
 /// The condition that is true if the state of the cluster matches the spec.
 pub const READY: &str = "Ready";
 
-/// The condition of the config that says if nodes drain.
+/// The condition of the config and of a node state that says if a node drains.
 pub(crate) const DRAINING: &str = "Draining";
 /// The condition of the config that says if config daemons make no progress.
 pub(crate) const NODES_STALLED: &str = "NodesStalled";
@@ -26,7 +26,7 @@ pub(crate) const DRA_DUTY: &str = "configure the DRA driver";
 pub(crate) const WEBHOOK_UNREACHABLE: &str = "WebhookUnreachable";
 
 /// The longest message of a condition.
-const MAX_MESSAGE_BYTES: usize = 2048;
+pub(crate) const MAX_MESSAGE_BYTES: usize = 2048;
 
 /// One aspect of the state of an object.
 #[skip_serializing_none]

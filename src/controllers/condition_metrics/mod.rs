@@ -167,7 +167,7 @@ impl ConditionMetrics {
                 .inc();
             // The state of a node without a config daemon only waits for its deletion.
             if phase != Some(NodePhase::Unselected) {
-                let health = ObjectHealth::with_rollout(&state.conditions, state.generation);
+                let health = ObjectHealth::of_node(&state.conditions.verdict, state.generation);
                 counts.add(&key.name, &state.uid, &health);
             }
             let stored = &state.conditions.verdict.problems;

@@ -60,7 +60,7 @@ impl PolicyController {
             orphans.clear();
         }
         let absence = self.waits.record_absences(name, absences);
-        let stored_wait = state.and_then(|state| state.conditions.verdict.wait);
+        let stored_wait = state.and_then(|state| state.conditions.verdict.wait());
         let was_waiting = stored_wait == Some(WaitReason::ResourceInUse);
         let in_use = self.users.find_wait(name, orphans, was_waiting);
         // Subscribers record the time of each edit. Wait for them, or the node could get an edit in

@@ -259,11 +259,34 @@ impl RolloutStatusController {
         if pods.is_open() {
             found.causes.insert(0, Cause::new(PODS_UNCHECKED, None));
         }
-        let conditions = verdict.all_conditions(name, &state, hold, drain_wait, found, checked.now);
+        let now = checked.now;
+        let Some(state) = self.remove_outdated_conditions(name, state).await? else {
+            return Ok(done.requeue_within(Some(BATCH_DELAY)));
+        };
+        let conditions = verdict.all_conditions(name, &state, hold, drain_wait, found, now);
         let retry_in = self.write_conditions(name, &state, conditions).await?;
         listed?;
         let list_in = pods.due.map(|at| at.duration_since(Instant::now()));
         Ok(done.requeue_within(retry_in).requeue_within(list_in))
+    }
+
+    /// Returns the node state without the conditions that another field manager has left, or `None`
+    /// if it has changed meanwhile.
+    async fn remove_outdated_conditions(
+        &self,
+        name: &str,
+        state: Arc<Cached<NodeStateSummary>>,
+    ) -> Result<Option<Arc<Cached<NodeStateSummary>>>, Error> {
+        let outdated = state.conditions.outdated(state.is_in_progress);
+        if outdated.is_empty() {
+            return Ok(Some(state));
+        }
+        let version = self
+            .writer
+            .remove_conditions(name, &state, &outdated)
+            .await?;
+        let body = state.with_conditions(state.conditions.without(&outdated));
+        Ok(version.map(|version| Arc::new(state.with(version, body))))
     }
 
     /// Returns the time until the next attempt, if another program keeps removing the conditions.

@@ -76,7 +76,7 @@ impl CountTimes {
 /// Returns the delay between two counts. An edited or finished object has none, so that an old
 /// status never claims a success.
 fn delay_between_counts(stored: &StoredStatus) -> Option<Duration> {
-    let is_current = stored.conditions.verdict.generation == stored.generation;
+    let is_current = stored.conditions.generation == stored.generation;
     let is_unfinished = stored.ready_nodes < stored.matched_nodes;
     let seconds = stored.matched_nodes?.unsigned_abs() / NODES_PER_DELAY_SECOND;
     if !is_current || !is_unfinished || seconds == 0 {

@@ -8,13 +8,15 @@ use serde_json::Value;
 use crate::{
     base::object::Cached,
     controllers::{
-        ControllerContext, shared::reboot_events::read_reboot_events, writes::calls::ResourceRef,
+        ControllerContext,
+        shared::reboot_events::read_reboot_events,
+        writes::calls::{NODE_STATE, ResourceRef},
     },
     k8s::{
         apply::Kind,
         call::{CallError as Error, CallSlots},
     },
-    rules::rollout::conditions::STATUS_MANAGER,
+    rules::rollout::conditions::{ConditionKind, STATUS_MANAGER},
 };
 
 /// The number of writes that run at the same time. The specs of node states are more urgent.
@@ -43,6 +45,27 @@ impl RolloutStatusWriter {
         node: &str,
     ) -> Result<Vec<(Option<Timestamp>, u32)>, Error> {
         read_reboot_events(&self.client, &self.namespace, node).await
+    }
+
+    /// Removes conditions of other field managers from a node state, and returns its new version.
+    /// A forced apply would leave them the fields with equal values, and a later apply would fail.
+    pub(super) async fn remove_conditions<T>(
+        &self,
+        name: &str,
+        state: &Cached<T>,
+        conditions: &[(ConditionKind, usize)],
+    ) -> Result<Option<u64>, Error> {
+        let resource = ResourceRef::new(NODE_STATE, &self.namespace, name, &state.uid);
+        let conditions = conditions.iter().map(|(kind, index)| (kind.name(), *index));
+        resource
+            .remove_conditions(
+                &self.client,
+                &self.slots,
+                STATUS_MANAGER,
+                conditions,
+                state.version,
+            )
+            .await
     }
 
     /// Applies the status of an object, and returns the new version of the object.

@@ -118,6 +118,42 @@ impl<'a> ResourceRef<'a> {
         unless_outdated(slots.call("write the status of", self, written).await)
     }
 
+    /// Removes the conditions with these types and indexes from this version of the object, so that
+    /// no field manager keeps a part of them. Returns the new version, or `None` if the object has
+    /// changed.
+    pub(crate) async fn remove_conditions(
+        self,
+        client: &Client,
+        slots: &CallSlots,
+        manager: &str,
+        conditions: impl DoubleEndedIterator<Item = (&str, usize)>,
+        version: u64,
+    ) -> Result<Option<u64>, CallError> {
+        // With another version in the object, the API server answers with a conflict.
+        let mut steps = vec![
+            json!({"op": "replace", "path": "/metadata/resourceVersion", "value": version.to_string()}),
+        ];
+        for (type_, index) in conditions.rev() {
+            let path = format!("/status/conditions/{index}");
+            steps.push(json!({"op": "test", "path": format!("{path}/type"), "value": type_}));
+            steps.push(json!({"op": "remove", "path": path}));
+        }
+        let params = PatchParams {
+            field_manager: Some(manager.to_owned()),
+            ..PatchParams::default()
+        };
+        let api = self.kind.api(client, self.namespace);
+        let written = async {
+            let steps = serde_json::from_value(steps.into()).map_err(kube::Error::SerdeError)?;
+            let patch = Patch::<Value>::Json(steps);
+            let answer =
+                patch_status_as_text(&api, self.name, &params, &patch, Returned::Metadata).await?;
+            let object = RawObject::parse(&answer).map_err(kube::Error::SerdeError)?;
+            Ok(object.version)
+        };
+        unless_outdated(slots.call("remove conditions of", self, written).await)
+    }
+
     fn status_body(self, status: Value) -> Value {
         let mut body = json!({
             "apiVersion": self.kind.api_version(),

@@ -11,7 +11,7 @@ use crate::{
         input::cluster::{ConnectedCluster, FactReader},
         preview::operator::{cluster_preview::NodeOutcome, held_nodes},
     },
-    rules::rollout::terms::WaitReason,
+    rules::rollout::conditions::StoredVerdict,
 };
 
 /// The spec that each held node gets after its hold.
@@ -28,9 +28,8 @@ pub(super) fn may_be_held(state: &str) -> bool {
         conditions: Vec<Condition>,
     }
     let conditions = serde_json::from_str(state).map(|it: State| it.status.conditions);
-    let conditions = conditions.unwrap_or_default();
-    let is_hold = |it: &Condition| WaitReason::parse(&it.reason).is_some_and(WaitReason::is_hold);
-    conditions.is_empty() || conditions.iter().any(is_hold)
+    let stored = StoredVerdict::read(&conditions.unwrap_or_default());
+    stored.phase.is_none() || stored.is_held()
 }
 
 /// Omits the nodes whose policy cannot be applied, because no spec waits for them.

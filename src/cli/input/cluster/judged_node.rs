@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::Event;
 
 use super::listed_state::ListedNodeState;
 use crate::{
-    api::{Condition, SriovNetworkNodeState},
+    api::SriovNetworkNodeState,
     base::{
         text::{non_empty, one_line, shorten},
         time::span,
@@ -22,10 +22,10 @@ use crate::{
         },
         rollout::{
             checks::{CheckedNode, CommandFacts, Finding, lost_pods::LostPod},
-            conditions::ConditionKind,
+            conditions::StoredVerdict,
             progress::judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
             stored::{MAX_ERROR_BYTES, NodeStateSummary},
-            terms::{DaemonReport, NodePhase, NodeWait, PHASE, WaitReason},
+            terms::{DaemonReport, NodePhase, NodeWait, PHASE},
         },
     },
 };
@@ -98,8 +98,8 @@ pub(crate) fn stored_verdict(
     verdict
 }
 
-fn message_of(condition: &Condition) -> String {
-    shorten(&one_line(&condition.message), MAX_TEXT).into_owned()
+fn printable(text: &str) -> String {
+    shorten(&one_line(text), MAX_TEXT).into_owned()
 }
 
 impl NodeWithVerdict {
@@ -159,59 +159,39 @@ impl NodeWithVerdict {
     ) -> Self {
         let node = node.unwrap_or_default();
         let mut verdict = stored_verdict(&node, &state, context, now);
-        let stored = &state.conditions.verdict;
         let has_phase = state.stored_phase().map(|(phase, _)| phase) == Some(verdict.phase);
-        let is_current = !state.conditions.is_empty()
-            && stored.generation == state.generation
-            && (has_phase || stored.since.is_none());
         if has_phase
             && verdict.phase.is_failure()
-            && let Some(failure) = object
-                .current(PHASE)
-                .or_else(|| object.current(ConditionKind::Degraded.name()))
+            && let Some(failure) = object.current(PHASE)
         {
-            verdict.text = message_of(failure).into();
+            verdict.text = printable(&failure.message).into();
         }
-        let message = |kind: ConditionKind| Some(message_of(object.current(kind.name())?).into());
-        let with_text = |wait, text: Option<_>| {
+        let mut waits = StoredVerdict::read_waits(object.conditions());
+        waits.retain(|_| state.stored_phase().is_some());
+        let wait = |is_of_drain: bool| {
+            let wait = waits
+                .iter()
+                .find(|it| it.reason.is_of_drain() == is_of_drain)?;
             Some(NodeWait {
-                text: text?,
-                ..wait
+                text: printable(&wait.text).into(),
+                ..wait.clone()
             })
         };
-        let hold = stored
-            .change_wait()
-            .and_then(|it| with_text(it, message(ConditionKind::Progressing)));
-        let blocked = object.current(ConditionKind::DrainDegraded.name());
-        let drain_wait = match (stored.drain_wait().cloned(), blocked) {
-            (wait, Some(blocked)) if blocked.status == "True" => {
-                let wait = wait.unwrap_or_else(|| NodeWait::new(WaitReason::DrainBlocked, ""));
-                with_text(wait, message(ConditionKind::DrainDegraded))
-            }
-            (wait, _) => {
-                wait.and_then(|it| with_text(it, message(ConditionKind::DrainProgressing)))
-            }
-        };
+        let (hold, drain_wait) = (wait(false), wait(true));
         Self {
             hold: if verdict.is_in_rollout() { hold } else { None },
             drain_wait,
             node,
             state,
             verdict,
-            is_current,
+            is_current: has_phase,
             now,
         }
     }
 
-    /// Returns true if the conditions show whether the node is held. Another field manager can own
-    /// the condition `Progressing`.
+    /// Returns true if an operator has stored whether the node is held.
     pub(crate) fn shows_hold(&self) -> bool {
-        let since = |status| {
-            self.state
-                .conditions
-                .since(ConditionKind::Progressing, status)
-        };
-        since(true).or(since(false)).is_some()
+        self.state.conditions.verdict.phase.is_some()
     }
 
     /// Returns the drain that the config daemon or a move requests.
@@ -257,13 +237,7 @@ impl NodeWithVerdict {
     /// the cause is often at the end.
     pub(crate) fn whole_error(&self, object: &SriovNetworkNodeState) -> Option<String> {
         let beginning = self.verdict.report.error()?;
-        let status = object.status.as_ref()?;
-        // Newer config daemons report the error in the condition `Degraded`.
-        let mut messages = status.conditions.iter().map(|it| it.message.as_str());
-        let is_cut_from =
-            |message: &&str| shorten(&one_line(message), MAX_ERROR_BYTES) == beginning;
-        let whole =
-            non_empty(status.last_sync_error.as_ref()).or_else(|| messages.find(is_cut_from));
+        let whole = non_empty(object.status.as_ref()?.last_sync_error.as_ref());
         let error = shorten(whole.unwrap_or(beginning), MAX_TEXT);
         (!error.is_empty()).then(|| error.into_owned())
     }
@@ -295,19 +269,10 @@ mod tests {
     }
 
     #[test]
-    fn the_whole_error_is_shown_wherever_the_config_daemon_reports_it() {
+    fn the_whole_error_is_shown() {
         let error = format!("{}: cannot allocate memory", "x".repeat(400));
-        let degraded = condition("Degraded", "True", "Failed", &error);
-        for status in [
-            json!({"syncStatus": "Failed", "lastSyncError": error}),
-            json!({"syncStatus": "InProgress", "conditions": [degraded]}),
-        ] {
-            let state = json!({"metadata": {}, "spec": {}, "status": status});
-            let state: SriovNetworkNodeState = serde_json::from_value(state).unwrap();
-            let node =
-                NodeWithVerdict::new(None, &state, NodeContext::default(), Timestamp::UNIX_EPOCH);
-            assert_eq!(node.unwrap().whole_error(&state).as_ref(), Some(&error));
-        }
+        let (node, state) = read(&json!({"syncStatus": "Failed", "lastSyncError": error}));
+        assert_eq!(node.whole_error(&state), Some(error));
     }
 
     #[test]
@@ -349,16 +314,26 @@ mod tests {
     }
 
     #[test]
-    fn the_conditions_of_the_first_release_show_failures_holds_and_blocked_drains() {
+    fn a_hold_and_a_blocked_drain_show_while_the_config_daemon_owns_its_conditions() {
+        let causes = json!([
+            {"reason": "CanaryFailed", "text": "node a has failed"},
+            {"reason": "DrainBlocked", "text": "a pod stays"},
+        ]);
         let conditions = [
-            condition("Degraded", "True", "ConfigurationFailed", "no progress"),
-            condition("Progressing", "False", "CanaryFailed", "node a has failed"),
-            condition("DrainDegraded", "True", "DrainFailed", "a pod stays"),
+            condition(
+                "Progressing",
+                "True",
+                "WaitingForDrain",
+                "of the config daemon",
+            ),
+            condition("Draining", "True", "DrainFailed", ""),
+            condition(PHASE, "True", "Stalled", "no progress"),
+            condition("Causes", "True", "Recorded", &causes.to_string()),
         ];
         let (node, _) = read(&json!({"syncStatus": "InProgress", "conditions": conditions}));
-        assert!(node.is_current && node.verdict.phase.is_failure());
+        assert!(node.is_current && node.shows_hold());
         assert_eq!(node.verdict.text, "no progress");
         assert_eq!(node.blocked_drain(), Some("a pod stays"));
-        assert_eq!(node.hold.unwrap().reason.as_str(), "CanaryFailed");
+        assert_eq!(&*node.hold.unwrap().text, "node a has failed");
     }
 }

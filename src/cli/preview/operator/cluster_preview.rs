@@ -290,7 +290,7 @@ impl<'a> Predictor<'a> {
     /// knows the installation, so its condition decides.
     fn find_wait_for_policy(&self, name: &str) -> Option<NodeWait> {
         let state = self.node_state(name);
-        if state.conditions.verdict.wait != Some(WaitReason::NoPolicy) {
+        if state.conditions.verdict.wait() != Some(WaitReason::NoPolicy) {
             return None;
         }
         find_wait_for_policy(&state.origin.selected_by, &self.state.cluster, &self.pools)

@@ -31,7 +31,7 @@ impl<'a> UsedResources<'a> {
     /// that the preview hides no harm.
     pub(super) fn find_wait(&self, node: &str) -> Option<NodeWait> {
         let uses = self.uses(node);
-        let stored = self.state.node_state(node)?.conditions.verdict.wait;
+        let stored = self.state.node_state(node)?.conditions.verdict.wait();
         let doubt = || {
             let was_waiting = stored == Some(WaitReason::ResourceInUse);
             uses.iter()

@@ -27,6 +27,7 @@ use crate::{
         },
         rollout::{
             change::plugin_map::{has_only_plugin_configs, is_owned_by_config},
+            conditions::StoredVerdict,
             hold::{TRIALS, Trials},
         },
         validate::ResourceKind,
@@ -169,9 +170,6 @@ impl ClusterState {
 /// Returns true if the conditions of a node state say that its spec is not applied yet.
 /// `syncStatus` is still that of the previous spec until the config daemon has read the new one.
 fn has_unanswered_spec(status: &SriovNetworkNodeStateStatus, generation: Option<i64>) -> bool {
-    status.conditions.iter().any(|condition| {
-        let observed = condition.observed_generation;
-        let is_outdated = observed.is_some() && observed < generation;
-        condition.type_ == "Progressing" && (condition.status == "True" || is_outdated)
-    })
+    let stored = StoredVerdict::read(&status.conditions);
+    stored.is_progressing() || stored.generation.is_some() && stored.generation < generation
 }

@@ -474,9 +474,10 @@ fn find_unfinished(
     if is_idle || verdict.readiness().is_ready() {
         return None;
     }
-    let reason = match state.current(ConditionKind::Progressing.name()) {
-        Some(condition) if read.is_current => &condition.reason,
-        _ => "NotReconciled",
+    let reason = if read.is_current {
+        verdict.progress_reason()
+    } else {
+        "NotReconciled"
     };
     Some((RolloutPhase::Waiting, reason.to_owned(), text()))
 }

@@ -93,7 +93,7 @@ fn describe_waiting_change(gathered: &StatusObjects) -> Option<String> {
     let mut changed = BTreeSet::new();
     for state in states
         .iter()
-        .filter(|it| it.conditions.verdict.wait.is_some())
+        .filter(|it| it.conditions.verdict.wait().is_some())
     {
         let origin = &state.origin;
         let is_changed = |policy: &&ParsedPolicy| {

@@ -70,7 +70,8 @@ impl TimedWait {
     /// Returns the wait of a node whose NIC has lost the alternative name that its policy lists.
     pub(crate) fn of_lost_name(node: &NodeSummary, state: &NodeStateSummary) -> Option<Self> {
         let cause = "a NIC has lost its alternative names. Unless you add its name to pfNames";
-        let can_change = state.written.canary.is_none() && state.conditions.verdict.wait.is_none();
+        let can_change =
+            state.written.canary.is_none() && state.conditions.verdict.wait().is_none();
         Self::of_report(node, state, cause.to_owned()).filter(|_| can_change)
     }
 

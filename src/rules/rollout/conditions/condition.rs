@@ -1,6 +1,6 @@
 //! The types of the conditions that the operator writes about a rollout.
 
-use crate::api::condition::READY;
+use crate::api::condition::{DRAINING, READY};
 
 /// A type of condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -8,6 +8,7 @@ pub(crate) enum ConditionKind {
     Ready,
     Progressing,
     Degraded,
+    Draining,
     DrainProgressing,
     DrainDegraded,
     DrainComplete,
@@ -16,10 +17,11 @@ pub(crate) enum ConditionKind {
 }
 
 impl ConditionKind {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Ready,
         Self::Progressing,
         Self::Degraded,
+        Self::Draining,
         Self::DrainProgressing,
         Self::DrainDegraded,
         Self::DrainComplete,
@@ -32,6 +34,7 @@ impl ConditionKind {
             Self::Ready => READY,
             Self::Progressing => "Progressing",
             Self::Degraded => "Degraded",
+            Self::Draining => DRAINING,
             Self::DrainProgressing => "DrainProgressing",
             Self::DrainDegraded => "DrainDegraded",
             Self::DrainComplete => "DrainComplete",
@@ -39,14 +42,9 @@ impl ConditionKind {
         }
     }
 
-    /// Returns true for the conditions that the upstream operator writes to node states. This
-    /// operator overwrites them. It does not overwrite the other conditions if the config daemon
-    /// writes them.
-    pub(super) fn is_about_drain(self) -> bool {
-        matches!(
-            self,
-            Self::DrainProgressing | Self::DrainDegraded | Self::DrainComplete
-        )
+    /// Returns true for the conditions that the config daemon 1.7 applies with each report.
+    pub(super) fn is_of_daemon(self) -> bool {
+        matches!(self, Self::Ready | Self::Progressing)
     }
 }
 

@@ -4,8 +4,8 @@
 //! If some nodes of a policy or a pool are ready and none has failed, the others are down. Each of
 //! them is its own problem, because healthy nodes can reboot in turn for hours.
 
-use super::{ConditionKind, StoredConditions};
-use crate::api::Condition;
+use super::{ConditionKind, StoredConditions, StoredVerdict};
+use crate::{api::Condition, rules::rollout::terms::NodePhase};
 
 /// A state of an object that needs an administrator if it lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,11 +53,11 @@ impl ObjectHealth {
         Self { is_ready, problems }
     }
 
-    /// Sums up a policy, a pool or a node state.
+    /// Sums up a policy or a pool.
     pub(crate) fn with_rollout(conditions: &StoredConditions, generation: Option<i64>) -> Self {
         let mut health = Self::default();
         let is_ready = conditions.status(ConditionKind::Ready);
-        if conditions.verdict.generation == generation {
+        if conditions.generation == generation {
             health.is_ready = is_ready;
         }
         if conditions.status(ConditionKind::Degraded) == Some(true) {
@@ -65,10 +65,32 @@ impl ObjectHealth {
         } else if is_ready == Some(false) && conditions.is_resting && !conditions.is_partial {
             health.problems.push(ObjectProblem::NotReady);
         }
-        if conditions.status(ConditionKind::DrainDegraded) == Some(true) {
-            health.problems.push(ObjectProblem::DrainBlocked);
-        }
         health
+    }
+
+    /// Sums up a node state.
+    pub(crate) fn of_node(verdict: &StoredVerdict, generation: Option<i64>) -> Self {
+        let Some(phase) = verdict.phase else {
+            return Self::default();
+        };
+        let is_waiting = verdict.wait().is_some();
+        let is_configured = matches!(phase, NodePhase::Offering | NodePhase::Ready);
+        let mut problems = Vec::new();
+        if phase.is_failure() {
+            problems.push(ObjectProblem::Degraded);
+        } else if !is_configured && !is_waiting && !phase.is_progressing() {
+            problems.push(ObjectProblem::NotReady);
+        }
+        if verdict
+            .drain_wait()
+            .is_some_and(|it| it.reason.needs_repair())
+        {
+            problems.push(ObjectProblem::DrainBlocked);
+        }
+        Self {
+            is_ready: (verdict.generation == generation).then_some(is_configured && !is_waiting),
+            problems,
+        }
     }
 }
 
@@ -123,6 +145,47 @@ mod tests {
             let edited = health(&nodes.conditions(None), 2);
             assert_eq!(edited.is_ready, None);
             assert_eq!(edited.problems, problems);
+        }
+    }
+
+    #[test]
+    fn a_node_has_the_health_of_its_record() {
+        for (phase, cause, is_ready, problems) in [
+            ("Ready", "NoLink", true, vec![]),
+            ("Ready", "Paused", false, vec![]),
+            ("Configuring", "", false, vec![]),
+            ("Down", "", false, vec![NotReady]),
+            ("Stalled", "Paused", false, vec![Degraded]),
+            (
+                "Draining",
+                "DrainBlocked",
+                false,
+                vec![ObjectProblem::DrainBlocked],
+            ),
+        ] {
+            let causes = format!(r#"[{{"reason":"{cause}"}}]"#);
+            let rows = [
+                ("Phase", phase, ""),
+                ("Causes", "Recorded", causes.as_str()),
+                ("Ready", "NodeConfigurationReady", "of the config daemon"),
+            ];
+            let conditions = rows.map(|(type_, reason, text)| {
+                Condition::new(
+                    &[],
+                    type_,
+                    "True",
+                    reason,
+                    text,
+                    Some(1),
+                    Timestamp::UNIX_EPOCH,
+                )
+            });
+            let health = ObjectHealth::of_node(&StoredVerdict::read(&conditions), Some(1));
+            assert_eq!(
+                (health.is_ready, health.problems),
+                (Some(is_ready), problems),
+                "{phase}"
+            );
         }
     }
 

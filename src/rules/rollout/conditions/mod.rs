@@ -18,7 +18,9 @@
 //!   degraded if one of them is. `progress/selection.rs` adds the rules for resources.
 //! - A policy with the annotation `wait-for-nodes` waits without nodes, and is degraded if it does
 //!   not fit a node.
-//! - A condition that another field manager applies belongs to that field manager.
+//! - The config daemon 1.7 applies `Ready` and `Progressing` of its node state. They stand while it
+//!   reports `InProgress`. At each other time, the operator removes them, and applies its own.
+//! - On a policy or a pool, a condition that another field manager applies belongs to that manager.
 
 mod changed_at;
 mod condition;
@@ -30,6 +32,7 @@ mod stored;
 pub(crate) use changed_at::{changed_at, last_change};
 pub(crate) use condition::{ConditionKind, WantedCondition};
 pub(crate) use health::{ObjectHealth, ObjectProblem};
+pub(crate) use record::StoredVerdict;
 pub(crate) use selected_nodes::SelectedNodes;
 pub(crate) use stored::{OwnedFields, StoredConditions};
 

@@ -1,19 +1,19 @@
 //! The conditions that an object has in the cluster, small enough to keep for thousands of nodes.
 
-use std::{collections::HashMap, sync::Arc};
+use std::collections::HashMap;
 
 use jiff::Timestamp;
 use serde::{Deserialize, de::IgnoredAny};
 
-use super::{ConditionKind, STATUS_MANAGER, WantedCondition, record::StoredVerdict};
+use super::{ConditionKind, STATUS_MANAGER, StoredVerdict, WantedCondition};
 use crate::{
     api::{
-        Condition, UPSTREAM_FIELD_MANAGER,
-        causes::{CAUSES, Cause},
+        Condition,
+        causes::CAUSES,
         condition_reason::{NOT_PROGRESSING, PARTIALLY_APPLIED},
     },
     base::fingerprint::fingerprint,
-    rules::rollout::terms::{NodeWait, OFFERED, OfferRecord, PHASE},
+    rules::rollout::terms::{OFFERED, PHASE},
 };
 
 /// The conditions of an object in the cluster.
@@ -23,9 +23,11 @@ pub(crate) struct StoredConditions {
     content: u64,
     /// The status and the time of the last transition of each condition.
     transitions: Box<[(ConditionKind, bool, Timestamp)]>,
-    /// The types that belong to other field managers.
-    others: Box<[ConditionKind]>,
-    /// `Progressing` names neither a change nor a wait.
+    /// The types that other field managers have applied, each with its index in the list.
+    others: Box<[(ConditionKind, usize)]>,
+    /// The generation that the conditions of the operator describe.
+    pub(crate) generation: Option<i64>,
+    /// `Progressing` of a policy or a pool names neither a change nor a wait.
     pub(super) is_resting: bool,
     /// Some nodes of a policy or a pool are ready, and the object itself has no fault.
     pub(super) is_partial: bool,
@@ -56,17 +58,9 @@ struct OwnedCondition {
 
 impl OwnedFields {
     /// Returns true if the field manager has written the status of this condition.
-    pub(crate) fn has_condition(&self, kind: ConditionKind) -> bool {
+    fn has_condition(&self, kind: ConditionKind) -> bool {
         let owned = self.status.conditions.get(&field_of(kind));
         owned.is_some_and(|owned| owned.status.is_some())
-    }
-
-    /// Returns the types that belong to `manager`, which has applied these fields.
-    fn kinds(&self, manager: &str) -> impl Iterator<Item = ConditionKind> {
-        ConditionKind::ALL.into_iter().filter(move |kind| {
-            let is_replaced = manager == UPSTREAM_FIELD_MANAGER && kind.is_about_drain();
-            manager != STATUS_MANAGER && !is_replaced && self.has_condition(*kind)
-        })
     }
 }
 
@@ -82,63 +76,75 @@ impl StoredConditions {
         conditions: &[Condition],
         applied: impl IntoIterator<Item = (&'a str, &'a OwnedFields)>,
     ) -> Self {
-        let others = applied
+        let foreign: Vec<&OwnedFields> = applied
             .into_iter()
-            .flat_map(|(manager, fields)| fields.kinds(manager).collect::<Vec<_>>());
+            .filter_map(|(manager, fields)| (manager != STATUS_MANAGER).then_some(fields))
+            .collect();
+        let others = conditions.iter().enumerate().filter_map(|(index, it)| {
+            let mut kinds = ConditionKind::ALL.into_iter();
+            let kind = kinds.find(|kind| kind.name() == it.type_)?;
+            let is_foreign = foreign.iter().any(|fields| fields.has_condition(kind));
+            is_foreign.then_some((kind, index))
+        });
         Self::with_others(conditions, others.collect())
     }
 
-    fn with_others(conditions: &[Condition], others: Box<[ConditionKind]>) -> Self {
-        let mut content = Vec::new();
-        let mut transitions = Vec::new();
-        let mut verdict = StoredVerdict::default();
-        for kind in ConditionKind::ALL {
-            if others.contains(&kind) {
-                continue;
-            }
-            let Some(condition) = conditions.iter().find(|it| it.type_ == kind.name()) else {
-                continue;
-            };
-            verdict.add(condition);
-            let Condition {
-                type_,
-                status,
-                reason,
-                message,
-                observed_generation,
-                last_transition_time,
-            } = condition;
-            content.push((type_, status, reason, message, observed_generation));
-            if let Ok(time) = last_transition_time.parse() {
-                transitions.push((kind, status == "True", time));
-            }
-        }
-        let phase = conditions.iter().find(|it| it.type_ == PHASE);
-        if let Some(phase) = phase {
-            verdict.add(phase);
-        }
-        let phase = phase.map(|it| (&it.reason, &it.message, verdict.since));
-        let offers = conditions.iter().find(|it| it.type_ == OFFERED);
-        let offers = offers.map(|it| &it.message);
-        verdict.offers = offers.and_then(|it| OfferRecord::parse(it)).map(Arc::new);
-        let causes = conditions.iter().find(|it| it.type_ == CAUSES);
-        let stored = Cause::read_all(conditions);
-        verdict.waits = stored
-            .iter()
-            .filter_map(NodeWait::of_cause)
-            .take(2)
+    fn with_others(conditions: &[Condition], others: Box<[(ConditionKind, usize)]>) -> Self {
+        let find = |type_: &str| conditions.iter().find(|it| it.type_ == type_);
+        let own: Vec<(ConditionKind, &Condition)> = ConditionKind::ALL
+            .into_iter()
+            .filter(|kind| others.iter().all(|(other, _)| other != kind))
+            .filter_map(|kind| Some((kind, find(kind.name())?)))
             .collect();
-        let is_problem = |cause: &Cause| NodeWait::of_cause(cause).is_none();
-        verdict.problems = stored.into_iter().filter(is_problem).collect();
+        let content: Vec<_> = own
+            .iter()
+            .map(|(_, it)| {
+                (
+                    &it.type_,
+                    &it.status,
+                    &it.reason,
+                    &it.message,
+                    it.observed_generation,
+                )
+            })
+            .collect();
+        let transitions = own.iter().filter_map(|(kind, it)| {
+            Some((
+                *kind,
+                it.status == "True",
+                it.last_transition_time.parse().ok()?,
+            ))
+        });
+        let verdict = StoredVerdict::read(conditions);
+        let phase = find(PHASE).map(|it| (&it.reason, &it.message, verdict.since));
+        let data = [OFFERED, CAUSES].map(|type_| find(type_).map(|it| &it.message));
         Self {
-            content: fingerprint((content, phase, offers, causes.map(|it| &it.message))),
-            transitions: transitions.into(),
+            content: fingerprint((content, phase, data)),
+            transitions: transitions.collect(),
             others,
-            is_resting: conditions.iter().any(|it| {
-                it.type_ == ConditionKind::Progressing.name() && it.reason == NOT_PROGRESSING
-            }),
+            generation: own.iter().find_map(|(_, it)| it.observed_generation),
+            is_resting: find(ConditionKind::Progressing.name())
+                .is_some_and(|it| it.reason == NOT_PROGRESSING),
             is_partial: conditions.iter().any(|it| it.reason == PARTIALLY_APPLIED),
             verdict,
+        }
+    }
+
+    /// Returns the conditions of other field managers that the operator removes from a node state,
+    /// each with its index. Those of a config daemon stand while it is in progress.
+    pub(crate) fn outdated(&self, is_in_progress: bool) -> Vec<(ConditionKind, usize)> {
+        let mut outdated = self.others.to_vec();
+        outdated.retain(|(kind, _)| !(is_in_progress && kind.is_of_daemon()));
+        outdated
+    }
+
+    /// Returns the stored conditions after the operator has removed those of [`Self::outdated`].
+    #[must_use]
+    pub(crate) fn without(&self, removed: &[(ConditionKind, usize)]) -> Self {
+        let others = self.others.iter().filter(|it| !removed.contains(it));
+        Self {
+            others: others.copied().collect(),
+            ..self.clone()
         }
     }
 
@@ -157,7 +163,7 @@ impl StoredConditions {
 
     /// Returns the time since which a condition of the operator has this status, or `None` if it
     /// has another one.
-    pub(crate) fn since(&self, kind: ConditionKind, status: bool) -> Option<Timestamp> {
+    fn since(&self, kind: ConditionKind, status: bool) -> Option<Timestamp> {
         let found = self
             .transitions
             .iter()
@@ -175,7 +181,7 @@ impl StoredConditions {
     ) -> Vec<Condition> {
         let wanted = wanted
             .iter()
-            .filter(|wanted| !self.others.contains(&wanted.kind));
+            .filter(|wanted| self.others.iter().all(|(kind, _)| *kind != wanted.kind));
         wanted
             .map(|wanted| self.condition(wanted, generation, now))
             .collect()
@@ -258,21 +264,6 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_for_a_deleted_object_is_no_hold() {
-        for (reason, is_held) in [
-            ("Paused", true),
-            ("LabelMissing", true),
-            ("NoPolicy", true),
-            ("ObjectMissing", false),
-        ] {
-            let wanted = WantedCondition::new(ConditionKind::Progressing, false, reason, "");
-            let conditions = StoredConditions::default().next(&[wanted], None, at(1));
-            let stored = StoredConditions::new(&conditions, []);
-            assert_eq!(stored.verdict.is_held(), is_held, "{reason}");
-        }
-    }
-
-    #[test]
     fn conditions_of_other_field_managers_are_left_alone() {
         let none = StoredConditions::default();
         let before = none.next(&wanted(true, ""), None, at(1));
@@ -287,14 +278,21 @@ mod tests {
         assert_eq!(types(&[(STATUS_MANAGER, &ready)]), "Ready DrainComplete");
         assert_eq!(types(&[("config-daemon", &ready)]), "DrainComplete");
         assert_eq!(types(&[("config-daemon", &drain)]), "Ready");
-        // The upstream operator no longer runs, but its config daemon may use the same name.
-        assert_eq!(
-            types(&[(UPSTREAM_FIELD_MANAGER, &drain)]),
-            "Ready DrainComplete"
-        );
-        assert_eq!(types(&[(UPSTREAM_FIELD_MANAGER, &ready)]), "DrainComplete");
         // Only the operator's own conditions decide if something has changed.
         let stored = StoredConditions::new(&before, [("config-daemon", &ready)]);
         assert!(stored.is_equal_to(&stored.next(&wanted(false, "new"), None, at(2))));
+    }
+
+    #[test]
+    fn only_the_conditions_of_a_config_daemon_at_work_stand() {
+        let before = StoredConditions::default().next(&wanted(true, ""), None, at(1));
+        let (ready, drain) = (applied("Ready"), applied("DrainComplete"));
+        let stored = StoredConditions::new(&before, [("daemon", &ready), ("upstream", &drain)]);
+        assert_eq!(stored.outdated(true), [(DrainComplete, 1)]);
+        let outdated = stored.outdated(false);
+        assert_eq!(outdated, [(Ready, 0), (DrainComplete, 1)]);
+        let taken = stored.without(&outdated);
+        assert!(!taken.is_equal_to(&before));
+        assert_eq!(taken.next(&wanted(true, ""), None, at(1)), before);
     }
 }

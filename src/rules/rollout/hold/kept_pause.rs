@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::{
     api::{Condition, SriovOperatorConfig, annotations::PAUSED},
-    rules::rollout::terms::WaitReason,
+    rules::rollout::{conditions::StoredVerdict, terms::WaitReason},
 };
 
 /// The key in the ConfigMap of the trials with the uid of the config whose pause is kept. No pool
@@ -40,17 +40,23 @@ impl StoredProgress {
             status: Status,
         }
         #[derive(Default, Deserialize)]
-        #[serde(default)]
+        #[serde(default, rename_all = "camelCase")]
         struct Status {
+            sync_status: Option<String>,
             conditions: Vec<Condition>,
         }
         let Object { spec, status } = serde_json::from_str(text).unwrap_or_default();
-        let is_at_rest = status.conditions.iter().any(|condition| {
-            condition.type_ == "Progressing"
-                && condition.status == "False"
-                && condition.observed_generation == generation
-                && WaitReason::parse(&condition.reason).is_none()
-        });
+        let node = StoredVerdict::read(&status.conditions);
+        let is_at_rest = if node.phase.is_some() || status.sync_status.is_some() {
+            node.generation == generation && node.wait().is_none() && !node.is_progressing()
+        } else {
+            status.conditions.iter().any(|condition| {
+                condition.type_ == "Progressing"
+                    && condition.status == "False"
+                    && condition.observed_generation == generation
+                    && WaitReason::parse(&condition.reason).is_none()
+            })
+        };
         let nics = spec["interfaces"].as_array().into_iter().flatten();
         let groups = nics.filter_map(|nic| nic["vfGroups"].as_array()).flatten();
         let names = groups.filter_map(|group| group["policyName"].as_str());
@@ -95,5 +101,25 @@ mod tests {
             assert_eq!(found, may_be_held, "{generation} {object}");
         }
         assert!(StoredProgress::decode(Some(1), "{}").may_be_held(|_| true));
+    }
+
+    #[test]
+    fn the_success_of_a_config_daemon_hides_no_pause() {
+        let condition = |type_: &str, reason: &str, message: &str| {
+            json!({
+                "type": type_, "status": "False", "reason": reason, "message": message,
+                "observedGeneration": 2, "lastTransitionTime": "2026-01-01T00:00:00Z",
+            })
+        };
+        let conditions = [
+            condition("Progressing", "NotProgressing", ""),
+            condition("Phase", "Ready", ""),
+            condition("Causes", "Recorded", r#"[{"reason":"Paused"}]"#),
+        ];
+        for (count, may_be_held) in [(1, true), (2, false), (3, true)] {
+            let status = json!({"syncStatus": "Succeeded", "conditions": conditions[..count]});
+            let progress = StoredProgress::decode(Some(2), &json!({"status": status}).to_string());
+            assert_eq!(progress.may_be_held(|_| true), may_be_held, "{status}");
+        }
     }
 }

@@ -217,15 +217,7 @@ impl NodeStateSummary {
         if stored.generation != self.generation {
             return None;
         }
-        let phase = match (stored.phase?, stored.since, &self.report) {
-            // In a status that release 0.1.0 has stored, a stall has the reason of a failure.
-            (NodePhase::Failing, None, DaemonReport::Missing | DaemonReport::Differing(_)) => {
-                NodePhase::Stalled
-            }
-            (NodePhase::Failing, None, _) if stored.is_spec_unread => NodePhase::Stalled,
-            (phase, ..) => phase,
-        };
-        Some((phase, stored.since))
+        Some((stored.phase?, stored.since))
     }
 
     /// Returns the drain request of the config daemon. The Node has the original, and the node
@@ -340,7 +332,7 @@ impl NodeStateSummary {
     /// Returns the spec if the node has applied it, and its next change waits.
     pub(crate) fn kept_spec(&self) -> Option<KeptSpec> {
         let is_kept =
-            self.conditions.verdict.wait.is_some() && self.report == DaemonReport::Applied;
+            self.conditions.verdict.wait().is_some() && self.report == DaemonReport::Applied;
         is_kept.then(|| KeptSpec {
             hash: self.written.spec_hash,
             rdma_mode: self.written.rdma_mode.clone(),

@@ -22,9 +22,7 @@ use crate::{
         node::resources::existing_vfs,
         node_state::hash_spec,
         rollout::{
-            conditions::{
-                ConditionKind, OwnedFields, STATUS_MANAGER, StoredConditions, last_change,
-            },
+            conditions::{OwnedFields, StoredConditions, last_change},
             terms::{CanaryMark, DaemonReport, origin::SpecOrigin},
         },
     },
@@ -60,7 +58,7 @@ impl NodeStateSummary {
         Ok(Self {
             origin: Arc::new(origin),
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
-            error: status.error(metadata.has_own_degraded()),
+            error: status.error(),
             changed_at: metadata.last_change(),
             times: metadata.write_times(),
             details,
@@ -153,17 +151,6 @@ impl NodeStateMetadata {
     fn write_times(&self) -> WriteTimes {
         let entries = self.managed_fields.iter();
         WriteTimes::new(entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)))
-    }
-
-    /// Returns true if the operator has written conditions, and no other field manager applies
-    /// `Degraded`. Only server-side apply counts, because a config daemon that only copies the
-    /// conditions of the operator does not use it.
-    fn has_own_degraded(&self) -> bool {
-        let is_other = |(manager, fields): (&str, &OwnedFields)| {
-            manager != STATUS_MANAGER && fields.has_condition(ConditionKind::Degraded)
-        };
-        let mut entries = self.managed_fields.iter();
-        entries.any(|entry| &*entry.manager == STATUS_MANAGER) && !self.applied().any(is_other)
     }
 
     /// Returns the fields of each field manager that uses server-side apply.

@@ -21,7 +21,7 @@ use crate::{
             first_difference, guid::nics_without_guids, link::nics_without_link,
         },
         node_state::known_nics::Rename,
-        rollout::{conditions::ConditionKind, terms::DaemonReport},
+        rollout::terms::DaemonReport,
     },
 };
 
@@ -62,20 +62,10 @@ pub(super) struct ReportedStatus {
 }
 
 impl ReportedStatus {
-    /// Returns the error that the config daemon reports. Newer config daemons report it in the
-    /// condition `Degraded`, which otherwise belongs to the operator.
-    pub(super) fn error(&self, is_degraded_own: bool) -> Option<Box<str>> {
-        let degraded = if is_degraded_own {
-            None
-        } else {
-            find_degraded(&self.conditions)
-        };
-        let errors = [Some(&self.last_sync_error), degraded.map(|it| &it.message)];
-        let error = errors
-            .into_iter()
-            .flatten()
-            .find(|error| !error.is_empty())?;
-        Some(shorten(&one_line(error), MAX_ERROR_BYTES).into())
+    /// Returns the error that the config daemon reports.
+    pub(super) fn error(&self) -> Option<Box<str>> {
+        let error = one_line(&self.last_sync_error);
+        (!self.last_sync_error.is_empty()).then(|| shorten(&error, MAX_ERROR_BYTES).into())
     }
 
     /// Compares the node with its spec. `status` is the text of this status.
@@ -149,12 +139,6 @@ impl ReportedStatus {
             _ => DaemonReport::InProgress((!error.is_empty()).then_some(error)),
         }
     }
-}
-
-fn find_degraded(conditions: &[Condition]) -> Option<&Condition> {
-    conditions
-        .iter()
-        .find(|one| one.type_ == ConditionKind::Degraded.name() && one.status == "True")
 }
 
 /// Decodes the status with its VFs, if the spec has settings to compare.

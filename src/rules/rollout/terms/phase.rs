@@ -238,6 +238,11 @@ impl NodePhase {
             )
     }
 
+    /// Returns true if the config daemon or the operator has work on a node that is up.
+    pub(crate) fn is_progressing(self) -> bool {
+        self.is_changing() && !matches!(self, Self::Offering | Self::Down | Self::Interrupted)
+    }
+
     /// Returns true if the node has neither finished nor failed.
     pub(crate) fn is_changing(self) -> bool {
         !matches!(self, Self::Ready | Self::Unselected) && !self.is_failure()

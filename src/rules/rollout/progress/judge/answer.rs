@@ -10,7 +10,6 @@ use crate::{
     rules::{
         node::config_daemon::READ_WITHIN,
         rollout::{
-            conditions::ConditionKind,
             stored::NodeStateSummary,
             terms::{DaemonReport, NodePhase, SeenSuccess},
         },
@@ -60,9 +59,7 @@ impl SpecAnswer {
             is_older || stored.is_spec_unread || stored.phase == Some(NodePhase::Reading);
         let is_silent = state.times.report.is_some() && state.times.report < state.times.conditions;
         let is_missing = was_waiting && is_silent && !state.is_in_progress;
-        let degraded = |status| state.conditions.since(ConditionKind::Degraded, status);
-        let has_other_phase = stored.phase.is_some_and(|it| it != NodePhase::Failing);
-        let was_accepted = is_older || has_other_phase || degraded(false).is_some();
+        let was_accepted = is_older || stored.phase.is_some_and(|it| it != NodePhase::Failing);
         Self {
             reaction: if is_missing {
                 Reaction::Missing

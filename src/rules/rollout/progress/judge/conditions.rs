@@ -8,12 +8,13 @@ use crate::{
     rules::rollout::{
         conditions::{
             ConditionKind::{
-                Degraded, DrainComplete, DrainDegraded, DrainProgressing, Progressing, Ready,
+                Degraded, DrainComplete, DrainDegraded, DrainProgressing, Draining, Progressing,
+                Ready,
             },
             WantedCondition,
         },
         stored::NodeStateSummary,
-        terms::{DrainPhase, NodeWait, OFFERED, PHASE, WaitReason},
+        terms::{DrainPhase, NodePhase, NodeWait, OFFERED, PHASE, WaitReason},
     },
 };
 
@@ -89,12 +90,34 @@ impl NodeVerdict {
             .shown_hold(hold)
             .into_iter()
             .chain(drain_wait);
+        let hides_drain = matches!(self.drain, DrainPhase::Requested | DrainPhase::Draining)
+            && !matches!(self.phase, NodePhase::WaitingForDrain | NodePhase::Draining);
+        let facts = [
+            (self.is_spec_unread, reason::SPEC_NOT_READ),
+            (hides_drain, reason::DRAIN_PENDING),
+        ];
+        let facts = facts.into_iter().filter(|(is_true, _)| *is_true);
         let causes: Vec<Cause> = waits
             .map(NodeWait::cause)
+            .chain(facts.map(|(_, reason)| Cause::new(reason, None)))
             .chain(impairment.causes)
             .collect();
         conditions.extend(Cause::condition(&causes, &[], generation, since));
         conditions
+    }
+
+    /// Returns the reason of `Progressing` for a node without a hold.
+    pub(crate) fn progress_reason(&self) -> &'static str {
+        let readiness = self.readiness();
+        if !readiness.is_progressing() {
+            reason::NOT_PROGRESSING
+        } else if self.drain != DrainPhase::Idle {
+            reason::DRAINING_NODE
+        } else if readiness.is_begun {
+            reason::CONFIGURING_NODE
+        } else {
+            reason::APPLYING_CONFIGURATION
+        }
     }
 
     /// Returns the conditions that show the verdict to users and other programs.
@@ -118,17 +141,14 @@ impl NodeVerdict {
         } else {
             WantedCondition::new(Ready, false, reason::NOT_READY, text)
         };
-        let is_progressing = |reason| WantedCondition::new(Progressing, true, reason, text);
         let progressing = match hold {
             Some(hold) => {
                 WantedCondition::new(Progressing, false, hold.reason.as_str(), &*hold.text)
             }
-            None if !readiness.is_progressing() => {
-                WantedCondition::new(Progressing, false, reason::NOT_PROGRESSING, "")
+            None if readiness.is_progressing() => {
+                WantedCondition::new(Progressing, true, self.progress_reason(), text)
             }
-            None if self.drain != DrainPhase::Idle => is_progressing(reason::DRAINING_NODE),
-            None if readiness.is_begun => is_progressing(reason::CONFIGURING_NODE),
-            None => is_progressing(reason::APPLYING_CONFIGURATION),
+            None => WantedCondition::new(Progressing, false, reason::NOT_PROGRESSING, ""),
         };
         let degraded = match self.phase.failure_reason() {
             Some(reason) => WantedCondition::new(Degraded, true, reason, &*own_text),
@@ -140,7 +160,7 @@ impl NodeVerdict {
     }
 }
 
-fn drain_conditions(drain: DrainPhase, drain_wait: Option<&NodeWait>) -> [WantedCondition; 3] {
+fn drain_conditions(drain: DrainPhase, drain_wait: Option<&NodeWait>) -> [WantedCondition; 4] {
     let blocked = drain_wait.filter(|it| it.reason.needs_repair());
     let text = drain_wait.filter(|_| blocked.is_none()).map(|it| &*it.text);
     let (progressing, complete) = match drain {
@@ -148,6 +168,15 @@ fn drain_conditions(drain: DrainPhase, drain_wait: Option<&NodeWait>) -> [Wanted
         DrainPhase::Requested => (reason::DRAIN_PENDING, reason::DRAIN_PENDING),
         DrainPhase::Draining => (reason::DRAINING_NODE, reason::DRAIN_PENDING),
         DrainPhase::Drained => (reason::NOT_PROGRESSING, reason::DRAIN_COMPLETED),
+    };
+    let draining = match drain {
+        DrainPhase::Idle | DrainPhase::Drained => {
+            WantedCondition::new(Draining, false, complete, "")
+        }
+        DrainPhase::Requested | DrainPhase::Draining => {
+            let reason = blocked.map_or(progressing, |_| reason::DRAIN_FAILED);
+            WantedCondition::new(Draining, true, reason, drain_wait.map_or("", |it| &it.text))
+        }
     };
     [
         WantedCondition::new(
@@ -161,5 +190,6 @@ fn drain_conditions(drain: DrainPhase, drain_wait: Option<&NodeWait>) -> [Wanted
             None => WantedCondition::new(DrainDegraded, false, reason::NOT_DEGRADED, ""),
         },
         WantedCondition::new(DrainComplete, drain == DrainPhase::Drained, complete, ""),
+        draining,
     ]
 }

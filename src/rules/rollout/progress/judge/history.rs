@@ -107,10 +107,7 @@ impl NodeHistory {
             && !matches!(phase, Some(NodePhase::VfsLost | NodePhase::OfferLost))
             && state.conditions.verdict.has_pending_drain;
         Self {
-            // Release 0.1.0 wrote Ready without a time, and before the VFs were offered. Ignore
-            // that phase, or its correction would count as progress.
-            phase: phase
-                .filter(|phase| *phase != NodePhase::Ready || stored_since.flatten().is_some()),
+            phase,
             since,
             activity: match phase {
                 Some(NodePhase::NotOffered) if node.allocation().step == Some(MoveStep::Start) => {
@@ -318,7 +315,7 @@ impl NodeHistory {
                 NodePhase::Offering
             }
             NodePhase::Ready
-                if state.conditions.verdict.wait == Some(WaitReason::PluginConfigFull) =>
+                if state.conditions.verdict.wait() == Some(WaitReason::PluginConfigFull) =>
             {
                 NodePhase::NoRoom
             }

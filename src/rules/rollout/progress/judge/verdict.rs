@@ -330,8 +330,7 @@ impl NodeVerdict {
             NodePhase::Failing if matches!(self.report, DaemonReport::InProgress(Some(_))) => {
                 NodeMotion::Progressing
             }
-            NodePhase::Down | NodePhase::Interrupted => NodeMotion::Stopped,
-            phase if phase.is_changing() => NodeMotion::Progressing,
+            phase if phase.is_progressing() => NodeMotion::Progressing,
             _ => NodeMotion::Stopped,
         };
         NodeReadiness {

@@ -4,7 +4,10 @@ use std::{fmt::Display, sync::Arc};
 
 use jiff::Timestamp;
 
-use crate::{api::causes::Cause, base::names::check_dns_subdomain};
+use crate::{
+    api::{causes::Cause, condition::MAX_MESSAGE_BYTES},
+    base::{names::check_dns_subdomain, text::shorten},
+};
 
 /// The way in which a wait ends, which decides about its health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -218,12 +221,14 @@ impl NodeWait {
         Self::new(reason, text).about(pool)
     }
 
-    /// Reads a stored wait, without its text. The node can write it, so its object is checked.
+    /// Reads a stored wait. The node can write it, so its object is checked.
     pub(crate) fn of_cause(cause: &Cause) -> Option<Self> {
         let mut known = WaitReason::ALL.iter();
         let reason = *known.find(|it| *it.row().name == *cause.reason)?;
         let object = cause.object.as_deref();
-        let wait = Self::new(reason, "").about(object.filter(|it| check_dns_subdomain(it).is_ok()));
+        let text = cause.text.as_deref().unwrap_or_default();
+        let wait =
+            Self::new(reason, text).about(object.filter(|it| check_dns_subdomain(it).is_ok()));
         Some(Self {
             end: cause.end,
             ..wait
@@ -233,6 +238,7 @@ impl NodeWait {
     pub(crate) fn cause(&self) -> Cause {
         Cause {
             end: self.end,
+            text: Some(shorten(&self.text, MAX_MESSAGE_BYTES).into()),
             ..Cause::new(self.reason.row().name, self.object.as_deref())
         }
     }

@@ -29,7 +29,7 @@ fn each_step_of_a_rollout_has_its_conditions() {
     let differing = DaemonReport::Differing("ens1f0 numVfs: 0 -> 8".into());
     let retrying = DaemonReport::InProgress(Some("no space".into()));
     let failed = DaemonReport::Failed("no space".into());
-    let not_needed = "NotProgressing NotDegraded DrainNotNeeded";
+    let not_needed = "NotProgressing NotDegraded DrainNotNeeded DrainNotNeeded";
     for (report, drain, expected, reasons, message) in [
         (
             &DaemonReport::Missing,
@@ -62,22 +62,22 @@ fn each_step_of_a_rollout_has_its_conditions() {
         (
             &DaemonReport::InProgress(None),
             DrainPhase::Requested,
-            "Progressing",
-            "NotReady DrainingNode NotDegraded DrainPending NotDegraded DrainPending".to_owned(),
+            "Progressing Draining",
+            "NotReady DrainingNode NotDegraded DrainPending NotDegraded DrainPending DrainPending".to_owned(),
             "waits for the drain",
         ),
         (
             &DaemonReport::InProgress(None),
             DrainPhase::Draining,
-            "Progressing DrainProgressing",
-            "NotReady DrainingNode NotDegraded DrainingNode NotDegraded DrainPending".to_owned(),
+            "Progressing DrainProgressing Draining",
+            "NotReady DrainingNode NotDegraded DrainingNode NotDegraded DrainPending DrainingNode".to_owned(),
             "drains the node",
         ),
         (
             &DaemonReport::InProgress(None),
             DrainPhase::Drained,
             "Progressing DrainComplete",
-            "NotReady DrainingNode NotDegraded NotProgressing NotDegraded DrainCompleted"
+            "NotReady DrainingNode NotDegraded NotProgressing NotDegraded DrainCompleted DrainCompleted"
                 .to_owned(),
             "configures",
         ),
@@ -85,7 +85,7 @@ fn each_step_of_a_rollout_has_its_conditions() {
             &DaemonReport::Applied,
             DrainPhase::Drained,
             "Progressing DrainComplete",
-            "NotReady DrainingNode NotDegraded NotProgressing NotDegraded DrainCompleted"
+            "NotReady DrainingNode NotDegraded NotProgressing NotDegraded DrainCompleted DrainCompleted"
                 .to_owned(),
             "configures",
         ),
@@ -172,7 +172,8 @@ fn a_held_node_waits_unless_its_change_has_begun() {
     let waiting = (String::new(), "Paused", hold.text.to_string());
     assert_eq!(held(&DaemonReport::Applied, DrainPhase::Idle), waiting);
     let begun = DaemonReport::InProgress(None);
-    assert_eq!(held(&begun, DrainPhase::Requested), waiting);
+    let requested = ("Draining".to_owned(), waiting.1, waiting.2);
+    assert_eq!(held(&begun, DrainPhase::Requested), requested);
     let (true_ones, reason, _) = held(&begun, DrainPhase::Idle);
     assert_eq!((&*true_ones, reason), ("Progressing", "ConfiguringNode"));
 }
@@ -185,7 +186,10 @@ fn a_blocked_drain_is_reported_with_its_cause() {
         verdict(&report, DrainPhase::Draining).wanted_conditions(NAME, None, Some(&blocked));
     assert_eq!(
         summary(&conditions).0,
-        "Progressing DrainProgressing DrainDegraded"
+        "Progressing DrainProgressing DrainDegraded Draining"
     );
-    assert_eq!(conditions[4].message, "the budget web needs 3 pods");
+    for condition in [&conditions[4], &conditions[6]] {
+        assert_eq!(condition.reason, "DrainFailed");
+        assert_eq!(condition.message, "the budget web needs 3 pods");
+    }
 }
