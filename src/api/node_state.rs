@@ -33,12 +33,12 @@ pub struct SriovNetworkNodeStateSpec {
 }
 
 impl SriovNetworkNodeStateSpec {
-    /// Returns true if the spec configures a NIC or the RDMA mode. A bridge needs a NIC.
+    /// Returns true if the spec configures a NIC or the host. A bridge needs a NIC.
     pub(crate) fn has_settings(&self) -> bool {
         self.interfaces
             .as_ref()
             .is_some_and(|nics| !nics.is_empty())
-            || self.rdma_mode().is_some()
+            || self.system.as_ref().is_some_and(|it| !it.is_empty())
     }
 
     /// Returns the groups of all physical functions.
@@ -243,10 +243,18 @@ pub struct VirtualFunction {
 
 /// Settings of a whole node.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct System {
     /// Network namespace mode of the RDMA subsystem.
     #[schemars(extend("enum" = ["shared", "exclusive"]))]
     pub rdma_mode: Option<String>,
+}
+
+impl System {
+    pub(crate) fn is_empty(&self) -> bool {
+        // Without `..`, so that the compiler reports a new field.
+        let Self { rdma_mode } = self;
+        non_empty(rdma_mode.as_ref()).is_none()
+    }
 }

@@ -88,8 +88,7 @@ impl DrainController {
     }
 }
 
-/// Returns another node that reboots in a loop with one of the policies or the RDMA mode of this
-/// one.
+/// Returns another node that reboots in a loop with one of the policies or host settings of this one.
 pub(super) fn find_looping_node(
     table: &NodeTable,
     node: &str,
@@ -97,8 +96,8 @@ pub(super) fn find_looping_node(
 ) -> Option<Box<str>> {
     let (other, _) = table.failed().into_iter().find(|(name, other)| {
         let theirs = &other.state.written;
-        let has_same_settings = own.policies.overlaps(&theirs.policies)
-            || own.rdma_mode.is_some() && own.rdma_mode == theirs.rdma_mode;
+        let has_same_settings =
+            own.policies.overlaps(&theirs.policies) || own.host.shares_setting(&theirs.host);
         **name != *node && other.verdict.phase == NodePhase::RebootLoop && has_same_settings
     })?;
     Some(other)

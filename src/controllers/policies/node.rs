@@ -74,7 +74,7 @@ impl PolicyController {
         let plan = self
             .plan_node(name, state, selected, is_report_unconfirmed)
             .await?;
-        self.record_problems(name, state, &plan, selected.rdma_note.as_deref());
+        self.record_problems(name, state, &plan, selected.host_note.as_deref());
         let spec_hash = hash_spec(&plan.spec);
         let has_spec = state.is_some_and(|state| state.written.spec_hash == spec_hash);
         let cause = if has_spec {
@@ -247,9 +247,9 @@ impl PolicyController {
         name: &str,
         state: Option<&Cached<NodeStateSummary>>,
         plan: &NodePlan,
-        rdma_note: Option<&str>,
+        host_note: Option<&str>,
     ) {
-        if let (Some(note), Some(state)) = (rdma_note, state) {
+        if let (Some(note), Some(state)) = (host_note, state) {
             let note = format!("the RDMA mode does not change: {note}");
             let about = self.state_reference(name, state);
             self.events

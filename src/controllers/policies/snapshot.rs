@@ -82,14 +82,13 @@ impl PolicyController {
         let installation = self.crds.installation(&config.uid);
         let pools = self.pools.selecting_nodes();
         let node = self.nodes.get("", name);
-        let rdma_mode = state.and_then(|state| state.written.rdma_mode.as_deref());
+        let host = state.map(|state| &state.written.host);
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
         let deployed = daemon
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
         self.cluster.read(|cluster| {
-            let placement =
-                find_placement(name, cluster, Some(&config), &pools, rdma_mode, deployed);
+            let placement = find_placement(name, cluster, Some(&config), &pools, host, deployed);
             let mut selected = match placement {
                 DaemonPlacement::Selected(selected) => selected,
                 DaemonPlacement::NoConfig => return Err(NoSnapshot::NoConfig),

@@ -12,6 +12,7 @@ pub(crate) mod daemon_settings;
 pub(crate) mod drain_timeout;
 pub(crate) mod drainer;
 pub(crate) mod host_report;
+pub(crate) mod host_settings;
 mod ignored_object;
 pub(crate) mod installation;
 pub(crate) mod label_selector;
@@ -53,8 +54,9 @@ use std::{
 pub(crate) use self::nodes::work;
 use self::{
     daemon_settings::DaemonSettings, drainer::Drainer, host_report::HostReport,
-    installation::Installation, nic_search::NicSearches, nic_selector::Nic, policies::Policies,
-    pool::Pool, pools::Pools, rollout_settings::RolloutSettings, supported_nics::NicIds,
+    host_settings::HostSettings, installation::Installation, nic_search::NicSearches,
+    nic_selector::Nic, policies::Policies, pool::Pool, pools::Pools,
+    rollout_settings::RolloutSettings, supported_nics::NicIds,
 };
 pub(crate) use self::{
     ignored_object::IgnoredObject,
@@ -75,7 +77,7 @@ use kube::ResourceExt as _;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct KeptSpec {
     pub(crate) hash: u64,
-    pub(crate) rdma_mode: Option<Box<str>>,
+    pub(crate) host: HostSettings,
 }
 
 /// The parts of the cluster that admission and the controllers need.

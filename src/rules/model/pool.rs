@@ -1,11 +1,12 @@
 //! A parsed `SriovNetworkPoolConfig`: which nodes it selects, how many of them may drain at the
-//! same time, their RDMA mode, and what holds their rollout.
+//! same time, the settings of their hosts, and what holds their rollout.
 
 use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
 use super::{
-    Node, Nodes, allocation::AllocationMode, label_selector::ParsedLabelSelector,
-    max_unavailable::MaxUnavailable, rollout_settings::RolloutSettings,
+    Node, Nodes, allocation::AllocationMode, host_settings::HostSettings,
+    label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable,
+    rollout_settings::RolloutSettings,
 };
 use crate::{
     api::{SriovNetworkPoolConfigSpec, annotations::DEVICE_ALLOCATION},
@@ -23,7 +24,7 @@ pub struct Pool {
     name: Arc<str>,
     selector: Result<ParsedLabelSelector, Vec<FieldError>>,
     max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
-    rdma_mode: Option<Box<str>>,
+    host: HostSettings,
     rollout: Arc<RolloutSettings>,
     allocation: Result<AllocationMode, FieldError>,
 }
@@ -35,13 +36,12 @@ impl Pool {
         if spec.offload_pool().is_some() {
             return None;
         }
-        let rdma_mode = spec.rdma_mode.as_deref();
         let max_unavailable = spec.max_unavailable.as_ref().map(MaxUnavailable::parse);
         Some(Self {
             name: name.into(),
             selector: ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
             max_unavailable: max_unavailable.transpose(),
-            rdma_mode: rdma_mode.filter(|mode| !mode.is_empty()).map(Box::from),
+            host: HostSettings::of_pool(spec),
             rollout: RolloutSettings::of_pool(name, |_| None).into(),
             allocation: Ok(AllocationMode::default()),
         })
@@ -122,8 +122,8 @@ impl Pool {
         self.allocation.as_ref().copied()
     }
 
-    pub(crate) fn rdma_mode(&self) -> Option<&str> {
-        self.rdma_mode.as_deref()
+    pub(crate) fn host(&self) -> &HostSettings {
+        &self.host
     }
 
     /// Returns true if the pool can hold the changes of nodes. A pool that allows no drain also

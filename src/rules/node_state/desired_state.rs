@@ -3,7 +3,9 @@
 use super::{merge::PolicyProblem, plugin::Resource, waiting::WaitingNic};
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    rules::model::{ParsedPolicy, nic_selector::Nic, supported_nics::NicIds},
+    rules::model::{
+        ParsedPolicy, host_settings::HostSettings, nic_selector::Nic, supported_nics::NicIds,
+    },
 };
 
 /// The input of [`plan`](super::plan) for one node.
@@ -18,8 +20,7 @@ pub(crate) struct NodePlanInput<'a> {
     pub nic_ids: &'a NicIds,
     /// The feature gate `manageSoftwareBridges` is on.
     pub(crate) bridges: bool,
-    /// The desired RDMA mode.
-    pub(crate) rdma_mode: Option<&'a str>,
+    pub(crate) host: &'a HostSettings,
     /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not
     /// confirm. With `None`, the plan follows the report.
     pub stored: Option<&'a SriovNetworkNodeStateSpec>,

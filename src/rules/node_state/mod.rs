@@ -5,7 +5,7 @@
 //! policies that select the node -> order -> merge (per NIC) -> groups of VFs -> spec.interfaces
 //!                                     |                             '-------> plugin: resources
 //!                                     '--> bridges                        '-> enabled, if there is any
-//! pools -> rdma -> spec.system
+//! pools -> host -> spec.system
 //! ```
 //!
 //! Admission uses the same functions to find the NICs and virtual functions of a policy, so that
@@ -42,6 +42,7 @@
 mod bridges;
 mod comparison;
 mod desired_state;
+pub(crate) mod host;
 mod incomplete_report;
 pub(crate) mod known_nics;
 mod merge;
@@ -49,7 +50,6 @@ pub(crate) mod misfit;
 mod nic_reports;
 pub(crate) mod placement;
 pub(crate) mod plugin;
-pub(crate) mod rdma;
 pub(crate) mod refusal;
 mod resource_names;
 mod spec_resources;
@@ -60,7 +60,7 @@ use crate::{
     api::{
         SriovNetworkNodeStateSpec,
         node_policy::DEFAULT_POLICY_NAME,
-        node_state::{Bridges, Interface, System},
+        node_state::{Bridges, Interface},
     },
     base::field_error::FieldError,
     rules::model::{
@@ -94,9 +94,7 @@ pub(crate) fn plan(view: &NodePlanInput<'_>) -> NodePlan {
 /// Computes the desired state of a node whose report is complete or empty.
 fn plan_reported(view: &NodePlanInput<'_>) -> NodePlan {
     let policies = refusal::applied(view.policies);
-    let system = System {
-        rdma_mode: view.rdma_mode.map(str::to_owned),
-    };
+    let system = view.host.to_system();
     if view.nics.is_empty() {
         return unreported_node::plan(view, &policies, system);
     }

@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     desired_state::{NodePlan, NodePlanInput},
+    host::{PoolSettings, find_settings},
     incomplete_report::ConfiguredNics,
     plan,
     plugin::Resource,
-    rdma::{self, RdmaMode},
     refusal::remove_refused,
     spec_resources::spec_resources,
 };
@@ -17,7 +17,8 @@ use crate::{
     rules::{
         model::{
             Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes,
-            daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
+            daemon_settings::DaemonSettings, host_settings::HostSettings, nic_selector::Nic,
+            pool::Pool, supported_nics::NicIds,
         },
         node::device_plugin::socket_error,
     },
@@ -44,8 +45,8 @@ pub(crate) enum DaemonPlacement {
 pub(crate) struct SelectedNode {
     /// The current value of the label of the device plugin.
     pub label: Option<Box<str>>,
-    /// The reason why the RDMA mode does not change.
-    pub(crate) rdma_note: Option<String>,
+    /// The reason why the host settings do not change.
+    pub(crate) host_note: Option<String>,
     /// The uid of the config.
     pub owner: Box<str>,
     nics: Arc<[Nic]>,
@@ -56,7 +57,7 @@ pub(crate) struct SelectedNode {
     pub(crate) invalid_policies: Vec<Box<str>>,
     nic_ids: NicIds,
     bridges: bool,
-    rdma_mode: Option<Box<str>>,
+    host: HostSettings,
     pub(crate) settings: DaemonSettings,
     resource_prefix: Box<str>,
 }
@@ -85,7 +86,7 @@ impl SelectedNode {
             policies: &policies,
             nic_ids: &self.nic_ids,
             bridges: self.bridges,
-            rdma_mode: self.rdma_mode.as_deref(),
+            host: &self.host,
             stored,
         });
         let configured = stored.map(ConfiguredNics::new);
@@ -134,14 +135,14 @@ impl SelectedNode {
     }
 }
 
-/// Returns whether the config daemon runs on the node `name`. `rdma_mode` is the mode in its node
+/// Returns whether the config daemon runs on the node `name`. `stored` is from its node
 /// state. `deployed` is the node selector of the DaemonSet of the config daemon.
 pub(crate) fn find_placement<'a>(
     name: &str,
     cluster: &Cluster,
     config: Option<&SriovOperatorConfig>,
     pools: impl IntoIterator<Item = &'a Pool>,
-    rdma_mode: Option<&str>,
+    stored: Option<&HostSettings>,
     deployed: Option<&BTreeMap<String, String>>,
 ) -> DaemonPlacement {
     let nodes = cluster.nodes();
@@ -159,9 +160,9 @@ pub(crate) fn find_placement<'a>(
     let Some(node) = node.filter(|node| node.has_labels(&selector)) else {
         return DaemonPlacement::Unselected { has_label };
     };
-    let (rdma_mode, rdma_note) = match rdma::find_mode(pools, |key| node.label(key)) {
-        RdmaMode::Desired(mode) => (mode, None),
-        RdmaMode::Unchanged(why) => (rdma_mode, Some(why)),
+    let (host, host_note) = match find_settings(pools, |key| node.label(key)) {
+        PoolSettings::Desired(settings) => (settings.clone(), None),
+        PoolSettings::Unchanged(why) => (stored.cloned().unwrap_or_default(), Some(why)),
     };
     DaemonPlacement::Selected(Box::new(SelectedNode {
         nics: cluster.shared_nics(name),
@@ -173,11 +174,11 @@ pub(crate) fn find_placement<'a>(
             .collect(),
         nic_ids: cluster.nic_ids().clone(),
         bridges: manages_bridges(config),
-        rdma_mode: rdma_mode.map(Box::from),
+        host,
         settings: cluster.daemon_settings(),
         resource_prefix: cluster.installation().resource_prefix.clone(),
         label: label.map(Box::from),
-        rdma_note,
+        host_note,
         owner: owner.into(),
     }))
 }

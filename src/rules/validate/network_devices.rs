@@ -12,7 +12,7 @@ use crate::{
         model::{ClusterView, Node, ParsedPolicy, nic_selector::Nic, node_policy::is_ethernet},
         network::NetworkKind,
         node::cni::{self, RdmaMove},
-        node_state::rdma::is_exclusive,
+        node_state::host::is_exclusive,
     },
 };
 

@@ -28,7 +28,7 @@ use crate::{
             virtual_nic::is_virtual_machine,
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
-        node_state::rdma::{RdmaMode, find_mode},
+        node_state::host::{PoolSettings, find_settings},
         rollout::drains::drain_request::allows_cancellation,
         validate::affected_nodes::AffectedNodes,
     },
@@ -97,7 +97,7 @@ fn warn_about_nodes(pool: &Pool, view: ClusterView<'_>, validation: &mut Validat
             others.insert(other.name().to_string());
             shared.add(|| format!("{} (pool {})", node.name(), other.name()));
         }
-        if pool.rdma_mode().is_some() && is_virtual(node, view) {
+        if pool.host().rdma_mode().is_some() && is_virtual(node, view) {
             virtual_machines.add(|| node.name().to_owned());
         }
     }
@@ -140,7 +140,7 @@ pub(super) fn warn_about_restarts(
     let old = old
         .and_then(Result::ok)
         .and_then(|old| Pool::new(subject.name, &old));
-    let sets_mode = |pool: &Pool| pool.rdma_mode().is_some();
+    let sets_mode = |pool: &Pool| pool.host().rdma_mode().is_some();
     if !old.iter().chain(new).any(sets_mode) {
         return;
     }
@@ -201,7 +201,7 @@ pub(super) fn warn_about_restarts(
 /// Returns the RDMA mode that a pool sets on a node.
 fn mode<'a>(pool: Option<&'a Pool>, node: &Node) -> &'a str {
     let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
-    pool.and_then(Pool::rdma_mode).unwrap_or(NO_MODE)
+    pool.and_then(|it| it.host().rdma_mode()).unwrap_or(NO_MODE)
 }
 
 /// Returns the RDMA mode of a node before and after all files of a preview. `own` has the modes
@@ -212,12 +212,13 @@ fn previewed_modes<'a>(
     former: &'a Cluster,
     cluster: &'a Cluster,
 ) -> Option<[&'a str; 2]> {
-    let desired = |cluster: &'a Cluster| match find_mode(cluster.pool_candidates(&[node]), |key| {
-        node.label(key)
-    }) {
-        RdmaMode::Desired(mode) => Some(mode.unwrap_or(NO_MODE)),
-        RdmaMode::Unchanged(_) => None,
-    };
+    let desired =
+        |cluster: &'a Cluster| match find_settings(cluster.pool_candidates(&[node]), |key| {
+            node.label(key)
+        }) {
+            PoolSettings::Desired(host) => Some(host.rdma_mode().unwrap_or(NO_MODE)),
+            PoolSettings::Unchanged(_) => None,
+        };
     let (before, after) = (desired(former), desired(cluster)?);
     // If the node moves to a pool with another mode, that pool gets the warning.
     let is_moved = before.is_some() && own[1] != after;

@@ -18,7 +18,6 @@ use super::{
 use crate::{
     api::{
         SriovNetworkNodePolicySpec, SriovNetworkNodeStateSpec, node_policy::DEFAULT_POLICY_NAME,
-        node_state::System,
     },
     rules::{
         model::{
@@ -190,10 +189,9 @@ impl<'a> Rollout<'a> {
         }
         let mut hashes = HashMap::new();
         let mut has_spec = |kept: &'a KeptSpec| {
-            let hash = hashes.entry(&kept.rdma_mode).or_insert_with(|| {
-                let rdma_mode = kept.rdma_mode.as_deref().map(str::to_owned);
+            let hash = hashes.entry(&kept.host).or_insert_with(|| {
                 node_state::hash_spec(&SriovNetworkNodeStateSpec {
-                    system: Some(System { rdma_mode }),
+                    system: Some(kept.host.to_system()),
                     ..spec.clone()
                 })
             });

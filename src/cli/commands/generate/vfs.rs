@@ -19,7 +19,7 @@ use crate::{
             vf_range::{VfRange, normalized},
         },
         node::cni::RdmaMove,
-        node_state::rdma,
+        node_state::host,
     },
 };
 
@@ -112,7 +112,7 @@ impl VfSettings {
 /// Returns true if the nodes have `rdmaMode: exclusive`, or get it from their pool.
 fn has_exclusive_rdma(targets: &Targets<'_>, known: &KnownCluster) -> Result<bool> {
     let is_exclusive = |target: &TargetNic<'_>| {
-        rdma::is_exclusive(&known.state.cluster, target.node) == Some(true)
+        host::is_exclusive(&known.state.cluster, target.node) == Some(true)
     };
     Ok(targets.common_of_targets("have different RDMA modes", is_exclusive)? == Some(true))
 }

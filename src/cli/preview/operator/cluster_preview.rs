@@ -242,13 +242,12 @@ impl<'a> Predictor<'a> {
     }
 
     fn placement(&self, name: &str) -> DaemonPlacement {
-        let stored = self.state.node_state_spec(name);
-        let rdma_mode = stored.and_then(|spec| spec.system.as_ref()?.rdma_mode.as_deref());
+        let host = self.state.node_state(name).map(|state| &state.written.host);
         let cluster = &self.state.cluster;
         let config = Some(&self.config);
         let deployed = self.state.daemon_selector.as_ref();
         let pools = self.pool_candidates(name);
-        find_placement(name, cluster, config, pools, rdma_mode, deployed)
+        find_placement(name, cluster, config, pools, host, deployed)
     }
 
     /// Returns a node as the holds see it, without its change.
@@ -347,7 +346,7 @@ impl<'a> Predictor<'a> {
             .problems
             .iter()
             .map(|it| format!("policy {}: {}", it.policy, it.error))
-            .chain(selected.rdma_note.clone())
+            .chain(selected.host_note.clone())
             .collect();
         let is_blocked = hold.is_some() && !is_in_use || matches!(next, NextChange::Wait(_));
         let planned = (!is_blocked).then(|| {

@@ -26,7 +26,7 @@ fn planned(
         policies: &policies.iter().collect::<Vec<_>>(),
         nic_ids: cluster.nic_ids(),
         bridges: true,
-        rdma_mode: None,
+        host: HostSettings::none(),
         stored,
     })
 }

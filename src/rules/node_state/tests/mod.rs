@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::{NodePlan, NodePlanInput, plan};
 use crate::{
-    rules::model::{Cluster, ParsedPolicy, supported_nics::NicIds},
+    rules::model::{Cluster, ParsedPolicy, host_settings::HostSettings, supported_nics::NicIds},
     testing::{NAMESPACE, world_objects},
 };
 
@@ -74,7 +74,7 @@ fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) 
         policies: &policies,
         nic_ids: cluster.nic_ids(),
         bridges,
-        rdma_mode: None,
+        host: HostSettings::none(),
         stored: None,
     })
 }

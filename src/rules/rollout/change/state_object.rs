@@ -92,15 +92,14 @@ pub(crate) fn state_patch(
         let SriovNetworkNodeStateSpec {
             bridges,
             interfaces,
-            system,
+            system: _,
         } = spec;
         let bridges = bridges.as_ref().and_then(|b| b.ovs.as_ref());
-        let mode = system.as_ref().and_then(|s| s.rdma_mode.as_ref());
         let interfaces = interfaces.as_ref().filter(|i| !i.is_empty());
         patch["spec"] = json!({
             "bridges": { "ovs": bridges },
             "interfaces": interfaces,
-            "system": { "rdmaMode": mode },
+            "system": before.host.patch_to(&after.host),
         });
     }
     Some(patch)

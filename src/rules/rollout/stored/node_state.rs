@@ -20,7 +20,7 @@ use crate::{
             reboots::is_partial_drain,
             restart_duty::RestartDuty,
         },
-        model::{KeptSpec, NodeSummary, nic_selector::Nic},
+        model::{KeptSpec, NodeSummary, host_settings::HostSettings, nic_selector::Nic},
         node_state::{ConfiguredNics, ResourceNames},
         rollout::{
             conditions::{StoredConditions, changed_at},
@@ -80,8 +80,8 @@ pub(crate) struct WrittenState {
     pub nics: ConfiguredNics,
     /// The resources in its spec.
     pub resources: ResourceNames,
-    /// The RDMA mode of its spec.
-    pub(crate) rdma_mode: Option<Box<str>>,
+    /// The host settings in its spec.
+    pub(crate) host: HostSettings,
     /// The uid of the owner. Without settings in the spec, it is set only if the config is the only
     /// owner, with `controller` and `blockOwnerDeletion`. With settings, it is the first owner of
     /// any kind, so that the operator notices and removes that owner.
@@ -108,7 +108,7 @@ impl WrittenState {
             policies: UsedPolicies::new(spec),
             nics: ConfiguredNics::new(spec),
             resources: ResourceNames::new(spec),
-            rdma_mode: spec.rdma_mode().map(Box::from),
+            host: HostSettings::of_spec(spec),
             owner,
             keep_until: None,
             away_until: None,
@@ -119,7 +119,7 @@ impl WrittenState {
     /// Returns true if the spec configures something. Such a node state lives as long as its Node,
     /// because a new, empty one would drain the node.
     pub(crate) fn has_settings(&self) -> bool {
-        self.configures || self.rdma_mode.is_some()
+        self.configures || !self.host.is_empty()
     }
 
     /// Returns the owner that the node state may have. A node state with settings must have none,
@@ -335,7 +335,7 @@ impl NodeStateSummary {
             self.conditions.verdict.wait().is_some() && self.report == DaemonReport::Applied;
         is_kept.then(|| KeptSpec {
             hash: self.written.spec_hash,
-            rdma_mode: self.written.rdma_mode.clone(),
+            host: self.written.host.clone(),
         })
     }
 

@@ -146,9 +146,7 @@ fn whole_status(
     spec: &SriovNetworkNodeStateSpec,
     status: Option<&str>,
 ) -> Option<SriovNetworkNodeStateStatus> {
-    let has_interfaces = spec.interfaces.as_ref().is_some_and(|i| !i.is_empty());
-    let has_rdma_mode = spec.system.as_ref().is_some_and(|s| s.rdma_mode.is_some());
-    if !has_interfaces && !has_rdma_mode {
+    if !spec.has_settings() {
         return None;
     }
     serde_json::from_str(status?).ok()

@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    rules::model::{Cluster, ParsedPolicy, allocation::AllocationMode},
+    rules::model::{
+        Cluster, ParsedPolicy, allocation::AllocationMode, host_settings::HostSettings,
+    },
 };
 
 /// The prefix of the subject of a policy.
 const POLICY: &str = "policy/";
-const RDMA_MODE: &str = "rdmaMode";
 const BRIDGES: &str = "bridges";
 const ALLOCATION: &str = "deviceAllocation";
 /// The version of a subject that a node loses. The version of a policy that still exists follows.
@@ -74,8 +75,8 @@ impl Versions {
             let subject = [POLICY, policy.name()].concat();
             versions.insert(subject.into(), policy.version().into());
         }
-        if let Some(mode) = spec.rdma_mode() {
-            versions.insert(RDMA_MODE.into(), mode.into());
+        for (setting, version) in HostSettings::of_spec(spec).versions() {
+            versions.extend(version.map(|it| (setting.into(), it.into())));
         }
         if !spec.ovs_bridges().is_empty() {
             versions.insert(BRIDGES.into(), "managed".into());
@@ -114,13 +115,16 @@ impl Versions {
 
     /// Returns the known versions, as the changes that lead to them.
     pub(crate) fn known(&self) -> impl Iterator<Item = Change> {
-        // A node that works without an RDMA mode proves the revert of one.
-        let lacks_mode = !self.is_empty() && !self.0.contains_key(RDMA_MODE);
+        // A node that works without a host setting proves its revert.
+        let lacked = HostSettings::none()
+            .versions()
+            .map(|(setting, _)| setting)
+            .filter(|setting| !self.is_empty() && !self.0.contains_key(*setting));
         self.0
             .iter()
             .filter(|(_, version)| ***version != *UNKNOWN)
             .map(|(subject, version)| Change::new(subject, version))
-            .chain(lacks_mode.then(|| Change::removal(RDMA_MODE)))
+            .chain(lacked.map(Change::removal))
     }
 
     /// Returns true if the spec contains the result of a change.

@@ -1,23 +1,24 @@
-//! The RDMA mode of a node, which comes from the pool that selects the node, or else from the host.
+//! The host settings of a node, which come from the pool that selects the node.
 
-use crate::rules::model::{Cluster, Node, pool::Pool, virtual_nic::is_virtual_machine};
+use crate::rules::model::{
+    Cluster, Node, host_settings::HostSettings, pool::Pool, virtual_nic::is_virtual_machine,
+};
 
-/// The desired RDMA mode of a node.
+/// The host settings that the pools give to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RdmaMode<'a> {
-    /// The mode of the pool, or `None` if no pool sets one.
-    Desired(Option<&'a str>),
-    /// The node keeps its mode for this reason, because a change of the mode reboots the node.
+pub(crate) enum PoolSettings<'a> {
+    Desired(&'a HostSettings),
+    /// The node keeps its settings for this reason, because a change reboots the node.
     Unchanged(String),
 }
 
-/// Returns the RDMA mode of a node with these labels. If no valid pool selects the node and another
-/// pool has an invalid selector, the node keeps its mode, because that pool may be meant for the
-/// node.
-pub(crate) fn find_mode<'a, 'l>(
+/// Returns the host settings of a node with these labels. If no valid pool selects the node and
+/// another pool has an invalid selector, the node keeps its settings, because that pool may be
+/// meant for the node.
+pub(crate) fn find_settings<'a, 'l>(
     pools: impl IntoIterator<Item = &'a Pool>,
     label: impl Fn(&str) -> Option<&'l str>,
-) -> RdmaMode<'a> {
+) -> PoolSettings<'a> {
     let mut selecting: Option<&Pool> = None;
     let mut invalid = None;
     for pool in pools {
@@ -25,7 +26,7 @@ pub(crate) fn find_mode<'a, 'l>(
             invalid = Some(pool);
         } else if pool.is_match(&label) {
             if let Some(other) = selecting {
-                return RdmaMode::Unchanged(format!(
+                return PoolSettings::Unchanged(format!(
                     "pools {} and {} both select the node",
                     other.name(),
                     pool.name()
@@ -35,10 +36,10 @@ pub(crate) fn find_mode<'a, 'l>(
         }
     }
     match (selecting, invalid) {
-        (Some(pool), _) => RdmaMode::Desired(pool.rdma_mode()),
-        (None, None) => RdmaMode::Desired(None),
+        (Some(pool), _) => PoolSettings::Desired(pool.host()),
+        (None, None) => PoolSettings::Desired(HostSettings::none()),
         (None, Some(pool)) => {
-            RdmaMode::Unchanged(format!("pool {} has an invalid selector", pool.name()))
+            PoolSettings::Unchanged(format!("pool {} has an invalid selector", pool.name()))
         }
     }
 }
@@ -51,11 +52,14 @@ pub(crate) fn is_exclusive(cluster: &Cluster, node: &Node) -> Option<bool> {
     if is_virtual_machine(nics) {
         return host?.is_exclusive;
     }
-    match find_mode(cluster.pool_candidates(&[node]), |key| node.label(key)) {
-        RdmaMode::Desired(Some(mode)) => Some(mode == "exclusive"),
-        // The node loses the mode of its former pool, and the default of its host is unknown.
-        RdmaMode::Desired(None) if host?.has_managed_mode => None,
-        RdmaMode::Desired(None) | RdmaMode::Unchanged(_) => host?.is_exclusive,
+    match find_settings(cluster.pool_candidates(&[node]), |key| node.label(key)) {
+        PoolSettings::Desired(settings) => match settings.rdma_mode() {
+            Some(mode) => Some(mode == "exclusive"),
+            // The node loses the mode of its former pool, and the default of its host is unknown.
+            None if host?.has_managed_mode => None,
+            None => host?.is_exclusive,
+        },
+        PoolSettings::Unchanged(_) => host?.is_exclusive,
     }
 }
 
@@ -69,10 +73,13 @@ mod tests {
         Pool::new(name, &serde_json::from_value(spec).unwrap())
     }
 
-    fn rdma_mode(pools: &[Option<Pool>]) -> RdmaMode<'_> {
-        find_mode(pools.iter().flatten(), |key| {
+    fn rdma_mode(pools: &[Option<Pool>]) -> Result<Option<&str>, String> {
+        match find_settings(pools.iter().flatten(), |key| {
             (key == "role").then_some("bm")
-        })
+        }) {
+            PoolSettings::Desired(settings) => Ok(settings.rdma_mode()),
+            PoolSettings::Unchanged(why) => Err(why),
+        }
     }
 
     #[test]
@@ -81,36 +88,30 @@ mod tests {
         let vm = || json!({"matchLabels": {"role": "vm"}});
         let of = |selector: Value, mode: &str| json!({"nodeSelector": selector, "rdmaMode": mode});
         for (pools, expected) in [
-            (vec![], RdmaMode::Desired(None)),
+            (vec![], Ok(None)),
             (
                 vec![pool("a", of(bm(), "exclusive"))],
-                RdmaMode::Desired(Some("exclusive")),
+                Ok(Some("exclusive")),
             ),
-            (
-                vec![pool("a", of(vm(), "exclusive"))],
-                RdmaMode::Desired(None),
-            ),
+            (vec![pool("a", of(vm(), "exclusive"))], Ok(None)),
             (
                 vec![pool("a", json!({"rdmaMode": "shared"}))],
-                RdmaMode::Desired(Some("shared")),
+                Ok(Some("shared")),
             ),
-            (
-                vec![pool("a", json!({"nodeSelector": bm()}))],
-                RdmaMode::Desired(None),
-            ),
+            (vec![pool("a", json!({"nodeSelector": bm()}))], Ok(None)),
             (
                 vec![
                     pool("a", of(vm(), "shared")),
                     pool("b", of(bm(), "exclusive")),
                 ],
-                RdmaMode::Desired(Some("exclusive")),
+                Ok(Some("exclusive")),
             ),
             (
                 vec![pool(
                     "a",
                     json!({"ovsHardwareOffloadConfig": {"name": "w"}, "rdmaMode": "shared"}),
                 )],
-                RdmaMode::Desired(None),
+                Ok(None),
             ),
         ] {
             assert_eq!(rdma_mode(&pools), expected, "{pools:?}");
@@ -129,16 +130,13 @@ mod tests {
         };
         assert_eq!(
             rdma_mode(&[any(), other()]),
-            RdmaMode::Unchanged("pools any and other both select the node".into())
+            Err("pools any and other both select the node".into())
         );
         assert_eq!(
             rdma_mode(&[broken()]),
-            RdmaMode::Unchanged("pool broken has an invalid selector".into())
+            Err("pool broken has an invalid selector".into())
         );
-        assert_eq!(
-            rdma_mode(&[broken(), any()]),
-            RdmaMode::Desired(Some("shared"))
-        );
+        assert_eq!(rdma_mode(&[broken(), any()]), Ok(Some("shared")));
         assert!(
             broken()
                 .unwrap()
