@@ -2,7 +2,9 @@
 # Updates the images in chart/values.yaml and the base images in the Dockerfile. Digests come from
 # the registry, through crane. Afterwards, `make generate` writes the images into the generated files.
 #
-#   update-images.sh                   Sets each image to the newest release of its project. Needs
+#   update-images.sh                   Names the newer releases of the config daemon, the device
+#                                      plugin and the CNI plugins, which a person adopts. Sets the
+#                                      other images to the newest release of their project. Needs
 #                                      git, and access to GitHub. If the registry does not answer,
 #                                      the image gets only a tag, and the script says so.
 #                                      A base image gets the newest digest of its tag, or stays as
@@ -19,9 +21,9 @@ dockerfile=$deploy/../Dockerfile
 section='/^images:/,/^[a-z]/'
 git_host=${GIT_HOST:-https://github.com}
 
-# value of the chart, repository of the image, project, and a release that the operator cannot use
+# value of the chart, repository of the image, and project
 images="
-sriovConfigDaemon            ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon k8snetworkplumbingwg/sriov-network-operator v1.6.0
+sriovConfigDaemon            ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon k8snetworkplumbingwg/sriov-network-operator
 sriovCni                     ghcr.io/k8snetworkplumbingwg/sriov-cni                            k8snetworkplumbingwg/sriov-cni
 ibSriovCni                   ghcr.io/k8snetworkplumbingwg/ib-sriov-cni                         k8snetworkplumbingwg/ib-sriov-cni
 ovsCni                       ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin                       k8snetworkplumbingwg/ovs-cni
@@ -107,14 +109,16 @@ case $* in
   *) echo "usage: ${0##*/} [--keep-versions]" >&2; exit 2 ;;
 esac
 
-while read -r value repository project too_old; do
+while read -r value repository project; do
   [[ -n $value ]] || continue
   # The version in the chart, and its digest if it is known.
   read -r current known <<<"$(sed -n "s|^  $value: $repository:\([^@]*\)@\{0,1\}\(.*\)|\1 \2|p" "$values")" || true
   newest=$( (newest_release "$project"; [[ $current != v* ]] || echo "$current") | sort -V | tail -n 1)
   [[ -n $newest ]] || { echo "$project has no release" >&2; exit 1; }
-  if [[ $newest == "${too_old:-}" ]]; then
-    echo "$value: keeps its tag, because $newest lacks what the operator needs"
+  # A new version of a program that configures nodes or pods can reboot nodes, or break pods.
+  if [[ $value != metricsExporter* && $newest != "$current" ]]; then
+    echo "$value: keeps its tag. Test $newest on real nodes, and set it in $values"
+    [[ -n $current ]] || continue
     newest=$current
   fi
   [[ $newest == "$current" ]] || known=""

@@ -141,7 +141,7 @@ fn the_images_command_prints_what_the_chart_deploys() -> Result<()> {
 }
 
 #[test]
-fn the_script_for_images_takes_the_newest_release_and_its_digest() -> Result<()> {
+fn the_script_for_images_upgrades_only_the_exporter_and_its_proxy() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let (deploy, tools) = (folder.path().join("deploy"), folder.path().join("tools"));
     fs::create_dir_all(deploy.join("chart"))?;
@@ -156,10 +156,7 @@ fn the_script_for_images_takes_the_newest_release_and_its_digest() -> Result<()>
             "git",
             "for tag in v9.9.0 v9.10.0 v10.0.0-rc1; do echo \"1 refs/tags/$tag\"; done",
         ),
-        (
-            "crane",
-            "[[ $2 == *sriov-cni:v9.10.0 ]] && echo sha256:1234",
-        ),
+        ("crane", "[[ $2 == *exporter:v9.10.0 ]] && echo sha256:1234"),
     ];
     for (name, answer) in tools_and_answers {
         let tool = tools.join(name);
@@ -174,13 +171,19 @@ fn the_script_for_images_takes_the_newest_release_and_its_digest() -> Result<()>
     ensure!(output.status.success(), "{output:?}");
     let values = fs::read_to_string(deploy.join("chart/values.yaml"))?;
     for line in [
-        "  sriovCni: ghcr.io/k8snetworkplumbingwg/sriov-cni:v9.10.0@sha256:1234\n",
-        "  rdmaCni: ghcr.io/k8snetworkplumbingwg/rdma-cni:v9.10.0\n",
+        "/sriov-network-metrics-exporter:v9.10.0@sha256:1234\n",
+        "/kube-rbac-proxy:v9.10.0\n",
     ] {
         ensure!(values.contains(line), "{line} is not in {values}");
     }
-    let said = String::from_utf8(output.stderr)?;
-    ensure!(said.contains("rdma-cni:v9.10.0 is not known"), "{said}");
+    ensure!(values.matches(":v9.10.0").count() == 2, "{values}");
+    let said = String::from_utf8([output.stdout, output.stderr].concat())?;
+    for part in [
+        "proxy:v9.10.0 is not known",
+        "sriovConfigDaemon: keeps its tag. Test v9.10.0",
+    ] {
+        ensure!(said.contains(part), "{said}");
+    }
     Ok(())
 }
 
