@@ -58,7 +58,8 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids]
     verbs: [get]
-  - apiGroups: [""]
+  # The config daemon 1.7 uses the second group, and earlier ones use the first.
+  - apiGroups: ["", events.k8s.io]
     resources: [events]
     verbs: [create, patch]
   {{- if eq .Values.operator.clusterType "openshift" }}
