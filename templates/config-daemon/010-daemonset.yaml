@@ -68,6 +68,7 @@ spec:
         {% endfor %}
         {% if systemd %}
         # Puts the binary that the host services run, and the names of PCI devices, on the host.
+        # A rename replaces the binary, because a write to the file would crash a running service.
         - name: sriov-service-copy
           image: {{ settings.images.config_daemon }}
           command:
@@ -80,8 +81,10 @@ spec:
                 cp /usr/share/hwdata/pci.ids /host/usr/share/hwdata/pci.ids
               fi
               mkdir -p /host/var/lib/sriov/
-              cp /usr/bin/sriov-network-config-daemon /host/var/lib/sriov/
-              chcon -t bin_t /host/var/lib/sriov/sriov-network-config-daemon || true
+              binary=/host/var/lib/sriov/sriov-network-config-daemon
+              cp /usr/bin/sriov-network-config-daemon "$binary.new"
+              chcon -t bin_t "$binary.new" || true
+              mv -f "$binary.new" "$binary"
           securityContext:
             privileged: true
           resources: {{ pods.otherResources | default({"requests": {"cpu": "10m", "memory": "10Mi"}}) }}
