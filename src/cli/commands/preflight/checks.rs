@@ -182,7 +182,7 @@ fn warn_about_systems(nodes: &[&Node], finding: &mut Finding) {
     }
     if !manual.is_empty() {
         let problem = format!(
-            "With vfio-pci or rdmaMode, a missing kernel argument causes endless reboots of {}",
+            "With vfio-pci or rdmaMode, a missing kernel argument causes a reboot loop of {}",
             manual.join(", ")
         );
         finding.add_warning(

@@ -236,11 +236,7 @@ fn another_injector_is_a_warning() {
 #[test]
 fn the_limits_of_operating_systems_are_warnings() {
     for (os_image, result, said) in [
-        (
-            "Ubuntu 24.04.2 LTS",
-            Warning,
-            "endless reboots of a (Ubuntu)",
-        ),
+        ("Ubuntu 24.04.2 LTS", Warning, "a reboot loop of a (Ubuntu)"),
         ("Talos (v1.9.0)", Warning, "cannot work on a (Talos)"),
         ("Rocky Linux 9.4 (Blue Onyx)", Passed, "1 of 1 node"),
     ] {

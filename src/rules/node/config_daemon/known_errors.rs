@@ -72,6 +72,13 @@ pub const KNOWN_ERRORS: &[KnownError] = &[
         remedy: "Set the link type in the firmware yourself, or remove linkType from the policy",
     },
     KnownError {
+        text: "reached maximum number of allowed reboots",
+        cause: "A kernel argument or a firmware setting does not survive the reboot. The config \
+            daemon gives up by itself if the operator has not stopped it before",
+        remedy: "Make the setting on the node yourself, or revert the change. The log of the config \
+            daemon names the setting",
+    },
+    KnownError {
         text: "failed to load PF status from disk",
         cause: "The config daemon cannot read the file in which it stores the settings of the NIC",
         remedy: "Delete the file of the NIC in /etc/sriov-operator/pci on the node",

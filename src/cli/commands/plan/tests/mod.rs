@@ -153,7 +153,7 @@ fn a_reboot_loop_on_ubuntu_is_named_with_its_remedy() {
         let plan = plan(&[ubuntu.clone(), object]).unwrap();
         let text = plan["nodes"][1]["changes"][0]["text"].to_string();
         assert!(
-            text.contains("endless reboots on Ubuntu") && text.contains(argument),
+            text.contains("a reboot loop on Ubuntu") && text.contains(argument),
             "{plan:#}"
         );
         assert!(!plan["nodes"][0].to_string().contains("endless"));
