@@ -145,3 +145,5 @@ pub(crate) const BUNDLED_NICS: &str = "sriovnetwork.openshift.io/bundled-nics";
 pub const INSTALLATION_ANNOTATION: &str = "sriovnetwork.openshift.io/operator-namespace";
 /// Annotation of a webhook configuration: OpenShift's service CA writes `caBundle`.
 pub(crate) const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
+/// On a node state: the policies in a spec that the upstream operator 1.7 has written.
+pub(crate) const POLICY_REVISIONS: &str = "sriovnetwork.openshift.io/policy-revisions";

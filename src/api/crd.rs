@@ -28,7 +28,7 @@ const CATEGORY: &str = "sriov";
 /// The name, the type and the JSON path of a printer column.
 type PrinterColumn = (&'static str, &'static str, &'static str);
 
-/// Creates a column with the status of a condition.
+/// Creates a column with a field of a condition.
 const fn condition(name: &'static str, path: &'static str) -> PrinterColumn {
     (name, "string", path)
 }
@@ -63,7 +63,7 @@ const POLICY_SPEC_COLUMNS: [PrinterColumn; 3] = [
 ];
 const ETHERNET_NETWORK_COLUMNS: [PrinterColumn; 5] =
     [READY, AGE, RESOURCE, NETWORK_NAMESPACE, VLAN];
-const NODE_STATE_COLUMNS: [PrinterColumn; 10] = [
+const NODE_STATE_COLUMNS: [PrinterColumn; 11] = [
     ("Sync Status", "string", ".status.syncStatus"),
     (
         "Desired Sync State",
@@ -79,18 +79,20 @@ const NODE_STATE_COLUMNS: [PrinterColumn; 10] = [
     PROGRESSING,
     DEGRADED,
     condition(
-        "DrainProgress",
-        r#".status.conditions[?(@.type=="DrainProgressing")].status"#,
+        "Draining",
+        r#".status.conditions[?(@.type=="Draining")].status"#,
     ),
+    condition("Phase", r#".status.conditions[?(@.type=="Phase")].reason"#),
     condition(
-        "DrainDegraded",
-        r#".status.conditions[?(@.type=="DrainDegraded")].status"#,
-    ),
-    condition(
-        "DrainComplete",
-        r#".status.conditions[?(@.type=="DrainComplete")].status"#,
+        "Reason",
+        r#".status.conditions[?(@.type=="Progressing")].reason"#,
     ),
     AGE,
+    // Only a node with a fault has this condition, so the column is the last one.
+    condition(
+        "Impaired",
+        r#".status.conditions[?(@.type=="Impaired")].reason"#,
+    ),
 ];
 
 /// Returns the CRDs, sorted by name.
@@ -111,11 +113,7 @@ pub fn all() -> Vec<Value> {
             &["sriovpolicy", "snnp"],
             &[MATCHED_NODES_COLUMNS.as_slice(), &POLICY_SPEC_COLUMNS].concat(),
         ),
-        crd::<SriovNetworkNodeState, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus>(
-            "The SR-IOV state of the node of the same name.",
-            &["sriovstate", "snns"],
-            &NODE_STATE_COLUMNS,
-        ),
+        node_state_crd(),
         crd::<SriovNetworkPoolConfig, SriovNetworkPoolConfigSpec, MatchedNodesStatus>(
             "Settings for a pool of nodes: the number of concurrent drains, the RDMA mode and the \
              OVS hardware offload.",
@@ -134,6 +132,29 @@ pub fn all() -> Vec<Value> {
             &[READY, AGE],
         ),
     ]
+}
+
+/// Creates the CRD of node states, whose status keeps unknown fields. The config daemon uses
+/// server-side apply, so one undeclared field would fail each report.
+fn node_state_crd() -> Value {
+    let mut crd =
+        crd::<SriovNetworkNodeState, SriovNetworkNodeStateSpec, SriovNetworkNodeStateStatus>(
+            "The SR-IOV state of the node of the same name.",
+            &["sriovstate", "snns"],
+            &NODE_STATE_COLUMNS,
+        );
+    let schema = &mut crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+    keep_unknown_fields(&mut schema["properties"]["status"]);
+    crd
+}
+
+fn keep_unknown_fields(schema: &mut Value) {
+    if let Some(items) = schema.get_mut("items") {
+        keep_unknown_fields(items);
+    } else if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+        fields.values_mut().for_each(keep_unknown_fields);
+        schema["x-kubernetes-preserve-unknown-fields"] = true.into();
+    }
 }
 
 /// Creates the CRD of one kind.

@@ -55,9 +55,9 @@ reasons! {
     PolicyConflict: Warning Validate,
     /// An externally managed NIC has fewer virtual functions than a policy needs.
     VirtualFunctionsMissing: Warning Configure,
-    /// The node selector of a pool is invalid, so the pool selects no node.
+    /// The node selector or `otherConfig` of a pool is invalid, so it has no effect.
     InvalidPool: Warning Validate,
-    /// Several pools select a node, so its RDMA mode is not clear.
+    /// A node keeps its RDMA mode and `ovsConfig`, because its pools are ambiguous or invalid.
     AmbiguousPools: Warning Validate,
     /// The node selector of the config is invalid.
     InvalidNodeSelector: Warning Validate,

@@ -1,13 +1,16 @@
 //! `SriovNetworkNodeState`: the settings that the config daemon applies to a node, and the state
 //! that it reports. Each node has one object with the name of the node.
 
+use std::borrow::Cow;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::{
     condition::Condition,
-    node_policy::{OvsBridge, OvsInterface},
+    node_policy::{E_SWITCH_SWITCHDEV, OvsBridge, OvsInterface},
+    pool_config::{OtherConfig, is_default_offload},
     resource::custom_resource,
 };
 use crate::base::text::non_empty;
@@ -51,6 +54,25 @@ impl SriovNetworkNodeStateSpec {
         ovs.unwrap_or_default()
     }
 
+    pub(crate) fn has_switchdev(&self) -> bool {
+        let mut nics = self.interfaces.iter().flatten();
+        nics.any(|nic| nic.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV))
+    }
+
+    pub(crate) fn ovs_config(&self) -> Option<&OtherConfig> {
+        self.system.as_ref()?.ovs_config.as_ref()
+    }
+
+    /// Returns the spec for hashes. They omit the default of `ovsConfig`, because a spec with it
+    /// describes the same node as the spec that earlier versions have stored.
+    pub(crate) fn without_default_offload(&self) -> Cow<'_, Self> {
+        let mut spec = Cow::Borrowed(self);
+        if self.ovs_config().is_some_and(is_default_offload) {
+            spec.to_mut().system.get_or_insert_default().ovs_config = None;
+        }
+        spec
+    }
+
     /// Returns the RDMA mode, if one is set.
     pub(crate) fn rdma_mode(&self) -> Option<&str> {
         non_empty(self.system.as_ref()?.rdma_mode.as_ref())
@@ -64,7 +86,7 @@ impl SriovNetworkNodeStateSpec {
 pub struct SriovNetworkNodeStateStatus {
     /// Software bridges.
     pub bridges: Option<Bridges>,
-    /// The latest observations of the node's state. The config daemon writes them in newer versions.
+    /// The latest observations of the node's state.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
@@ -213,6 +235,8 @@ pub struct VirtualFunction {
     /// VLAN id.
     #[serde(rename = "Vlan")]
     pub vlan: Option<i64>,
+    /// MAC address that the physical function has for the virtual function.
+    pub admin_mac: Option<String>,
     /// User of the virtual function.
     pub assigned: Option<String>,
     /// PCI device id.
@@ -246,6 +270,8 @@ pub struct VirtualFunction {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct System {
+    /// Entries of `other_config` in Open vSwitch, for a node with a NIC in switchdev mode.
+    pub ovs_config: Option<OtherConfig>,
     /// Network namespace mode of the RDMA subsystem.
     #[schemars(extend("enum" = ["shared", "exclusive"]))]
     pub rdma_mode: Option<String>,
@@ -254,7 +280,10 @@ pub struct System {
 impl System {
     pub(crate) fn is_empty(&self) -> bool {
         // Without `..`, so that the compiler reports a new field.
-        let Self { rdma_mode } = self;
-        non_empty(rdma_mode.as_ref()).is_none()
+        let Self {
+            ovs_config,
+            rdma_mode,
+        } = self;
+        ovs_config.is_none() && non_empty(rdma_mode.as_ref()).is_none()
     }
 }

@@ -12,6 +12,20 @@ use super::{condition::MatchedNodesStatus, resource::custom_resource};
 /// The MachineConfigPool of the control plane. Its nodes get no hardware offload.
 pub const CONTROL_PLANE_POOL: &str = "master";
 
+/// Entries of the column `other_config` in the table `Open_vSwitch`.
+pub(crate) type OtherConfig = BTreeMap<String, String>;
+
+/// The entry that enables hardware offload.
+pub(crate) const HW_OFFLOAD: &str = "hw-offload";
+
+pub(crate) fn default_offload() -> OtherConfig {
+    [(HW_OFFLOAD.to_owned(), "true".to_owned())].into()
+}
+
+pub(crate) fn is_default_offload(config: &OtherConfig) -> bool {
+    config.len() == 1 && config.get(HW_OFFLOAD).is_some_and(|value| value == "true")
+}
+
 custom_resource!(
     /// Settings for a pool of nodes: the number of concurrent drains, the RDMA mode and the OVS hardware offload.
     SriovNetworkPoolConfig,
@@ -32,7 +46,7 @@ pub struct SriovNetworkPoolConfigSpec {
     /// Selects the nodes of the pool. A missing or empty selector selects all nodes.
     #[schemars(extend("x-kubernetes-map-type" = "atomic"))]
     pub node_selector: Option<LabelSelector>,
-    /// OVS hardware offload of a MachineConfigPool, on OpenShift.
+    /// Hardware offload of Open vSwitch.
     pub ovs_hardware_offload_config: Option<OvsHardwareOffloadConfig>,
     /// Network namespace mode of the RDMA subsystem.
     #[schemars(extend("enum" = ["shared", "exclusive"]))]
@@ -46,14 +60,27 @@ impl SriovNetworkPoolConfigSpec {
         let name = self.ovs_hardware_offload_config.as_ref()?.name.as_deref()?;
         (!name.is_empty()).then_some(name)
     }
+
+    /// Returns `otherConfig`, unless it has its default.
+    pub(crate) fn custom_offload(&self) -> Option<&OtherConfig> {
+        let config = self.ovs_hardware_offload_config.as_ref()?;
+        config
+            .other_config
+            .as_ref()
+            .filter(|it| !is_default_offload(it))
+    }
 }
 
-/// OVS hardware offload of a MachineConfigPool.
+/// Hardware offload of Open vSwitch.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct OvsHardwareOffloadConfig {
-    /// Name of the MachineConfigPool.
+    /// Name of the MachineConfigPool, on OpenShift.
     pub name: Option<String>,
+    /// Entries of `other_config` in Open vSwitch. They replace the default, and a change reboots the nodes.
+    #[schemars(extend("default" = default_offload()))]
+    pub other_config: Option<OtherConfig>,
 }
 
 /// Selects objects by their labels. An object must meet all requirements.

@@ -39,7 +39,12 @@ fn normalized(schema: &Value) -> Value {
                     };
                     (key.clone(), value)
                 })
-                .filter(|(key, _)| !matches!(key.as_str(), "format" | "x-kubernetes-map-type"))
+                .filter(|(key, _)| {
+                    !matches!(
+                        key.as_str(),
+                        "format" | "x-kubernetes-map-type" | "x-kubernetes-preserve-unknown-fields"
+                    )
+                })
                 .collect(),
         ),
         Value::Array(items) => Value::Array(items.iter().map(normalized).collect()),
@@ -55,7 +60,17 @@ const ADDITIONS: &[(&str, &str, &[&str])] = &[
         "status",
         &["conditions", "matchedNodeCount", "readyNodeCount"],
     ),
-    ("sriovnetworknodestates", "status", &["conditions"]),
+    ("sriovnetworknodestates", "spec", &["system.ovsConfig"]),
+    (
+        "sriovnetworknodestates",
+        "status",
+        &["conditions", "interfaces.Vfs.adminMac", "system.ovsConfig"],
+    ),
+    (
+        "sriovnetworkpoolconfigs",
+        "spec",
+        &["ovsHardwareOffloadConfig.otherConfig"],
+    ),
     (
         "sriovnetworkpoolconfigs",
         "status",

@@ -28,6 +28,7 @@ use crate::{
         drain::MachinePool,
         model::{
             NamespaceSummary, NodeSummary,
+            node_state_crd::NodeStateCrd,
             platform::{ApiServerConfig, Infrastructure},
             pool::Pool,
             supported_nics::{self, SupportedNics},
@@ -58,6 +59,12 @@ impl Cache<StoredPool> {
     /// Returns the pools that select nodes.
     pub(crate) fn selecting_nodes(&self) -> Vec<Pool> {
         self.read(|pools| pools.values().filter_map(|it| it.nodes.clone()).collect())
+    }
+}
+
+impl Cache<NodeStateCrd> {
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.read(|crds| crds.values().any(|crd| crd.is_outdated))
     }
 }
 
@@ -114,6 +121,14 @@ impl Caches {
 
     pub(crate) fn nodes(&self) -> Cache<NodeSummary> {
         self.get(Collection::new("/api/v1/nodes").required())
+    }
+
+    pub(crate) fn node_state_crd(&self) -> Cache<NodeStateCrd> {
+        self.get(
+            Collection::of::<SriovNetworkNodeState>(None)
+                .crd()
+                .required(),
+        )
     }
 
     /// The `SriovNetworkNodeState`s of the operator's namespace.

@@ -280,7 +280,6 @@ impl Collection {
     pub(crate) fn crd(&self) -> Self {
         Self::new("/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
             .named(&self.crd_name().unwrap_or_default())
-            .metadata_only()
     }
 }
 

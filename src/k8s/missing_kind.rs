@@ -39,7 +39,7 @@ impl MissingKind {
     pub(super) fn new(client: &Client, collection: &Collection) -> Self {
         Self {
             client: client.clone(),
-            crd: collection.crd(),
+            crd: collection.crd().metadata_only(),
             version: None,
             tries: 0,
         }

@@ -14,7 +14,7 @@ use crate::{
     controllers::{ControllerContext, ControllerInputs},
     k8s::cache::Cache,
     rules::{
-        model::{NamespaceSummary, Nodes},
+        model::{NamespaceSummary, Nodes, node_state_crd::NodeStateCrd},
         render::plugin_volume::is_marked,
     },
     settings::ClusterType,
@@ -39,11 +39,12 @@ pub(crate) enum ConfigGoal {
     Remove(Option<CachedConfig>),
 }
 
-/// The config and the operator's own Namespace.
+/// The config, the operator's own Namespace and the CRD of node states.
 pub(crate) struct ConfigCaches {
     namespace: String,
     pub(crate) config: Cache<SriovOperatorConfig>,
     namespaces: Cache<NamespaceSummary>,
+    pub(crate) node_state_crd: Cache<NodeStateCrd>,
 }
 
 impl ConfigCaches {
@@ -98,6 +99,11 @@ impl ConfigCaches {
                     // Others can change the conditions, such as the upstream operator until its pod
                     // stops.
                     queue.add_after(ConfigKey::Status, CONDITIONS_DELAY);
+                }
+            }),
+            node_state_crd: inputs.watch(caches.node_state_crd(), |change, queue| {
+                if change.has_changed(|crd| crd) {
+                    add_all(queue);
                 }
             }),
             namespaces: inputs.watch(caches.namespaces(), move |change, queue| {

@@ -148,6 +148,10 @@ impl ComponentDeployer {
         let Some((name, rendering)) = component.daemon_set().zip(daemon_set(rendered)) else {
             return false;
         };
+        // The condition `Ready` names the CRD.
+        if self.caches.node_state_crd.is_outdated() && self.order.starts_pods(name, rendering) {
+            return true;
+        }
         // Both waits run at the same time, so that their limits do not add up.
         let has_young_pods = self
             .order

@@ -71,6 +71,7 @@ use crate::{
         lease::Leadership,
     },
     rules::{
+        model::node_state_crd,
         node::dra::DRIVER_DAEMON_SET,
         render::{Component, inventory},
     },
@@ -181,6 +182,9 @@ impl ConfigController {
         }
         for key in missing {
             report.wait_for(key, "an answer of the API server");
+        }
+        if self.caches.node_state_crd.is_outdated() {
+            report.add_lasting_error("crds", node_state_crd::OUTDATED);
         }
         if *self.context.shared.driver_wait.borrow() {
             report.wait_for_young_pods("dra-driver", DRIVER_DAEMON_SET);

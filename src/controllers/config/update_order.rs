@@ -60,6 +60,14 @@ impl UpdateOrder {
         }
     }
 
+    /// Returns true if the rendering creates a node program, or gives it a new pod template.
+    pub(crate) fn starts_pods(&self, name: &str, rendering: &Value) -> bool {
+        let live = self.daemon_sets.get(&self.namespace, name);
+        let live = live.as_ref().and_then(|live| live.as_daemon_set());
+        [CONFIG_DAEMON, DEVICE_PLUGIN].contains(&name)
+            && live.is_none_or(|live| replaces_pods(live, rendering))
+    }
+
     /// Returns true if the rendered DaemonSet with this name must wait for its young pods.
     pub(crate) fn waits_for_young_pods(
         &self,

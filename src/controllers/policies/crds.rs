@@ -1,4 +1,5 @@
-//! Notices that the CRD of policies or pools is deleted, or is created again.
+//! Notices that the CRD of policies or pools is deleted, or is created again, and that the CRD of
+//! node states is outdated.
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -10,6 +11,7 @@ use crate::{
     caches::Caches,
     controllers::ControllerInputs,
     k8s::{cache::Cache, collection::Collection},
+    rules::model::node_state_crd::NodeStateCrd,
 };
 
 #[derive(Deserialize)]
@@ -24,8 +26,11 @@ struct CrdMetadata {
     deletion_timestamp: Option<Timestamp>,
 }
 
-/// The CRDs of policies and pools. The deletion of a CRD deletes all of its objects.
-pub(super) struct WatchedCrds([Cache<CrdSummary>; 2]);
+/// The CRDs on which the specs depend. The deletion of a CRD deletes all of its objects.
+pub(super) struct WatchedCrds {
+    policies_and_pools: [Cache<CrdSummary>; 2],
+    pub(super) node_states: Cache<NodeStateCrd>,
+}
 
 impl WatchedCrds {
     pub(super) fn new(
@@ -37,21 +42,30 @@ impl WatchedCrds {
             Collection::of::<SriovNetworkNodePolicy>(None),
             Collection::of::<SriovNetworkPoolConfig>(None),
         ];
-        Self(kinds.map(|kind| {
-            let cache = caches.get::<CrdSummary>(kind.crd().required());
+        let policies_and_pools = kinds.map(|kind| {
+            let cache = caches.get::<CrdSummary>(kind.crd().metadata_only().required());
             queue.watch(inputs, cache, |change, queue| {
                 if change.has_changed(|crd| &crd.metadata) {
                     queue.add(PolicyKey::All);
                 }
             })
-        }))
+        });
+        let node_states = queue.watch(inputs, caches.node_state_crd(), |change, queue| {
+            if change.has_changed(|crd| crd) {
+                queue.add(PolicyKey::All);
+            }
+        });
+        Self {
+            policies_and_pools,
+            node_states,
+        }
     }
 
     /// Returns a value that changes with each new config or CRD. Returns `None` while a CRD is
     /// missing or being deleted.
     pub(super) fn installation(&self, config_uid: &str) -> Option<u32> {
         let mut uids = config_uid.to_owned();
-        for cache in &self.0 {
+        for cache in &self.policies_and_pools {
             let crd = cache.list().pop()?;
             if crd.metadata.deletion_timestamp.is_some() {
                 return None;

@@ -347,7 +347,10 @@ impl PolicyController {
         }
         for pool in self.pools.selecting_nodes() {
             let stored = self.pools.get(&self.namespace, pool.name());
-            if let (Some(error), Some(stored)) = (pool.selector_problem(), stored) {
+            let problem = pool
+                .selector_problem()
+                .or_else(|| Some(pool.host_error()?.to_string()));
+            if let (Some(error), Some(stored)) = (problem, stored) {
                 let about =
                     ResourceRef::new(POOL, &self.namespace, pool.name(), &stored.uid).for_events();
                 self.events

@@ -250,7 +250,7 @@ impl PolicyController {
         host_note: Option<&str>,
     ) {
         if let (Some(note), Some(state)) = (host_note, state) {
-            let note = format!("the RDMA mode does not change: {note}");
+            let note = format!("the RDMA mode and ovsConfig do not change: {note}");
             let about = self.state_reference(name, state);
             self.events
                 .publish_once(&about, Reason::AmbiguousPools, &note);

@@ -193,7 +193,8 @@ impl PolicyController {
         }
         let owner = Some(selected.owner.clone());
         if let Some(state) = state {
-            if state.has_old_name() && self.rename_kept_nics(target, state, origin).await? {
+            let needs_repair = state.has_old_name() || selected.host.lacks_default();
+            if needs_repair && self.repair_kept_spec(target, state, origin).await? {
                 return Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO));
             }
             let written = WrittenState {
@@ -239,9 +240,10 @@ impl PolicyController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Changes only the names in a spec that the node keeps, because the config daemon fails for a
-    /// name that no NIC has. Returns true if the node state has changed.
-    async fn rename_kept_nics(
+    /// Gives a spec that the node keeps the default of `ovsConfig` and the new names of its NICs,
+    /// because the config daemon fails for a name that no NIC has. Returns true if the node state
+    /// has changed.
+    async fn repair_kept_spec(
         &self,
         target: NodeTarget<'_>,
         state: &Cached<NodeStateSummary>,
@@ -252,15 +254,17 @@ impl PolicyController {
         let Some(mut spec) = stored.filter(|it| hash_spec(it) == state.written.spec_hash) else {
             return Ok(false);
         };
-        if !rename_nics(&mut spec, &state.details.renames) {
+        let has_new_default = selected.host.add_default(&mut spec);
+        if rename_nics(&mut spec, &state.details.renames) {
+            let config = self.plugin.get(name);
+            let resources = selected.resources_of(&spec);
+            if let Some(edit) = PluginEdit::of_resources(name, &resources, config.as_deref(), false)
+                && self.plugin.find_lack_of_room(&edit).is_none()
+            {
+                self.plugin.edit(edit, &selected.owner).await?;
+            }
+        } else if !has_new_default {
             return Ok(false);
-        }
-        let config = self.plugin.get(name);
-        let resources = selected.resources_of(&spec);
-        if let Some(edit) = PluginEdit::of_resources(name, &resources, config.as_deref(), false)
-            && self.plugin.find_lack_of_room(&edit).is_none()
-        {
-            self.plugin.edit(edit, &selected.owner).await?;
         }
         let written = WrittenState {
             canary: state.written.canary,

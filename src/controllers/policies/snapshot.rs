@@ -82,11 +82,12 @@ impl PolicyController {
         let installation = self.crds.installation(&config.uid);
         let pools = self.pools.selecting_nodes();
         let node = self.nodes.get("", name);
-        let host = state.map(|state| &state.written.host);
+        let host = state.map(NodeStateSummary::stored_host);
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);
         let deployed = daemon
             .as_ref()
             .and_then(|daemon| node_selector(daemon.as_daemon_set()?));
+        let has_current_crd = !self.crds.node_states.is_outdated();
         self.cluster.read(|cluster| {
             let placement = find_placement(name, cluster, Some(&config), &pools, host, deployed);
             let mut selected = match placement {
@@ -97,6 +98,7 @@ impl PolicyController {
                     return Err(NoSnapshot::Unselected { has_label });
                 }
             };
+            selected.host.sets_ovs_config &= has_current_crd;
             let indexed = cluster.nodes().get(name);
             let node = node
                 .filter(|node| indexed.is_some_and(|indexed| *indexed.labels() == node.labels))

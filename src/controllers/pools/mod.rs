@@ -43,7 +43,7 @@ use crate::{
         drain::MachinePool,
         model::platform::Infrastructure,
         render::machine_config::{
-            ExistingObjects, MachineConfigPlan, machine_config_name, machine_pool_of, plan,
+            ExistingObjects, MachineConfigPlan, Offload, machine_config_name, machine_pool_of, plan,
         },
         rollout::stored::{StoredPool, to_offload_pool},
     },
@@ -60,17 +60,17 @@ pub(crate) struct PoolController {
     openshift: Option<OpenShift>,
     writer: PoolWriter,
     events: Events,
-    /// The MachineConfigs, by MachineConfigPool.
-    drift: Drift<String, ()>,
+    /// The drop-ins, by MachineConfigPool.
+    drift: Drift<String, String>,
     /// The MachineConfigs that were read, by name.
     checked: Mutex<BTreeMap<Box<str>, CheckedConfig>>,
 }
 
-/// A version of a MachineConfig, and if it enables hardware offload.
-#[derive(Clone, Copy)]
+/// A version of a MachineConfig, with its drop-in.
+#[derive(Clone)]
 struct CheckedConfig {
     version: u64,
-    is_current: bool,
+    drop_in: Option<String>,
 }
 
 /// The reason why the operator does not write a MachineConfig.
@@ -149,7 +149,7 @@ impl Controller for PoolController {
                 .map(|names| names.iter().map(|name| &**name).collect::<BTreeSet<_>>()),
             machine_configs: machine_configs
                 .iter()
-                .map(|(name, is_current)| (&**name, *is_current))
+                .map(|(name, drop_in)| (&**name, drop_in.as_deref()))
                 .collect(),
         });
         self.apply_plan(&pools, openshift, plan).await
@@ -161,7 +161,7 @@ impl PoolController {
     pub(super) fn new(context: &ControllerContext, inputs: &mut ControllerInputs<()>) -> Self {
         let caches = &context.caches;
         let pools = inputs.watch(caches.pools(), |change, queue| {
-            if change.has_changed(|pool| (&pool.offload, &pool.finalizers, pool.is_terminating)) {
+            if change.has_changed(|pool| to_offload_pool("", pool)) {
                 queue.add(());
             }
         });
@@ -202,11 +202,21 @@ impl PoolController {
             );
             problems.insert(pool.into(), text);
         }
-        for machine_pool in &plan.apply {
+        problems.extend(
+            plan.ignored
+                .into_iter()
+                .map(|(pool, text)| (pool.into(), text)),
+        );
+        for offload in plan.unchanged {
+            self.drift
+                .record_unchanged(&offload.machine_pool, offload.drop_in);
+        }
+        for offload in &plan.apply {
+            let machine_pool = &offload.machine_pool;
             let naming = pools
                 .iter()
                 .filter(|(_, pool)| pool.offload.as_deref() == Some(machine_pool.as_str()));
-            match self.enable_offload(machine_pool, openshift).await? {
+            match self.enable_offload(offload, openshift).await? {
                 Ok(None) => {}
                 Ok(Some(repair)) => {
                     let name = machine_config_name(machine_pool);
@@ -253,9 +263,13 @@ impl PoolController {
     /// drifted. The inner error says why the operator does not write the object.
     async fn enable_offload(
         &self,
-        machine_pool: &String,
+        offload: &Offload,
         openshift: Option<&OpenShift>,
     ) -> Result<Result<Option<RepairReason>, OffloadProblem>, Error> {
+        let Offload {
+            machine_pool,
+            drop_in,
+        } = offload;
         let name = machine_config_name(machine_pool);
         let live = openshift.and_then(|openshift| openshift.machine_configs.get("", &name));
         if live.as_ref().is_some_and(|live| !live.is_managed) {
@@ -266,7 +280,7 @@ impl PoolController {
                 retry_in: None,
             }));
         }
-        let cause = match self.drift.find_cause(machine_pool, &(), live.is_some()) {
+        let cause = match self.drift.find_cause(machine_pool, drop_in, live.is_some()) {
             Ok(cause) => cause,
             Err(FieldManagerConflict { retry_in, .. }) => {
                 return Ok(Err(OffloadProblem {
@@ -275,24 +289,24 @@ impl PoolController {
                 }));
             }
         };
-        let applied = self.writer.apply(machine_pool).await;
+        let applied = self.writer.apply(offload).await;
         let applied = applied.inspect_err(|_| self.drift.record_failure())?;
         if let Some(openshift) = openshift {
             openshift.machine_configs.record_write(&applied);
         }
         self.drift
-            .record_write(machine_pool, (), cause, live.is_some(), None);
+            .record_write(machine_pool, drop_in.clone(), cause, live.is_some(), None);
         info!(machine_config = name, ?cause, "enabled hardware offload");
         let repair = live.map_or(RepairReason::Deleted, |_| RepairReason::Changed(None));
         Ok(Ok((cause == WriteCause::Drifted).then_some(repair)))
     }
 
-    /// Returns the MachineConfigs for hardware offload that the operator manages, and whether each
-    /// of them is current.
+    /// Returns the MachineConfigs for hardware offload that the operator manages, with their
+    /// drop-ins.
     async fn managed_configs(
         &self,
         openshift: &OpenShift,
-    ) -> Result<BTreeMap<Box<str>, bool>, Error> {
+    ) -> Result<BTreeMap<Box<str>, Option<String>>, Error> {
         let live: Vec<(Box<str>, u64)> = openshift.machine_configs.read(|configs| {
             let managed = configs.iter().filter(|(_, live)| live.is_managed);
             managed
@@ -302,20 +316,17 @@ impl PoolController {
         });
         let mut managed = BTreeMap::new();
         for (name, version) in live {
-            let known = self.checked.lock().get(&name).copied();
-            let is_current = match known.filter(|known| known.version == version) {
-                Some(known) => known.is_current,
-                None => self.writer.is_current(&name).await?,
+            let known = self.checked.lock().get(&name).cloned();
+            let drop_in = match known.filter(|known| known.version == version) {
+                Some(known) => known.drop_in,
+                None => self.writer.read_drop_in(&name).await?,
             };
-            if is_current && let Some(machine_pool) = machine_pool_of(&name) {
-                self.drift.record_unchanged(&machine_pool.to_owned(), ());
-            }
             let checked = CheckedConfig {
                 version,
-                is_current,
+                drop_in: drop_in.clone(),
             };
             self.checked.lock().insert(name.clone(), checked);
-            managed.insert(name, is_current);
+            managed.insert(name, drop_in);
         }
         let mut checked = self.checked.lock();
         checked.retain(|name, _| managed.contains_key(name));

@@ -17,9 +17,7 @@ use crate::{
         call::{CallError as Error, Deletion, call, delete, found, with_uid},
     },
     rules::{
-        render::machine_config::{
-            is_current, machine_config, machine_config_name, machine_pool_of,
-        },
+        render::machine_config::{Offload, live_drop_in, machine_config, machine_config_name},
         rollout::stored::StoredPool,
     },
 };
@@ -42,21 +40,20 @@ impl PoolWriter {
         &self.namespace
     }
 
-    /// Returns whether a MachineConfig exists and enables hardware offload.
-    pub(crate) async fn is_current(&self, name: &str) -> Result<bool, Error> {
+    /// Returns the drop-in of a MachineConfig that exists, and needs no other repair.
+    pub(crate) async fn read_drop_in(&self, name: &str) -> Result<Option<String>, Error> {
         let api = self.machine_configs();
-        let Some(live) = found(call("read", described(name), api.get(name)).await)? else {
-            return Ok(false);
-        };
-        let live = serde_json::to_value(live).unwrap_or_default();
-        Ok(machine_pool_of(name).is_some_and(|machine_pool| is_current(&live, machine_pool)))
+        let live = found(call("read", described(name), api.get(name)).await)?;
+        Ok(live_drop_in(
+            &serde_json::to_value(live).unwrap_or_default(),
+        ))
     }
 
     /// Applies the MachineConfig of a MachineConfigPool.
-    pub(crate) async fn apply(&self, machine_pool: &str) -> Result<DynamicObject, Error> {
-        let name = machine_config_name(machine_pool);
+    pub(crate) async fn apply(&self, offload: &Offload) -> Result<DynamicObject, Error> {
+        let name = machine_config_name(&offload.machine_pool);
         let params = PatchParams::apply(FIELD_MANAGER).force();
-        let patch = Patch::Apply(machine_config(machine_pool));
+        let patch = Patch::Apply(machine_config(offload));
         let api = self.machine_configs();
         let applied = api.patch(&name, &params, &patch);
         call("apply", &described(&name), applied).await

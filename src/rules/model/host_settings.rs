@@ -5,9 +5,15 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use crate::{
-    api::{SriovNetworkNodeStateSpec, SriovNetworkPoolConfigSpec, node_state::System},
-    base::text::non_empty,
+    api::{
+        SriovNetworkNodeStateSpec, SriovNetworkPoolConfigSpec,
+        node_state::System,
+        pool_config::{OtherConfig, is_default_offload},
+    },
+    base::{fingerprint::stable_hash_of, text::non_empty},
 };
+
+pub(crate) const OVS_CONFIG: &str = "ovsConfig";
 
 /// The settings of a host. Without any, the value needs no memory on the heap.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -25,6 +31,7 @@ impl HostSettings {
 
     pub(crate) fn of_pool(spec: &SriovNetworkPoolConfigSpec) -> Self {
         Self::new(System {
+            ovs_config: spec.custom_offload().cloned(),
             rdma_mode: spec.rdma_mode.clone(),
         })
     }
@@ -45,12 +52,22 @@ impl HostSettings {
         non_empty(self.0.as_ref()?.rdma_mode.as_ref())
     }
 
+    pub(crate) fn ovs_config(&self) -> Option<&OtherConfig> {
+        self.0.as_ref()?.ovs_config.as_ref()
+    }
+
     /// Returns the name of each setting, with a text that differs for each value. A setting that
     /// has its default has no text, so that an upgrade that adds the setting begins no trial.
     pub(crate) fn versions(&self) -> impl Iterator<Item = (&'static str, Option<String>)> + use<> {
         // Without `..`, so that the compiler reports a new field.
-        let System { rdma_mode } = self.to_system();
-        [("rdmaMode", rdma_mode)].into_iter()
+        let System {
+            ovs_config,
+            rdma_mode,
+        } = self.to_system();
+        let ovs_config = ovs_config
+            .filter(|config| !is_default_offload(config))
+            .map(|config| format!("{:08x}", stable_hash_of(&config)));
+        [(OVS_CONFIG, ovs_config), ("rdmaMode", rdma_mode)].into_iter()
     }
 
     /// Returns true if both hosts have a setting with the same value, which is not its default.

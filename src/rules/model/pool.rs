@@ -5,7 +5,7 @@ use std::{borrow::Borrow, collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Nodes, allocation::AllocationMode, host_settings::HostSettings,
-    label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable,
+    label_selector::ParsedLabelSelector, max_unavailable::MaxUnavailable, other_config,
     rollout_settings::RolloutSettings,
 };
 use crate::{
@@ -25,6 +25,8 @@ pub struct Pool {
     selector: Result<ParsedLabelSelector, Vec<FieldError>>,
     max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
     host: HostSettings,
+    /// The first error of `otherConfig`, which only a pool that bypassed the webhook can have.
+    host_error: Option<Box<FieldError>>,
     rollout: Arc<RolloutSettings>,
     allocation: Result<AllocationMode, FieldError>,
 }
@@ -42,6 +44,10 @@ impl Pool {
             selector: ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
             max_unavailable: max_unavailable.transpose(),
             host: HostSettings::of_pool(spec),
+            host_error: spec
+                .custom_offload()
+                .and_then(|it| other_config::errors(it).next())
+                .map(Box::new),
             rollout: RolloutSettings::of_pool(name, |_| None).into(),
             allocation: Ok(AllocationMode::default()),
         })
@@ -120,6 +126,10 @@ impl Pool {
     /// Returns the mode that the nodes should have.
     pub(crate) fn allocation(&self) -> Result<AllocationMode, &FieldError> {
         self.allocation.as_ref().copied()
+    }
+
+    pub(crate) fn host_error(&self) -> Option<&FieldError> {
+        self.host_error.as_deref()
     }
 
     pub(crate) fn host(&self) -> &HostSettings {

@@ -9,12 +9,14 @@ use crate::{api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint};
 /// The lists whose order does not matter.
 const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 
-/// Returns a hash that is equal for specs with the same settings. It ignores empty fields and the
-/// order of interfaces, groups and bridges. The operator keeps the hash and not the spec, which
-/// saves memory.
+/// Returns a hash that is equal for specs with the same settings. It ignores empty fields, the
+/// default of `ovsConfig`, and the order of interfaces, groups and bridges. The operator keeps the
+/// hash and not the spec, which saves memory.
 pub(crate) fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
-    let value = serde_json::to_value(spec).unwrap_or_default();
-    fingerprint(hash_settings("", &value))
+    let spec = spec.without_default_offload();
+    let value = serde_json::to_value(&spec).unwrap_or_default();
+    // An empty `ovsConfig` differs from the default, and an empty value from a missing key.
+    fingerprint((hash_settings("", &value), spec.ovs_config()))
 }
 
 /// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is

@@ -1,11 +1,9 @@
 //! The desired state of a node, and the input from which the operator computes it.
 
-use super::{merge::PolicyProblem, plugin::Resource, waiting::WaitingNic};
+use super::{host::HostPlan, merge::PolicyProblem, plugin::Resource, waiting::WaitingNic};
 use crate::{
     api::SriovNetworkNodeStateSpec,
-    rules::model::{
-        ParsedPolicy, host_settings::HostSettings, nic_selector::Nic, supported_nics::NicIds,
-    },
+    rules::model::{ParsedPolicy, nic_selector::Nic, supported_nics::NicIds},
 };
 
 /// The input of [`plan`](super::plan) for one node.
@@ -20,7 +18,7 @@ pub(crate) struct NodePlanInput<'a> {
     pub nic_ids: &'a NicIds,
     /// The feature gate `manageSoftwareBridges` is on.
     pub(crate) bridges: bool,
-    pub(crate) host: &'a HostSettings,
+    pub(crate) host: &'a HostPlan,
     /// The stored spec of the node state. The plan keeps its parts that the reported NICs do not
     /// confirm. With `None`, the plan follows the report.
     pub stored: Option<&'a SriovNetworkNodeStateSpec>,

@@ -1,8 +1,89 @@
 //! The host settings of a node, which come from the pool that selects the node.
+//!
+//! Only a node with a NIC in switchdev mode gets `ovsConfig`. Other nodes keep the field as it is,
+//! because each difference reboots a node in systemd mode.
 
-use crate::rules::model::{
-    Cluster, Node, host_settings::HostSettings, pool::Pool, virtual_nic::is_virtual_machine,
+use super::hash_spec;
+use crate::{
+    api::{
+        SriovNetworkNodeStateSpec,
+        pool_config::{OtherConfig, default_offload},
+    },
+    rules::model::{
+        Cluster, Node, host_settings::HostSettings, pool::Pool, virtual_nic::is_virtual_machine,
+    },
 };
+
+/// The parts of a node state on which its next host settings depend.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StoredHost {
+    pub(crate) settings: HostSettings,
+    pub(crate) has_switchdev: bool,
+    /// The hash of the spec, if it gets the default of `ovsConfig` only with its next change.
+    pub(crate) defers_default: Option<u64>,
+}
+
+/// The desired host settings of a node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct HostPlan {
+    /// The settings of the pool.
+    pub(crate) wanted: HostSettings,
+    pub(crate) stored: StoredHost,
+    /// False on OpenShift, where a MachineConfig has the entries, and with an outdated CRD.
+    pub(crate) sets_ovs_config: bool,
+}
+
+impl HostPlan {
+    /// Sets the host settings of a spec that has its interfaces.
+    pub(super) fn apply(&self, spec: &mut SriovNetworkNodeStateSpec) {
+        spec.system = Some(self.wanted.to_system());
+        let ovs_config = self.ovs_config(spec);
+        spec.system.get_or_insert_default().ovs_config = ovs_config;
+    }
+
+    fn ovs_config(&self, spec: &SriovNetworkNodeStateSpec) -> Option<OtherConfig> {
+        let stored = self.stored.settings.ovs_config();
+        if !self.sets_ovs_config {
+            return stored.cloned();
+        }
+        if !spec.has_switchdev() {
+            // A node that leaves switchdev mode changes anyway.
+            return stored.filter(|_| !self.stored.has_switchdev).cloned();
+        }
+        if self
+            .stored
+            .defers_default
+            .is_some_and(|hash| hash == hash_spec(spec))
+        {
+            return stored.cloned();
+        }
+        Some(
+            self.wanted
+                .ovs_config()
+                .cloned()
+                .unwrap_or_else(default_offload),
+        )
+    }
+
+    /// Returns true if the stored spec needs the default of `ovsConfig` now. No hold delays it,
+    /// because the config daemon 1.7 would otherwise reboot the node without hardware offload.
+    pub(crate) fn lacks_default(&self) -> bool {
+        let stored = &self.stored;
+        self.sets_ovs_config
+            && stored.has_switchdev
+            && stored.settings.ovs_config().is_none()
+            && stored.defers_default.is_none()
+    }
+
+    /// Adds the default of `ovsConfig` to the stored spec, and returns true, if the spec needs it.
+    pub(crate) fn add_default(&self, stored: &mut SriovNetworkNodeStateSpec) -> bool {
+        let is_needed = self.lacks_default() && stored.ovs_config().is_none();
+        if is_needed {
+            stored.system.get_or_insert_default().ovs_config = Some(default_offload());
+        }
+        is_needed
+    }
+}
 
 /// The host settings that the pools give to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +117,10 @@ pub(crate) fn find_settings<'a, 'l>(
         }
     }
     match (selecting, invalid) {
-        (Some(pool), _) => PoolSettings::Desired(pool.host()),
+        (Some(pool), _) => match pool.host_error() {
+            Some(error) => PoolSettings::Unchanged(format!("pool {}: {error}", pool.name())),
+            None => PoolSettings::Desired(pool.host()),
+        },
         (None, None) => PoolSettings::Desired(HostSettings::none()),
         (None, Some(pool)) => {
             PoolSettings::Unchanged(format!("pool {} has an invalid selector", pool.name()))

@@ -246,15 +246,16 @@ impl<'a> IncompleteReport<'a> {
     /// Adds the kept settings to the plan for [`Self::nics`].
     pub(super) fn complete(self, mut plan: NodePlan, view: &NodePlanInput<'_>) -> NodePlan {
         plan.waiting = waiting_nics(view.nics, view.policies);
-        if self.kept.is_empty() {
-            return plan;
-        }
-        plan.enabled = true;
         if view.bridges {
             self.keep_bridges(&mut plan.spec);
         }
         let interfaces = plan.spec.interfaces.get_or_insert_default();
         interfaces.extend(self.kept.iter().cloned());
+        view.host.apply(&mut plan.spec);
+        if self.kept.is_empty() {
+            return plan;
+        }
+        plan.enabled = true;
         if hash_spec(&plan.spec) == hash_spec(self.stored) {
             plan.resources = None;
             return plan;

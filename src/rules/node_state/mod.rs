@@ -81,7 +81,9 @@ pub(crate) use waiting::waiting_nics;
 /// Computes the desired state of a node.
 pub(crate) fn plan(view: &NodePlanInput<'_>) -> NodePlan {
     let Some(report) = IncompleteReport::find(view) else {
-        return plan_reported(view);
+        let mut plan = plan_reported(view);
+        view.host.apply(&mut plan.spec);
+        return plan;
     };
     let plan = plan_reported(&NodePlanInput {
         nics: &report.nics,
@@ -91,12 +93,12 @@ pub(crate) fn plan(view: &NodePlanInput<'_>) -> NodePlan {
     report.complete(plan, view)
 }
 
-/// Computes the desired state of a node whose report is complete or empty.
+/// Computes the desired state of a node whose report is complete or empty, without the settings of
+/// its host.
 fn plan_reported(view: &NodePlanInput<'_>) -> NodePlan {
     let policies = refusal::applied(view.policies);
-    let system = view.host.to_system();
     if view.nics.is_empty() {
-        return unreported_node::plan(view, &policies, system);
+        return unreported_node::plan(view, &policies);
     }
 
     let mut problems = Vec::new();
@@ -112,7 +114,7 @@ fn plan_reported(view: &NodePlanInput<'_>) -> NodePlan {
         spec: SriovNetworkNodeStateSpec {
             bridges: Some(bridges),
             interfaces: Some(merged.iter().map(MergedNic::interface).collect()),
-            system: Some(system),
+            system: None,
         },
         problems,
         waiting: waiting_nics(view.nics, &policies),

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     desired_state::{NodePlan, NodePlanInput},
-    host::{PoolSettings, find_settings},
+    host::{HostPlan, PoolSettings, StoredHost, find_settings},
     incomplete_report::ConfiguredNics,
     plan,
     plugin::Resource,
@@ -17,8 +17,7 @@ use crate::{
     rules::{
         model::{
             Cluster, ParsedPolicy, daemon_nodes::default_daemon_nodes,
-            daemon_settings::DaemonSettings, host_settings::HostSettings, nic_selector::Nic,
-            pool::Pool, supported_nics::NicIds,
+            daemon_settings::DaemonSettings, nic_selector::Nic, pool::Pool, supported_nics::NicIds,
         },
         node::device_plugin::socket_error,
     },
@@ -57,7 +56,7 @@ pub(crate) struct SelectedNode {
     pub(crate) invalid_policies: Vec<Box<str>>,
     nic_ids: NicIds,
     bridges: bool,
-    host: HostSettings,
+    pub(crate) host: HostPlan,
     pub(crate) settings: DaemonSettings,
     resource_prefix: Box<str>,
 }
@@ -142,7 +141,7 @@ pub(crate) fn find_placement<'a>(
     cluster: &Cluster,
     config: Option<&SriovOperatorConfig>,
     pools: impl IntoIterator<Item = &'a Pool>,
-    stored: Option<&HostSettings>,
+    stored: Option<StoredHost>,
     deployed: Option<&BTreeMap<String, String>>,
 ) -> DaemonPlacement {
     let nodes = cluster.nodes();
@@ -160,9 +159,10 @@ pub(crate) fn find_placement<'a>(
     let Some(node) = node.filter(|node| node.has_labels(&selector)) else {
         return DaemonPlacement::Unselected { has_label };
     };
-    let (host, host_note) = match find_settings(pools, |key| node.label(key)) {
+    let stored = stored.unwrap_or_default();
+    let (wanted, host_note) = match find_settings(pools, |key| node.label(key)) {
         PoolSettings::Desired(settings) => (settings.clone(), None),
-        PoolSettings::Unchanged(why) => (stored.cloned().unwrap_or_default(), Some(why)),
+        PoolSettings::Unchanged(why) => (stored.settings.clone(), Some(why)),
     };
     DaemonPlacement::Selected(Box::new(SelectedNode {
         nics: cluster.shared_nics(name),
@@ -174,7 +174,11 @@ pub(crate) fn find_placement<'a>(
             .collect(),
         nic_ids: cluster.nic_ids().clone(),
         bridges: manages_bridges(config),
-        host,
+        host: HostPlan {
+            wanted,
+            stored,
+            sets_ovs_config: !cluster.daemon_settings().is_openshift,
+        },
         settings: cluster.daemon_settings(),
         resource_prefix: cluster.installation().resource_prefix.clone(),
         label: label.map(Box::from),

@@ -5,25 +5,21 @@ use super::desired_state::{NodePlan, NodePlanInput};
 use crate::{
     api::{
         SriovNetworkNodeStateSpec,
-        node_state::{Bridges, Interface, System},
+        node_state::{Bridges, Interface},
     },
     rules::model::ParsedPolicy,
 };
 
 /// Computes the desired state without the NICs, because the config daemon lists none while it
 /// starts.
-pub(super) fn plan(
-    view: &NodePlanInput<'_>,
-    policies: &[&ParsedPolicy],
-    system: System,
-) -> NodePlan {
+pub(super) fn plan(view: &NodePlanInput<'_>, policies: &[&ParsedPolicy]) -> NodePlan {
     let (interfaces, bridges) = stored_parts(view.stored, policies, view.bridges);
     let enabled = !interfaces.is_empty();
     NodePlan {
         spec: SriovNetworkNodeStateSpec {
             bridges: Some(bridges),
             interfaces: Some(interfaces),
-            system: Some(system),
+            system: None,
         },
         enabled,
         resources: (!enabled).then(Vec::new),

@@ -12,7 +12,11 @@ use super::{
     validation::{Validation, WarningKind},
 };
 use crate::{
-    api::{SriovNetworkPoolConfigSpec, pool_config::CONTROL_PLANE_POOL},
+    api::{
+        SriovNetworkPoolConfigSpec,
+        node_policy::E_SWITCH_SWITCHDEV,
+        pool_config::{CONTROL_PLANE_POOL, HW_OFFLOAD, OtherConfig},
+    },
     base::{
         field_error::FieldError,
         names::check_dns_subdomain,
@@ -24,6 +28,7 @@ use crate::{
             drainer::Drainer,
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
+            other_config,
             pool::{Pool, common_drain_limit},
             virtual_nic::is_virtual_machine,
         },
@@ -51,6 +56,9 @@ pub(crate) fn validate(
         return;
     };
     subject.warn_outside_operator_namespace("pools", settings, validation);
+    if let Some(config) = spec.custom_offload() {
+        check_other_config(config, spec.offload_pool().is_some(), view, validation);
+    }
     if let Some(name) = spec.offload_pool() {
         check_offload_pool(name, validation);
         warn_about_ignored_mode(&spec, validation);
@@ -125,8 +133,8 @@ fn is_virtual(node: &Node, view: ClusterView<'_>) -> bool {
     is_virtual_machine(view.cluster.nics(node.name()).unwrap_or_default())
 }
 
-/// Warns about the nodes whose RDMA mode changes, because they restart. `new` is `None` if the pool
-/// selects no nodes any more. In a preview, `former` is the cluster before its files.
+/// Warns about the nodes whose host settings change, because they reboot. `new` is `None` if the
+/// pool selects no nodes any more. In a preview, `former` is the cluster before its files.
 pub(super) fn warn_about_restarts(
     subject: &ValidationSubject<'_>,
     new: Option<&Pool>,
@@ -140,8 +148,7 @@ pub(super) fn warn_about_restarts(
     let old = old
         .and_then(Result::ok)
         .and_then(|old| Pool::new(subject.name, &old));
-    let sets_mode = |pool: &Pool| pool.host().rdma_mode().is_some();
-    if !old.iter().chain(new).any(sets_mode) {
+    if old.iter().chain(new).all(|pool| pool.host().is_empty()) {
         return;
     }
     let mut affected = AffectedNodes::default();
@@ -161,6 +168,13 @@ pub(super) fn warn_about_restarts(
             break;
         }
         let own = [mode(old.as_ref(), node), mode(new, node)];
+        if own[0] == own[1] {
+            affected.add(
+                1,
+                offload_change([old.as_ref(), new], node, view.cluster).as_slice(),
+            );
+            continue;
+        }
         let modes = former.map_or(Some(own), |it| previewed_modes(own, node, it, view.cluster));
         let Some([old, new]) = modes else {
             continue;
@@ -222,7 +236,7 @@ fn previewed_modes<'a>(
     let (before, after) = (desired(former), desired(cluster)?);
     // If the node moves to a pool with another mode, that pool gets the warning.
     let is_moved = before.is_some() && own[1] != after;
-    (own[0] != own[1] && !is_moved).then_some([before.unwrap_or(own[0]), after])
+    (!is_moved).then_some([before.unwrap_or(own[0]), after])
 }
 
 /// Returns true if the node state of a node has this RDMA mode.
@@ -231,6 +245,45 @@ fn has_mode(cluster: &Cluster, node: &Node, mode: &str) -> bool {
         Some(host) => mode != NO_MODE && host.is_exclusive == Some(mode == "exclusive"),
         None => mode == NO_MODE,
     }
+}
+
+fn check_other_config(
+    config: &OtherConfig,
+    has_name: bool,
+    view: ClusterView<'_>,
+    validation: &mut Validation,
+) {
+    validation.add_errors(other_config::errors(config));
+    let field = other_config::FIELD;
+    if view.cluster.daemon_settings().is_openshift && !has_name {
+        validation.add_warning(format!(
+            "{field}: has no effect on OpenShift without the name of a MachineConfigPool"
+        ));
+    } else if !config.contains_key(HW_OFFLOAD) {
+        validation.add_warning(format!(
+            "{field}: replaces the default, so hardware offload is off unless you add {HW_OFFLOAD}: \"true\""
+        ));
+    }
+}
+
+/// Returns the reboot of a node with a NIC in switchdev mode, if the edit of a pool changes its
+/// `ovsConfig`.
+fn offload_change(pools: [Option<&Pool>; 2], node: &Node, cluster: &Cluster) -> Option<NodeChange> {
+    let [old, new] = pools.map(|pool| {
+        let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
+        pool?.host().ovs_config()
+    });
+    let mut nics = cluster.nics(node.name())?.iter();
+    let has_effect = old != new
+        && !cluster.daemon_settings().is_openshift
+        && nics.any(|nic| &*nic.e_switch_mode == E_SWITCH_SWITCHDEV);
+    has_effect.then(|| {
+        NodeChange::of_node(
+            NodeEffect::Restart,
+            "otherConfig, if they have Open vSwitch",
+        )
+        .uncertain()
+    })
 }
 
 /// Checks the name of a MachineConfigPool, which becomes a part of the name of a MachineConfig.

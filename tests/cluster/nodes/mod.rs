@@ -3,3 +3,4 @@
 mod pools;
 mod resource_metrics;
 mod states;
+mod upgrade;

@@ -5,7 +5,6 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use http::Method;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -74,8 +73,8 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
     for expected in [
         "NAME MATCHED READY NODES READY PROGRESSING DEGRADED AGE",
         "fast 2 2 True False False",
-        "NAME SYNC STATUS READY PROGRESSING DEGRADED DRAINPROGRESS DRAINDEGRADED DRAINCOMPLETE AGE",
-        "w-1 Succeeded True False False False False False",
+        "NAME SYNC STATUS READY PROGRESSING DEGRADED DRAINING PHASE REASON AGE IMPAIRED",
+        "w-1 Succeeded True False False False Ready NotProgressing",
     ] {
         ensure!(
             columns.contains(expected),
@@ -96,52 +95,6 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
         .filter(|call| call.uri.contains("sriov-operator-status"));
     let status: Vec<_> = status.collect();
     ensure!(status.is_empty(), "the new leader wrote {status:?}");
-    scene.was_allowed_everything()
-}
-
-#[tokio::test]
-async fn conditions_of_other_field_managers_survive() -> Result<()> {
-    let scene = scene(&["w-1"]).await?;
-    let admin = scene.admin();
-    let node = (NODE_STATE, "w-1");
-    has(admin, node, ("Ready", "True"), "").await?;
-
-    // A newer config daemon writes its own conditions.
-    let condition = |type_: &str| {
-        json!({
-            "type": type_, "status": "False", "reason": "Own", "message": "of the config daemon",
-            "lastTransitionTime": "2026-01-01T00:00:00Z",
-        })
-    };
-    let applied = json!({
-        "apiVersion": NODE_STATE.api_version, "kind": NODE_STATE.name, "metadata": { "name": "w-1" },
-        "status": { "conditions": [condition("Ready"), condition("example.com/Cabled")] },
-    });
-    let path = format!(
-        "{}/w-1/status?fieldManager=config-daemon&force=true",
-        NODE_STATE.collection(None)
-    );
-    let content_type = "application/apply-patch+yaml";
-    admin
-        .call(Method::PATCH, &path, content_type, Some(&applied))
-        .await?
-        .object()?;
-
-    // The operator goes on to write the other conditions.
-    report(admin, "w-1", "InProgress", 0).await?;
-    let state = has(admin, node, ("Progressing", "True"), "").await?;
-    for type_ in ["Ready", "example.com/Cabled"] {
-        ensure!(
-            world::condition(&state, type_)? == condition(type_),
-            "{state}"
-        );
-    }
-    report(admin, "w-1", "Succeeded", 0).await?;
-    let state = has(admin, node, ("Progressing", "False"), "").await?;
-    ensure!(
-        world::condition(&state, "Ready")? == condition("Ready"),
-        "{state}"
-    );
     scene.was_allowed_everything()
 }
 

@@ -2,6 +2,7 @@
 
 mod accidents;
 mod conditions;
+mod daemon_reports;
 mod exit_codes;
 mod hold;
 mod lost_daemons;

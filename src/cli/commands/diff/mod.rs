@@ -10,6 +10,7 @@
 
 mod cluster;
 mod components;
+mod daemon_image;
 mod networks;
 mod nodes;
 mod pools;
@@ -50,9 +51,10 @@ use crate::{
 /// the operator's flags.
 ///
 /// Breaking changes come first, in lines that begin with `loss:`. They name the fields that your
-/// objects would lose with the new CRDs, and the workloads whose new pods would get no VF. If your
-/// files change the list of supported NICs, they also name each NIC in use that the new list lacks.
-/// Run the command before you apply CRDs.
+/// objects would lose with the new CRDs, the nodes that a new image of the config daemon drains or
+/// reboots, and the workloads whose new pods would get no VF. If your files change the list of
+/// supported NICs, they also name each NIC in use that the new list lacks. Run the command before
+/// you apply CRDs.
 ///
 /// The command reads the operator's flags and variables from its Deployment, or uses this version's
 /// defaults if there is no Deployment. To try another value, add the operator's flag to this
@@ -152,6 +154,7 @@ impl DiffCommand {
             let change = DeploymentChange::new(stored.as_ref(), &documents);
             report.losses.extend(change.lost_resources);
         }
+        daemon_image::compare(&cluster, &mut report);
         workloads::compare(&cluster, &mut report).await;
         components::compare(&cluster, &mut report).await?;
         nodes::compare(&cluster, &mut report);

@@ -30,7 +30,7 @@ use crate::{
 
 const NODE_STATE: &str = "SriovNetworkNodeState";
 
-/// Adds the writes of the operator for all nodes that are not held.
+/// Adds the writes of the operator for all nodes.
 pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     let config = cluster.config();
     if let Some(Err(error)) = config.as_ref().map(daemon_selector) {
@@ -43,11 +43,17 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
         report.warnings.push(warning);
     }
     // The preview assumes a config, but the operator changes no node without a stored one.
-    let Some(config) = config.filter(|config| config.metadata.uid.is_some()) else {
+    let Some((owner, config)) = config.and_then(|it| Some((it.metadata.uid.clone()?, it))) else {
         return;
     };
     let mut edits = Vec::new();
-    for (name, node) in preview.nodes.iter().filter(|(_, it)| it.hold.is_none()) {
+    for (name, node) in &preview.nodes {
+        if node.hold.is_some() {
+            if let Some(spec) = &node.repaired {
+                add_spec(cluster, name, &owner, spec, report);
+            }
+            continue;
+        }
         match &node.outcome {
             NodeOutcome::Ignored | NodeOutcome::Blocked { .. } => {}
             NodeOutcome::Unselected { .. } => {
@@ -96,7 +102,17 @@ fn add_planned(cluster: &DiffCluster, name: &str, planned: &PlannedState, report
             "node {name} moves to {mode}, which the diff does not show, but the command plan does"
         ));
     }
-    match with_spec(cluster, name, &planned.owner, &planned.plan.spec) {
+    add_spec(cluster, name, &planned.owner, &planned.plan.spec, report);
+}
+
+fn add_spec(
+    cluster: &DiffCluster,
+    name: &str,
+    owner: &str,
+    spec: &SriovNetworkNodeStateSpec,
+    report: &mut DiffReport,
+) {
+    match with_spec(cluster, name, owner, spec) {
         Ok(preview) => report.add(preview),
         Err(error) => report
             .warnings

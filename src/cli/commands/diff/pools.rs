@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use kube::api::{DynamicObject, PartialObjectMeta};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
@@ -17,7 +17,8 @@ use crate::{
     },
     rules::{
         render::machine_config::{
-            ExistingObjects, is_current, machine_config, machine_config_name, machine_pool_of, plan,
+            ExistingObjects, live_drop_in, machine_config, machine_config_name, machine_pool_of,
+            plan,
         },
         rollout::stored::{StoredPool, to_offload_pool},
         validate::ResourceKind,
@@ -47,11 +48,11 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         machine_pools = list_names(&reader, &Kind::MACHINE_CONFIG_POOL).await?;
         live = machine_configs(&reader).await?;
     }
-    let is_current = |(name, live): (&'_ String, &'_ DynamicObject)| {
-        let live = serde_json::to_value(live).unwrap_or_default();
-        machine_pool_of(name).is_some_and(|machine_pool| is_current(&live, machine_pool))
-    };
-    let managed = live.iter().filter(|(_, live)| is_managed(&live.metadata));
+    let managed: Vec<(&str, Option<String>)> = live
+        .iter()
+        .filter(|(_, live)| is_managed(&live.metadata))
+        .map(|(name, live)| (name.as_str(), live_drop_in(&json!(live))))
+        .collect();
     let plan = plan(&ExistingObjects {
         is_installed: cluster.config().is_some(),
         pools: pools
@@ -60,7 +61,8 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
             .collect(),
         machine_pools: has_machines.then(|| machine_pools.iter().map(String::as_str).collect()),
         machine_configs: managed
-            .map(|(name, live)| (name.as_str(), is_current((name, live))))
+            .iter()
+            .map(|(name, drop_in)| (*name, drop_in.as_deref()))
             .collect(),
     });
     for (pool, machine_pool) in &plan.missing {
@@ -68,8 +70,13 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
             format!("SriovNetworkPoolConfig {pool}: there is no MachineConfigPool {machine_pool}");
         report.warnings.push(warning);
     }
-    for machine_pool in &plan.apply {
-        let name = machine_config_name(machine_pool);
+    for (pool, reason) in &plan.ignored {
+        report
+            .warnings
+            .push(format!("SriovNetworkPoolConfig {pool}: {reason}"));
+    }
+    for offload in &plan.apply {
+        let name = machine_config_name(&offload.machine_pool);
         let live = live.get(&name);
         if live.is_some_and(|live| !is_managed(&live.metadata)) {
             let warning = format!("MachineConfig {name} is managed by others, and stays as it is");
@@ -78,7 +85,7 @@ pub(super) async fn compare(cluster: &DiffCluster, report: &mut DiffReport) -> R
         }
         report.add(Preview::of_apply(
             live,
-            &machine_config(machine_pool),
+            &machine_config(offload),
             AdoptedFields::None,
         ));
     }

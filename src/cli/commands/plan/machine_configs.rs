@@ -1,12 +1,12 @@
-//! The MachineConfigs that the operator creates or deletes on OpenShift. For each of them, the
-//! Machine Config Operator reboots all nodes of a MachineConfigPool, and reads none of our holds.
+//! The MachineConfigs that the operator creates, changes or deletes on OpenShift. For each of them,
+//! the Machine Config Operator reboots all nodes of a MachineConfigPool, and reads no hold.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize as _, Serialize};
 
 use crate::{
-    api::pool_config::CONTROL_PLANE_POOL,
+    api::pool_config::{CONTROL_PLANE_POOL, OtherConfig},
     cli::preview::state::ClusterState,
     rules::{
         model::NodeSummary,
@@ -20,17 +20,17 @@ use crate::{
 /// The MachineConfigPool of the units for systemd mode. Custom pools inherit its MachineConfigs.
 const WORKER_POOL: &str = "worker";
 
-/// The MachineConfigPool of each MachineConfig that the operator wants, by the name of the latter.
+/// The MachineConfigPool and the custom entries of each wanted MachineConfig, by its name.
 #[derive(Clone)]
-pub(super) struct WantedMachineConfigs(BTreeMap<String, String>);
+pub(super) struct WantedMachineConfigs(BTreeMap<String, (String, Option<OtherConfig>)>);
 
-/// A MachineConfig that appears or disappears.
+/// A MachineConfig that appears, changes or disappears.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct MachineConfigChange {
     name: String,
     machine_config_pool: String,
-    /// `create` or `delete`.
+    /// `create`, `change` or `delete`.
     action: &'static str,
 }
 
@@ -48,32 +48,40 @@ impl WantedMachineConfigs {
             .filter(|pool| pool["metadata"]["namespace"] == state.namespace)
             .filter_map(|pool| StoredPool::deserialize(pool).ok())
             .filter(|pool| !pool.is_terminating)
-            .filter_map(|pool| pool.offload);
-        for pool in offloaded.filter(|pool| &**pool != CONTROL_PLANE_POOL) {
-            wanted.insert(machine_config_name(&pool), pool.into());
+            .filter_map(|pool| Some((pool.offload?, pool.custom_offload)));
+        for (pool, custom) in offloaded.filter(|(pool, _)| &**pool != CONTROL_PLANE_POOL) {
+            wanted
+                .entry(machine_config_name(&pool))
+                .or_insert((pool.into(), custom));
         }
         if Component::MachineConfig.is_enabled(&state.config().spec) {
             for object in Component::MachineConfig.objects() {
-                wanted.insert(object.name.to_owned(), WORKER_POOL.to_owned());
+                wanted.insert(object.name.to_owned(), (WORKER_POOL.to_owned(), None));
             }
         }
         Self(wanted)
     }
 
     pub(super) fn changes_to(&self, after: &Self) -> Vec<MachineConfigChange> {
-        let mut changes = Vec::new();
-        for (action, with, without) in [("create", after, self), ("delete", self, after)] {
-            for (name, pool) in &with.0 {
-                if !without.0.contains_key(name) {
-                    changes.push(MachineConfigChange {
-                        name: name.clone(),
-                        machine_config_pool: pool.clone(),
-                        action,
-                    });
-                }
-            }
-        }
-        changes
+        let written = after
+            .0
+            .iter()
+            .filter_map(|(name, new)| match self.0.get(name) {
+                None => Some((name, new, "create")),
+                Some(old) => (old != new).then_some((name, new, "change")),
+            });
+        let deleted = self
+            .0
+            .iter()
+            .filter(|(name, _)| !after.0.contains_key(*name));
+        written
+            .chain(deleted.map(|(name, old)| (name, old, "delete")))
+            .map(|(name, (pool, _), action)| MachineConfigChange {
+                name: name.clone(),
+                machine_config_pool: pool.clone(),
+                action,
+            })
+            .collect()
     }
 }
 

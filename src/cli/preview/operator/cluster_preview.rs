@@ -57,6 +57,8 @@ pub(crate) struct NodePreview {
     pub(crate) outcome: NodeOutcome,
     /// The reason why the node does not change now.
     pub(crate) hold: Option<NodeWait>,
+    /// The stored spec with the repair that no hold delays, if it needs one.
+    pub(crate) repaired: Option<Box<SriovNetworkNodeStateSpec>>,
 }
 
 /// The state that a node has after a pause, a window or a trial.
@@ -165,8 +167,12 @@ impl ClusterPreview {
             if state.nodes.contains_key(name) && state.node_state(name).is_some() {
                 members.push(predictor.member(name));
             }
-            let hold = None;
-            nodes.insert(name.to_owned(), NodePreview { outcome, hold });
+            let preview = NodePreview {
+                outcome,
+                hold: None,
+                repaired: None,
+            };
+            nodes.insert(name.to_owned(), preview);
         }
 
         let volume = state.plugin_volume;
@@ -242,7 +248,10 @@ impl<'a> Predictor<'a> {
     }
 
     fn placement(&self, name: &str) -> DaemonPlacement {
-        let host = self.state.node_state(name).map(|state| &state.written.host);
+        let host = self
+            .state
+            .node_state(name)
+            .map(NodeStateSummary::stored_host);
         let cluster = &self.state.cluster;
         let config = Some(&self.config);
         let deployed = self.state.daemon_selector.as_ref();
@@ -348,6 +357,14 @@ impl<'a> Predictor<'a> {
             .map(|it| format!("policy {}: {}", it.policy, it.error))
             .chain(selected.host_note.clone())
             .collect();
+        let repaired = self
+            .state
+            .node_state_spec(name)
+            .filter(|_| selected.host.lacks_default());
+        let repaired = repaired.cloned().map(|mut spec| {
+            selected.host.add_default(&mut spec);
+            Box::new(spec)
+        });
         let is_blocked = hold.is_some() && !is_in_use || matches!(next, NextChange::Wait(_));
         let planned = (!is_blocked).then(|| {
             Box::new(PlannedState {
@@ -366,7 +383,14 @@ impl<'a> Predictor<'a> {
             Some(planned) if hold.is_none() => NodeOutcome::Planned(planned),
             later => NodeOutcome::Blocked { problems, later },
         };
-        (member, NodePreview { outcome, hold })
+        (
+            member,
+            NodePreview {
+                outcome,
+                hold,
+                repaired,
+            },
+        )
     }
 
     /// Adds the facts about the next change that the holds need.

@@ -1,4 +1,4 @@
-//! The settings that the config daemon (commit 249e2001) cannot give to a NIC.
+//! The settings that the config daemon cannot give to a NIC.
 //!
 //! The daemon finds most of them only after the drain. It then repeats the attempt without end, and
 //! the device plugin of the node waits for it, so that the node offers no resource at all.

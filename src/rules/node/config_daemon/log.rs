@@ -1,8 +1,8 @@
 //! Finds the cause of a failure in the log of a config daemon.
 //!
-//! An attempt of commit 249e2001 begins with the line `new generation`, and a failed one ends with
-//! `Reconciler error`. The first error in between is the cause, because each caller replaces it
-//! with a more general one. A healthy config daemon also logs errors.
+//! An attempt begins with the line `new generation`, and a failed one ends with `Reconciler error`.
+//! The first error in between is the cause, because each caller replaces it with a more general
+//! one. A healthy config daemon also logs errors.
 //!
 //! This file follows `pkg/daemon/daemon.go`.
 

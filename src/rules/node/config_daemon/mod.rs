@@ -8,7 +8,7 @@
 //!
 //! # The rules
 //!
-//! The rules describe commit 249e2001 of the config daemon. It compares a node with its spec after
+//! The rules describe version 1.7 of the config daemon. It compares a node with its spec after
 //! each change of the spec, after its own start, and until both agree. Each rule is one function:
 //!
 //! | file | change | effect |
@@ -16,6 +16,7 @@
 //! | `nics` | a setting of a NIC without virtual functions | configure |
 //! | `nics` | a setting of a NIC with virtual functions, or no policy selects the NIC any more | drain |
 //! | `nics` | any, if an externally managed NIC has virtual functions with a kernel driver, or more than the spec | drain |
+//! | `nics` | a virtual function whose MAC differs from its admin MAC | drain |
 //! | `nics` | the MTU of virtual functions whose MTU is unknown | maybe drain |
 //! | `nics` | a new spec before the config daemon has finished the last one | maybe drain |
 //! | `nics` | a removed MTU, or a lower one for the PF | none until the next reboot |
@@ -24,6 +25,7 @@
 //! | `node` | the RDMA mode, except in a virtual machine | restart |
 //! | `node` | the first virtual function with `vfio-pci` | maybe restart, because the arguments of the kernel are unknown |
 //! | `node` | the first NIC in the mode `switchdev`, except on OpenShift | maybe restart, because the services of the host are unknown |
+//! | `node` | `ovsConfig` of a node with such a NIC | maybe restart, because the node may lack Open vSwitch |
 //! | `node` | any, or the gate `manageSoftwareBridges`, with `configurationMode: systemd` | restart |
 //! | `node` | software bridges | drain |
 //!
@@ -46,6 +48,7 @@ pub(crate) mod log;
 mod nics;
 mod node;
 mod reboots;
+mod releases;
 mod reported;
 mod timing;
 mod unlisted;
@@ -57,6 +60,7 @@ pub(crate) use change::{NodeChange, NodeEffect, certain_effect, possible_effect}
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::{firmware_writes, writes_card_with_vfio};
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
+pub(crate) use releases::ImageChange;
 pub(crate) use reported::{ReportedNode, ReportedPf, VFIO, VHOST, can_be_open};
 pub(crate) use timing::settle_time;
 pub(crate) use unlisted::unlisted_models;
@@ -87,6 +91,7 @@ pub(crate) fn predict_changes_on(
         changes.extend(rdma_mode);
         changes.extend(node::first_vfio(view, system));
         changes.extend(node::first_switchdev(view));
+        changes.extend(node::ovs_config(view));
         changes.extend(node::bridges(view));
         changes.extend(firmware::changes(view));
         changes.extend(nics::changes(view));

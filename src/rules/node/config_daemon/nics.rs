@@ -235,10 +235,23 @@ pub(super) fn differences(pf: &ReportedPf, settings: &Interface) -> Vec<String> 
 /// have this difference.
 fn group_difference(pf: &ReportedPf, group: &VfGroup) -> Option<String> {
     let range = VfRange::of_group(group)?;
+    let compares_macs = is_netdevice(group) && pf.link_type.eq_ignore_ascii_case("eth");
+    let difference = |vfs: &ReportedVfs| {
+        vf_difference(vfs, group).or_else(|| {
+            let texts = || {
+                (
+                    "admin MAC",
+                    "another one".into(),
+                    "the MAC of the VF".into(),
+                )
+            };
+            (compares_macs && vfs.has_other_mac).then(texts)
+        })
+    };
     let mut differing = pf
         .vfs
         .iter()
-        .filter_map(|vfs| Some((range.common(vfs.range)?, vf_difference(vfs, group)?)));
+        .filter_map(|vfs| Some((range.common(vfs.range)?, difference(vfs)?)));
     let (first, difference) = differing.next()?;
     let same = differing.filter(|(_, other)| *other == difference);
     let ranges = normalized(same.map(|(range, _)| range).chain([first]).collect());

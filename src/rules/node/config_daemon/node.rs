@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     api::{SriovNetworkNodeStateSpec, node_policy::E_SWITCH_SWITCHDEV},
-    rules::model::operating_system::OperatingSystem,
+    rules::model::{operating_system::OperatingSystem, other_config},
 };
 
 /// Returns the change of the RDMA mode, which is an argument of the kernel. The plugin for virtual
@@ -65,26 +65,36 @@ pub(super) fn first_vfio(view: &RolloutView<'_>, system: OperatingSystem) -> Opt
 /// Describes a change of the kernel arguments that the config daemon cannot make.
 fn describe_loop(change: &str, system: OperatingSystem, step: &str) -> String {
     let system = system.name();
-    format!("{change}: endless reboots on {system}, unless you first {step}")
+    format!("{change}: a reboot loop on {system}, unless you first {step}")
 }
 
 /// Returns the change for the first NIC in the mode switchdev. The config daemon adds the hardware
 /// offload to the service of Open vSwitch (`ovsServiceStateUpdate`), except on OpenShift.
 pub(super) fn first_switchdev(view: &RolloutView<'_>) -> Option<NodeChange> {
-    let uses_switchdev = |spec: &SriovNetworkNodeStateSpec| {
-        spec.interfaces
-            .iter()
-            .flatten()
-            .any(|it| it.e_switch_mode.as_deref() == Some(E_SWITCH_SWITCHDEV))
-    };
     let mut pfs = view.reported.pfs.iter();
-    let is_in_use = uses_switchdev(view.before)
+    let is_in_use = view.before.has_switchdev()
         && (view.reported.is_synced || pfs.any(|pf| &*pf.e_switch_mode == E_SWITCH_SWITCHDEV));
-    let has_plugin = !view.settings.is_openshift && !view.reported.is_virtual();
-    (uses_switchdev(view.after) && !is_in_use && has_plugin).then(|| {
+    (writes_ovs_unit(view) && !is_in_use).then(|| {
         let text = "first switchdev, if the node has Open vSwitch without hardware offload";
         NodeChange::of_node(Restart, text).uncertain()
     })
+}
+
+/// Returns the change of the entries that the service of Open vSwitch sets. The config daemon 1.7
+/// reboots a node for each difference in that file.
+pub(super) fn ovs_config(view: &RolloutView<'_>) -> Option<NodeChange> {
+    if !view.is_spec_changed || !writes_ovs_unit(view) || !view.before.has_switchdev() {
+        return None;
+    }
+    let [old, new] = [view.before, view.after].map(|it| other_config::describe(it.ovs_config()));
+    (old != new).then(|| {
+        let text = format!("ovsConfig: {old} -> {new}, if the node has Open vSwitch");
+        NodeChange::of_node(Restart, text).uncertain()
+    })
+}
+
+pub(super) fn writes_ovs_unit(view: &RolloutView<'_>) -> bool {
+    view.after.has_switchdev() && !view.settings.is_openshift && !view.reported.is_virtual()
 }
 
 /// Returns the change of the software bridges.

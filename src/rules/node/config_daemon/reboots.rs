@@ -72,7 +72,8 @@ impl RebootCauses {
         Self {
             needs_firmware: firmware.any(|change| change.effect == NodeEffect::Restart),
             needs_iommu: node::first_vfio(view, OperatingSystem::Other).is_some(),
-            needs_offload: node::first_switchdev(view).is_some(),
+            needs_offload: node::first_switchdev(view).is_some()
+                || node::ovs_config(view).is_some(),
             rdma_step: node::rdma_mode(view, OperatingSystem::Other).map(|_| host::rdma_step(mode)),
         }
     }

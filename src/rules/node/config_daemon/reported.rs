@@ -67,6 +67,8 @@ pub(crate) struct ReportedVfs {
     pub driver: Box<str>,
     pub mtu: i64,
     pub(crate) vdpa_type: Box<str>,
+    /// True if the MAC differs from the admin MAC. A VF in a pod reports no MAC.
+    pub(crate) has_other_mac: bool,
 }
 
 impl From<&SriovNetworkNodeStateStatus> for ReportedNode {
@@ -100,12 +102,15 @@ impl ReportedNode {
         }
     }
 
-    /// Leaves out the virtual functions that had no driver when the config daemon reported success.
-    /// It never corrects this part of its report, but begins another attempt if a driver is still
-    /// missing.
+    /// Leaves out the virtual functions that had no driver when the config daemon reported success,
+    /// and the MACs. It never corrects these parts of its report, but begins another attempt if the
+    /// difference stays.
     pub(crate) fn without_unbound_vfs(mut self) -> Self {
         for pf in &mut self.pfs {
             pf.vfs.retain(|vfs| !vfs.driver.is_empty());
+            for vfs in &mut pf.vfs {
+                vfs.has_other_mac = false;
+            }
         }
         self
     }
@@ -176,6 +181,7 @@ impl ReportedPf {
                 driver: driver.into(),
                 mtu: group.mtu.unwrap_or_default(),
                 vdpa_type: group.vdpa_type.as_deref().unwrap_or_default().into(),
+                has_other_mac: false,
             })
         });
         Self {
@@ -206,6 +212,7 @@ fn with_unassigned(mut assigned: Vec<ReportedVfs>, count: i64) -> Vec<ReportedVf
             driver: NETDEVICE.into(),
             mtu: 0,
             vdpa_type: Box::default(),
+            has_other_mac: false,
         })
     };
     assigned.sort_unstable_by_key(|vfs| vfs.range);
@@ -227,7 +234,9 @@ fn range_of(vf: &VirtualFunction) -> Option<VfRange> {
 
 impl ReportedVfs {
     fn new(vf: &VirtualFunction) -> Option<Self> {
+        let macs = non_empty(vf.mac.as_ref()).zip(non_empty(vf.admin_mac.as_ref()));
         Some(Self {
+            has_other_mac: macs.is_some_and(|(mac, admin)| !mac.eq_ignore_ascii_case(admin)),
             range: range_of(vf)?,
             driver: vf.driver.as_deref().unwrap_or_default().into(),
             mtu: vf.mtu.unwrap_or_default(),
@@ -241,7 +250,7 @@ impl ReportedVfs {
 
     fn is_followed_by(&self, next: &Self) -> bool {
         self.range.end().checked_add(1) == Some(next.range.start())
-            && (&self.driver, self.mtu, &self.vdpa_type)
-                == (&next.driver, next.mtu, &next.vdpa_type)
+            && (&self.driver, self.mtu, &self.vdpa_type, self.has_other_mac)
+                == (&next.driver, next.mtu, &next.vdpa_type, next.has_other_mac)
     }
 }

@@ -18,7 +18,7 @@ pub(crate) enum PluginEffect {
 
 impl PluginEffect {
     /// Returns the effect on a device plugin that ran before the change, runs after it, or both.
-    /// The config daemon (commit 249e2001) deletes the pod each time that it applies a spec, also
+    /// The config daemon deletes the pod each time that it applies a spec, also
     /// if no NIC changes.
     pub(crate) fn predict(was_enabled: bool, is_enabled: bool) -> Option<Self> {
         match (was_enabled, is_enabled) {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{super::policy_problems, *};
-use crate::rules::model::host_settings::HostSettings;
+use crate::{rules::model::host_settings::HostSettings, testing::object};
 
 fn whole(id: &str, num_vfs: i64, resource: &str, change: Value) -> Value {
     policy(id, json!("ens1f0"), num_vfs, resource, change)
@@ -446,7 +446,10 @@ fn a_node_without_nics_keeps_the_groups_of_its_policies() {
             policies: &policies,
             nic_ids: &no_ids(),
             bridges: false,
-            host: &HostSettings::of_pool(&crate::testing::object(json!({"rdmaMode": "exclusive"}))),
+            host: &HostPlan {
+                wanted: HostSettings::of_pool(&object(json!({"rdmaMode": "exclusive"}))),
+                ..HostPlan::default()
+            },
             stored: Some(&stored),
         })
     };

@@ -26,7 +26,7 @@ fn planned(
         policies: &policies.iter().collect::<Vec<_>>(),
         nic_ids: cluster.nic_ids(),
         bridges: true,
-        host: HostSettings::none(),
+        host: &HostPlan::default(),
         stored,
     })
 }

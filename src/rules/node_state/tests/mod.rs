@@ -10,6 +10,7 @@
 
 mod bridges;
 mod examples;
+mod hosts;
 mod incomplete_reports;
 mod plugin;
 mod properties;
@@ -17,9 +18,9 @@ mod refusals;
 
 use serde_json::{Value, json};
 
-use super::{NodePlan, NodePlanInput, plan};
+use super::{NodePlan, NodePlanInput, host::HostPlan, plan};
 use crate::{
-    rules::model::{Cluster, ParsedPolicy, host_settings::HostSettings, supported_nics::NicIds},
+    rules::model::{Cluster, ParsedPolicy, supported_nics::NicIds},
     testing::{NAMESPACE, world_objects},
 };
 
@@ -74,7 +75,7 @@ fn planned_on(cluster: &Cluster, node: &str, policies: &[Value], bridges: bool) 
         policies: &policies,
         nic_ids: cluster.nic_ids(),
         bridges,
-        host: HostSettings::none(),
+        host: &HostPlan::default(),
         stored: None,
     })
 }

@@ -137,7 +137,7 @@ proptest! {
             policies: &policies,
             nic_ids: WORLD.nic_ids(),
             bridges: true,
-            host: HostSettings::none(),
+            host: &HostPlan::default(),
             stored: Some(&plan.spec),
         });
         prop_assert_eq!(silent.enabled, plan.enabled);

@@ -4,19 +4,20 @@
 //! The plan depends only on the existing objects. The operator deletes a MachineConfig if no pool
 //! names its MachineConfigPool.
 
+mod drop_in;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::api::{
-    MANAGED_BY, MANAGED_BY_LABEL, labels::MACHINE_CONFIG_ROLE_LABEL as ROLE,
-    pool_config::CONTROL_PLANE_POOL,
+use crate::{
+    api::{
+        MANAGED_BY, MANAGED_BY_LABEL,
+        labels::MACHINE_CONFIG_ROLE_LABEL as ROLE,
+        pool_config::{CONTROL_PLANE_POOL, OtherConfig},
+    },
+    rules::model::other_config,
 };
-
-/// The drop-in of the systemd unit. The directive is the same as that of the upstream operator,
-/// because a change reboots the nodes.
-const DROP_IN: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . \
-    other_config:hw-offload=true\n";
 
 /// The parts of a `SriovNetworkPoolConfig` that matter for hardware offload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +25,8 @@ pub(crate) struct OffloadPool<'a> {
     pub name: &'a str,
     /// The MachineConfigPool that the pool names.
     pub(crate) offload: Option<&'a str>,
+    /// `otherConfig`, unless it has its default.
+    pub(crate) custom: Option<&'a OtherConfig>,
     /// The pool is being deleted.
     pub(crate) is_terminating: bool,
     /// The pool has the finalizer of the operator.
@@ -40,9 +43,15 @@ pub(crate) struct ExistingObjects<'a> {
     /// The MachineConfigPools. `None` on Kubernetes and with a hosted control plane, where the
     /// operator creates no MachineConfigs.
     pub(crate) machine_pools: Option<BTreeSet<&'a str>>,
-    /// The MachineConfigs that the operator manages, by name, and whether each of them
-    /// [`is_current`].
-    pub(crate) machine_configs: BTreeMap<&'a str, bool>,
+    /// The MachineConfigs that the operator manages, by name, each with its [`live_drop_in`].
+    pub(crate) machine_configs: BTreeMap<&'a str, Option<&'a str>>,
+}
+
+/// The desired MachineConfig of a MachineConfigPool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Offload {
+    pub(crate) machine_pool: String,
+    pub(crate) drop_in: String,
 }
 
 /// The changes, in this order.
@@ -50,20 +59,22 @@ pub(crate) struct ExistingObjects<'a> {
 pub(crate) struct MachineConfigPlan {
     /// Pools to which the operator adds the finalizer.
     pub(crate) add_finalizer: Vec<String>,
-    /// MachineConfigPools whose MachineConfig the operator applies.
-    pub apply: Vec<String>,
+    pub apply: Vec<Offload>,
+    pub(crate) unchanged: Vec<Offload>,
     /// Names of the MachineConfigs that the operator deletes.
     pub delete: Vec<String>,
     /// Pools from which the operator removes the finalizer after all other changes.
     pub(crate) remove_finalizer: Vec<String>,
     /// Pools whose MachineConfigPool does not exist, with the name of the MachineConfigPool.
     pub missing: Vec<(String, String)>,
+    /// Pools whose `otherConfig` has no effect, with the reason.
+    pub(crate) ignored: Vec<(String, String)>,
 }
 
 /// Computes the changes.
 pub(crate) fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
     let mut plan = MachineConfigPlan::default();
-    let mut wanted = BTreeSet::new();
+    let mut wanted: BTreeMap<&str, &OffloadPool<'_>> = BTreeMap::new();
     for pool in &view.pools {
         let offload = if pool.is_terminating {
             None
@@ -86,21 +97,39 @@ pub(crate) fn plan(view: &ExistingObjects<'_>) -> MachineConfigPlan {
             plan.missing
                 .push((pool.name.to_owned(), machine_pool.to_owned()));
         }
-        wanted.insert(machine_pool);
+        let first = wanted.entry(machine_pool).or_insert(pool);
+        if first.custom != pool.custom {
+            let reason = format!(
+                "{} has no effect, because pool {} names the same MachineConfigPool",
+                other_config::FIELD,
+                first.name
+            );
+            plan.ignored.push((pool.name.to_owned(), reason));
+        }
     }
     let Some(machine_pools) = &view.machine_pools else {
         return plan;
     };
-    for machine_pool in &wanted {
-        let live = view
-            .machine_configs
-            .get(machine_config_name(machine_pool).as_str());
-        if machine_pools.contains(machine_pool) && live.is_none_or(|is_current| !is_current) {
-            plan.apply.push((*machine_pool).to_owned());
+    for (machine_pool, pool) in &wanted {
+        if let Some(error) = pool.custom.and_then(|it| other_config::errors(it).next()) {
+            let reason = format!("the MachineConfig does not change: {error}");
+            plan.ignored.push((pool.name.to_owned(), reason));
+            continue;
+        }
+        let name = machine_config_name(machine_pool);
+        let live = view.machine_configs.get(name.as_str()).copied().flatten();
+        let offload = Offload {
+            machine_pool: (*machine_pool).to_owned(),
+            drop_in: drop_in::wanted(pool.custom, live),
+        };
+        if live == Some(offload.drop_in.as_str()) {
+            plan.unchanged.push(offload);
+        } else if machine_pools.contains(machine_pool) {
+            plan.apply.push(offload);
         }
     }
     let names: BTreeSet<String> = wanted
-        .iter()
+        .keys()
         .map(|machine_pool| machine_config_name(machine_pool))
         .collect();
     let unwanted = view
@@ -126,7 +155,8 @@ pub(crate) fn machine_pool_of(machine_config: &str) -> Option<&str> {
 }
 
 /// Returns the MachineConfig that enables hardware offload for a MachineConfigPool.
-pub(crate) fn machine_config(machine_pool: &str) -> Value {
+pub(crate) fn machine_config(offload: &Offload) -> Value {
+    let machine_pool = &offload.machine_pool;
     json!({
         "apiVersion": "machineconfiguration.openshift.io/v1",
         "kind": "MachineConfig",
@@ -134,20 +164,23 @@ pub(crate) fn machine_config(machine_pool: &str) -> Value {
             "name": machine_config_name(machine_pool),
             "labels": { MANAGED_BY_LABEL: MANAGED_BY, ROLE: machine_pool },
         },
-        "spec": { "config": config() },
+        "spec": { "config": config(&offload.drop_in) },
     })
 }
 
-/// Returns whether a live MachineConfig has the effect of [`machine_config`]. Other labels and
-/// fields may differ, so that the operator does not change a MachineConfig of the upstream
-/// operator.
-pub(crate) fn is_current(live: &Value, machine_pool: &str) -> bool {
-    let role = live.pointer("/metadata/labels").map(|labels| &labels[ROLE]);
-    role == Some(&json!(machine_pool)) && live.pointer("/spec/config") == Some(&config())
+/// Returns the drop-in of a live MachineConfig that is otherwise like a [`machine_config`]. Other
+/// labels and fields may differ, so that the operator does not change a MachineConfig of the
+/// upstream operator.
+pub(crate) fn live_drop_in(live: &Value) -> Option<String> {
+    let machine_pool = machine_pool_of(live["metadata"]["name"].as_str()?)?;
+    let ignition = &live["spec"]["config"];
+    let text = ignition["systemd"]["units"][0]["dropins"][0]["contents"].as_str()?;
+    let has_role = live["metadata"]["labels"][ROLE] == machine_pool;
+    (has_role && *ignition == config(text)).then(|| text.to_owned())
 }
 
 /// Returns the Ignition config, with the same empty parts as that of the upstream operator.
-fn config() -> Value {
+fn config(drop_in: &str) -> Value {
     json!({
         "ignition": {
             "config": { "replace": { "verification": {} } },
@@ -160,7 +193,7 @@ fn config() -> Value {
         "storage": {},
         "systemd": { "units": [{
             "name": "ovs-vswitchd.service",
-            "dropins": [{ "name": "10-hw-offload.conf", "contents": DROP_IN }],
+            "dropins": [{ "name": "10-hw-offload.conf", "contents": drop_in }],
         }] },
     })
 }

@@ -5,9 +5,13 @@ use super::*;
 const NAMED: OffloadPool<'static> = OffloadPool {
     name: "pool",
     offload: Some("workers"),
+    custom: None,
     is_terminating: false,
     has_finalizer: true,
 };
+/// The drop-in of the versions 0.10.0 and 0.11.0, and of the upstream operator 1.6.
+const RELEASED: &str = "[Service]\nExecStartPre=/bin/ovs-vsctl --no-wait set Open_vSwitch . \
+    other_config:hw-offload=true\n";
 
 fn view<'a>(
     pools: &[OffloadPool<'a>],
@@ -18,15 +22,20 @@ fn view<'a>(
         is_installed: true,
         pools: pools.to_vec(),
         machine_pools: Some(machine_pools.iter().copied().collect()),
-        machine_configs: configs.iter().map(|name| (*name, true)).collect(),
+        machine_configs: configs.iter().map(|name| (*name, Some(RELEASED))).collect(),
     }
 }
 
 fn done(plan: &MachineConfigPlan) -> String {
     let mut words = Vec::new();
+    let applied = plan
+        .apply
+        .iter()
+        .map(|it| it.machine_pool.clone())
+        .collect();
     for (verb, names) in [
         ("+finalizer", &plan.add_finalizer),
-        ("apply", &plan.apply),
+        ("apply", &applied),
         ("delete", &plan.delete),
         ("-finalizer", &plan.remove_finalizer),
     ] {
@@ -175,23 +184,86 @@ fn without_machine_configs_only_finalizers_change() {
 #[test]
 fn a_changed_machine_config_is_applied_again() {
     let mut view = view(&[NAMED], &["workers"], &[]);
-    view.machine_configs.insert(CONFIG, false);
+    view.machine_configs.insert(CONFIG, None);
     assert_eq!(done(&plan(&view)), "apply workers");
 }
 
 #[test]
 fn machine_configs_of_both_operators_are_current() {
-    let mut created = machine_config("workers");
+    let mut created = machine_config(&plan(&view(&[NAMED], &["workers"], &[])).apply[0]);
     assert_eq!(created["metadata"]["name"], CONFIG);
-    assert!(is_current(&created, "workers"));
-    assert!(!is_current(&created, "others"));
+    assert_eq!(live_drop_in(&created).as_deref(), Some(RELEASED));
+    created["metadata"]["labels"] = json!({ ROLE: "others" });
+    assert_eq!(live_drop_in(&created), None);
     // The object of the upstream operator has no label of this operator, and has more fields.
     created["metadata"]["labels"] = json!({ ROLE: "workers" });
     created["spec"]["fips"] = json!(false);
     created["spec"]["kernelArguments"] = Value::Null;
-    assert!(is_current(&created, "workers"));
+    assert_eq!(live_drop_in(&created).as_deref(), Some(RELEASED));
     created["spec"]["config"]["systemd"]["units"][0]["dropins"] = json!([]);
-    assert!(!is_current(&created, "workers"));
+    assert_eq!(live_drop_in(&created), None);
+}
+
+fn plan_for(custom: &Value, live: Option<&str>) -> MachineConfigPlan {
+    let custom: Option<OtherConfig> = serde_json::from_value(custom.clone()).unwrap();
+    let pool = OffloadPool {
+        custom: custom.as_ref(),
+        ..NAMED
+    };
+    let mut view = view(&[pool], &["workers"], &[]);
+    view.machine_configs.insert(CONFIG, live);
+    plan(&view)
+}
+
+#[test]
+fn only_other_entries_change_a_machine_config() {
+    let entries = [
+        json!({"hw-offload": "true", "tc-policy": "skip_sw"}),
+        json!({"hw-offload": "true", "tc-policy": "none"}),
+        json!({"tc-policy": "skip_sw"}),
+        json!({}),
+        Value::Null,
+    ];
+    let mut live = RELEASED.to_owned();
+    for (index, custom) in entries.iter().enumerate() {
+        live = plan_for(custom, Some(&live)).apply.remove(0).drop_in;
+        // The return to the default must remove the keys too.
+        assert!(
+            live.contains("remove Open_vSwitch . other_config"),
+            "{live}"
+        );
+        for (other, wanted) in entries.iter().enumerate() {
+            let plan = plan_for(wanted, Some(&live));
+            assert_eq!(plan.apply.is_empty(), other == index, "{wanted} for {live}");
+        }
+    }
+}
+
+#[test]
+fn a_drop_in_of_the_upstream_operator_1_7_stays() {
+    let live = "[Service]\nExecStartPre=:/bin/bash -c 'removes the earlier keys'\n\
+        ExecStartPre=:/bin/ovs-vsctl --no-wait -t 5 set Open_vSwitch . \
+        \"external_ids:sriov-operator-owned-keys=hw-offload\"\n\
+        ExecStartPre=:/bin/ovs-vsctl --no-wait set Open_vSwitch . \
+        \"other_config:hw-offload=true\" \n";
+    assert_eq!(plan_for(&Value::Null, Some(live)).apply, []);
+}
+
+#[test]
+fn a_value_stays_one_argument() {
+    let plan = plan_for(&json!({"a": "50% \"$b\"\nExecStart=\\"}), None);
+    let last = plan.apply[0].drop_in.lines().last().unwrap();
+    assert!(
+        last.ends_with(r#". "other_config:a=50%% \"$b\"\nExecStart=\\""#),
+        "{last}"
+    );
+}
+
+#[test]
+fn invalid_entries_keep_the_machine_config() {
+    let plan = plan_for(&json!({"a b": "c"}), Some(RELEASED));
+    assert_eq!(done(&plan), "");
+    assert!(plan.ignored[0].1.contains("\"a b\""), "{plan:?}");
 }
 
 #[test]

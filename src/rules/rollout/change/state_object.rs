@@ -72,7 +72,7 @@ pub(crate) fn state_patch(
     let annotate = annotations.as_object().is_some_and(|a| !a.is_empty());
     let owner = after.allowed_owner();
     let adopt = before.owner != owner;
-    let spec = if before.spec_hash == after.spec_hash {
+    let spec = if (before.spec_hash, &before.host) == (after.spec_hash, &after.host) {
         None
     } else {
         spec

@@ -21,7 +21,7 @@ use crate::{
             restart_duty::RestartDuty,
         },
         model::{KeptSpec, NodeSummary, host_settings::HostSettings, nic_selector::Nic},
-        node_state::{ConfiguredNics, ResourceNames},
+        node_state::{ConfiguredNics, ResourceNames, host::StoredHost},
         rollout::{
             conditions::{StoredConditions, changed_at},
             terms::{CanaryMark, DaemonReport, NodePhase, UsedPolicies, origin::SpecOrigin},
@@ -82,6 +82,7 @@ pub(crate) struct WrittenState {
     pub resources: ResourceNames,
     /// The host settings in its spec.
     pub(crate) host: HostSettings,
+    pub(crate) has_switchdev: bool,
     /// The uid of the owner. Without settings in the spec, it is set only if the config is the only
     /// owner, with `controller` and `blockOwnerDeletion`. With settings, it is the first owner of
     /// any kind, so that the operator notices and removes that owner.
@@ -109,6 +110,7 @@ impl WrittenState {
             nics: ConfiguredNics::new(spec),
             resources: ResourceNames::new(spec),
             host: HostSettings::of_spec(spec),
+            has_switchdev: spec.has_switchdev(),
             owner,
             keep_until: None,
             away_until: None,
@@ -327,6 +329,16 @@ impl NodeStateSummary {
     /// Returns true if the report lacks a NIC of the spec, its name or its externally managed VFs.
     pub(crate) fn has_report_gaps(&self) -> bool {
         self.written.nics.has_gaps(&self.nics)
+    }
+
+    pub(crate) fn stored_host(&self) -> StoredHost {
+        let written = &self.written;
+        let defers_default = written.host.ovs_config().is_none() && self.origin.defers_offload();
+        StoredHost {
+            settings: written.host.clone(),
+            has_switchdev: written.has_switchdev,
+            defers_default: defers_default.then_some(written.spec_hash),
+        }
     }
 
     /// Returns the spec if the node has applied it, and its next change waits.

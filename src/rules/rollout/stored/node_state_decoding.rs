@@ -12,7 +12,10 @@ use super::{
     write_times::WriteTimes,
 };
 use crate::{
-    api::{DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
+    api::{
+        DEFAULT_CONFIG_NAME, SriovNetworkNodeStateSpec,
+        annotations::{POLICY_REVISIONS, SPEC_ORIGIN},
+    },
     base::json_scan::named_members,
     rules::{
         model::{
@@ -49,7 +52,9 @@ impl NodeStateSummary {
             .annotations
             .get(SPEC_ORIGIN)
             .and_then(|text| SpecOrigin::parse(text))
-            .unwrap_or_else(|| SpecOrigin::of_spec(&spec));
+            .unwrap_or_else(|| {
+                SpecOrigin::of_spec(&spec, metadata.annotations.contains_key(POLICY_REVISIONS))
+            });
         details.renames = origin.nics.add_old_names(&spec, &mut status.interfaces);
         if !details.renames.is_empty() {
             // The node can write the old names too.

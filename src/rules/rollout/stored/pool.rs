@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::StoredStatus;
 use crate::{
-    api::{POOL_FINALIZER, SriovNetworkPoolConfig},
+    api::{POOL_FINALIZER, SriovNetworkPoolConfig, pool_config::OtherConfig},
     rules::{
         model::{drain_timeout::DrainTimeoutSettings, pool::Pool},
         render::machine_config::OffloadPool,
@@ -20,6 +20,8 @@ pub(crate) struct StoredPool {
     pub nodes: Option<Pool>,
     /// The MachineConfigPool whose nodes get OVS hardware offload.
     pub(crate) offload: Option<Box<str>>,
+    /// `otherConfig`, unless it has its default.
+    pub(crate) custom_offload: Option<OtherConfig>,
     /// `metadata.finalizers`.
     pub finalizers: Vec<String>,
     /// True if the pool is being deleted.
@@ -42,6 +44,7 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
             nodes: nodes
                 .map(|nodes| nodes.with_annotations(&metadata.annotations.unwrap_or_default())),
             offload: pool.spec.offload_pool().map(Box::from),
+            custom_offload: pool.spec.custom_offload().cloned(),
             finalizers: metadata.finalizers.unwrap_or_default(),
             is_terminating: metadata.deletion_timestamp.is_some(),
             drain_timeout,
@@ -56,6 +59,7 @@ pub(crate) fn to_offload_pool<'a>(name: &'a str, pool: &'a StoredPool) -> Offloa
     OffloadPool {
         name,
         offload: pool.offload.as_deref(),
+        custom: pool.custom_offload.as_ref(),
         is_terminating: pool.is_terminating,
         has_finalizer: pool.finalizers.iter().any(|known| known == POOL_FINALIZER),
     }

@@ -38,6 +38,10 @@ pub(crate) struct SpecOrigin {
     /// True if the last spec that the node applied before the stored one had VFs.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) had_vfs: bool,
+    /// True if the spec is from the upstream operator 1.7, and has switchdev without `ovsConfig`.
+    /// Such a node works without hardware offload, and the default would reboot it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    without_offload: bool,
     /// The resources that have left the spec, as in the annotation `former-resources`. A Node that
     /// registers again loses that annotation, and its pods keep their VFs.
     #[serde(skip_serializing_if = "str::is_empty")]
@@ -72,7 +76,7 @@ impl SpecOrigin {
     }
 
     /// Returns the facts that a spec without the annotation shows about its origin.
-    pub(crate) fn of_spec(spec: &SriovNetworkNodeStateSpec) -> Self {
+    pub(crate) fn of_spec(spec: &SriovNetworkNodeStateSpec, is_upstream_1_7: bool) -> Self {
         let versions = Versions::new(spec, &[]);
         Self {
             selected_by: SelectedBy {
@@ -80,8 +84,15 @@ impl SpecOrigin {
                 ..SelectedBy::default()
             },
             versions,
+            without_offload: is_upstream_1_7 && spec.has_switchdev() && spec.ovs_config().is_none(),
             ..Self::default()
         }
+    }
+
+    /// Returns true if a spec without `ovsConfig` gets the default only with its next change. A
+    /// spec that has lost other entries gets those back, so the default would be a needless step.
+    pub(crate) fn defers_offload(&self) -> bool {
+        self.without_offload || self.versions.has_ovs_config()
     }
 
     /// Returns the value of the annotation. A node without settings needs none.
@@ -133,6 +144,7 @@ impl SpecOrigin {
             self.had_vfs = self.versions.policies().next().is_some();
         }
         self.unfinished = stored.filter(|_| !is_applied && !self.is_first_and_empty());
+        self.without_offload = false;
         self.spec = hash(spec, &versions);
         self.versions = versions;
     }
@@ -168,7 +180,7 @@ impl SpecOrigin {
 const EMPTY_SPEC: u32 = 0;
 
 fn hash(spec: &SriovNetworkNodeStateSpec, versions: &Versions) -> Option<u32> {
-    (!versions.is_empty()).then(|| stable_hash_of(spec))
+    (!versions.is_empty()).then(|| stable_hash_of(&spec.without_default_offload()))
 }
 
 impl SelectedBy {

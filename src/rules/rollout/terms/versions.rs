@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::model::{
-        Cluster, ParsedPolicy, allocation::AllocationMode, host_settings::HostSettings,
+        Cluster, ParsedPolicy,
+        allocation::AllocationMode,
+        host_settings::{HostSettings, OVS_CONFIG},
     },
 };
 
@@ -86,6 +88,10 @@ impl Versions {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub(crate) fn has_ovs_config(&self) -> bool {
+        self.0.contains_key(OVS_CONFIG)
     }
 
     /// Returns the names of the policies.

@@ -142,6 +142,35 @@ fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
 }
 
 #[test]
+fn the_entries_for_open_vswitch_are_checked() {
+    let mut cluster = world();
+    let nic = crate::testing::reported_nic(&json!({"eSwitchMode": "switchdev"}));
+    cluster.insert_state(
+        "bm-0",
+        crate::testing::object(json!({ "interfaces": [nic] })),
+    );
+    let with = |entries: Value| {
+        let spec =
+            json!({"maxUnavailable": 1, "ovsHardwareOffloadConfig": { "otherConfig": entries }});
+        TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&cluster, &rules())
+    };
+    assert_no_warnings(&with(json!({"hw-offload": "true"})));
+    let reboot = "1 node may reboot (otherConfig";
+    assert_allowed(
+        &with(json!({"hw-offload": "true", "max_idle-2": "5 \"s\""})),
+        &[reboot],
+    );
+    assert_allowed(&with(json!({})), &["hardware offload is off", reboot]);
+    for (entries, said) in [
+        (json!({"a.b": "c"}), r#"otherConfig: Invalid value: "a.b""#),
+        (json!({"": "c"}), "a key must consist of"),
+        (json!({"a": "it's"}), "otherConfig[a]"),
+    ] {
+        assert_denied(&with(entries), &[said]);
+    }
+}
+
+#[test]
 fn pools_are_checked() {
     let with = |spec: Value| {
         TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&world(), &rules())

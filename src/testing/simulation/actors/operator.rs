@@ -308,7 +308,14 @@ impl Operator {
                 {
                     return operator.api.clone().serve(request).await;
                 }
-                // The same goes for the read of a kept pause.
+                // The same goes for the CRD of node states, and for the read of a kept pause.
+                if request
+                    .uri()
+                    .query()
+                    .is_some_and(|it| it.contains("sriovnetworknodestates."))
+                {
+                    return operator.api.clone().serve(request).await;
+                }
                 if !is_write && path.ends_with(TRIALS) {
                     return operator.api.clone().serve(request).await;
                 }

@@ -41,7 +41,7 @@ fn plan_after_request(of_node: &Value, of_state: &Value, of_policies: &Value) ->
                 merged(json!({STATE: "Reboot_Required"}), of_node)
             } else {
                 item["spec"]["interfaces"][0]["numVfs"] = 8.into();
-                let mut origin = SpecOrigin::of_spec(&applied);
+                let mut origin = SpecOrigin::of_spec(&applied, false);
                 let versions = origin.versions.clone();
                 origin.confirm(&applied, versions.clone());
                 origin.replace(&object(item["spec"].clone()), versions, true);

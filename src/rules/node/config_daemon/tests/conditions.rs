@@ -210,3 +210,47 @@ fn a_virtual_machine_ignores_the_rdma_mode() {
     );
     assert_eq!(changes(&status, &exclusive, &exclusive, daemon), [""; 0]);
 }
+
+#[test]
+fn other_entries_for_open_vswitch_may_reboot_a_switchdev_node() {
+    let predict = |mode: &str, is_openshift| {
+        let mode = json!({ "eSwitchMode": mode });
+        let status = json!({"syncStatus": "Succeeded", "interfaces": [nic(mode.clone())]});
+        let [before, after] = ["true", "false"].map(|value| {
+            json!({"interfaces": [settings(mode.clone())], "system": {"ovsConfig": {"hw-offload": value}}})
+        });
+        let settings = DaemonSettings {
+            is_openshift,
+            ..DaemonSettings::default()
+        };
+        changes(&status, &before, &after, [settings; 2]).remove(0)
+    };
+    assert_eq!(
+        predict("switchdev", false),
+        "maybe Restart node: ovsConfig: hw-offload=true -> hw-offload=false, if the node has Open vSwitch"
+    );
+    for other in [predict("switchdev", true), predict("legacy", false)] {
+        assert_eq!(other, "Configure node: settings that change no NIC");
+    }
+}
+
+#[test]
+fn a_free_vf_with_another_admin_mac_drains_its_node() {
+    let same = || settings(json!({}));
+    let other = json!({"mac": "02:00:00:00:00:0a", "adminMac": "02:00:00:00:00:0b"});
+    let drain = "Drain ens1f0: admin MAC of VFs 0-3: another one -> the MAC of the VF";
+    check(with_vfs(&other), same(), same(), &[drain]);
+    check(
+        with(with_vfs(&other), json!({"linkType": "IB"})),
+        same(),
+        same(),
+        &[],
+    );
+    for macs in [
+        json!({"mac": "02:00:00:00:00:0a", "adminMac": "02:00:00:00:00:0A"}),
+        json!({"mac": "02:00:00:00:00:0a"}),
+        json!({"adminMac": "02:00:00:00:00:0b"}),
+    ] {
+        check(with_vfs(&macs), same(), same(), &[]);
+    }
+}

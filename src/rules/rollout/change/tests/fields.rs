@@ -238,7 +238,15 @@ fn an_edit_of_each_field_of_a_node_state_is_written() {
         let [first, second] = specs.map(object::<SriovNetworkNodeStateSpec>);
         let empty = SriovNetworkNodeStateSpec::default();
         let unset = object(json!({"system": {}, "bridges": {}}));
-        for (before, after) in [(&first, &second), (&second, &empty), (&second, &unset)] {
+        // A map keeps the keys that a patch omits.
+        let renamed = json!(first).to_string().replace(r#""key""#, r#""other""#);
+        let renamed = serde_json::from_str(&renamed).unwrap();
+        for (before, after) in [
+            (&first, &second),
+            (&second, &empty),
+            (&second, &unset),
+            (&first, &renamed),
+        ] {
             let patch = state_patch("uid", &written(before), Some(after), &written(after));
             let stored = merged(json!(before), &patch.unwrap_or_default()["spec"]);
             assert_eq!(hash_spec(&object(stored)), hash_spec(after), "{path}");

@@ -250,7 +250,7 @@ fn a_held_node_waits_for_the_replacement_of_its_invalid_policy() {
 #[test]
 fn a_spec_without_an_origin_waits_for_its_policies() {
     let mut test = TestNode::new();
-    let origin = test.compare(|compared| SpecOrigin::of_spec(compared.spec));
+    let origin = test.compare(|compared| SpecOrigin::of_spec(compared.spec, false));
     test.stored.as_mut().unwrap().origin = origin.into();
     assert_eq!(test.wait(), "none");
     test.label(&json!({"nic": null}));

@@ -1,0 +1,36 @@
+//! The rules for `otherConfig` of a pool, which the config daemon puts into a command of a systemd
+//! unit.
+
+use crate::{
+    api::pool_config::OtherConfig,
+    base::field_error::{FieldError, entry_path},
+};
+
+pub(crate) const FIELD: &str = "spec.ovsHardwareOffloadConfig.otherConfig";
+
+/// Returns the entries that the config daemon refuses.
+pub(crate) fn errors(config: &OtherConfig) -> impl Iterator<Item = FieldError> {
+    config.iter().filter_map(|(key, value)| {
+        let is_allowed = |it: char| it.is_ascii_alphanumeric() || "_-".contains(it);
+        if key.is_empty() || !key.chars().all(is_allowed) {
+            let detail = "a key must consist of letters, digits, '_' and '-'";
+            return Some(FieldError::invalid(FIELD, key.as_str(), detail));
+        }
+        value.contains('\'').then(|| {
+            let detail = "must not contain a single quote";
+            FieldError::invalid(entry_path(FIELD, key), value.as_str(), detail)
+        })
+    })
+}
+
+/// Returns the entries as text, such as `hw-offload=true, tc-policy=skip_sw`.
+pub(crate) fn describe(config: Option<&OtherConfig>) -> String {
+    let entries = config.into_iter().flatten();
+    let entries: Vec<String> = entries
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect();
+    if entries.is_empty() {
+        return "none".to_owned();
+    }
+    entries.join(", ")
+}
