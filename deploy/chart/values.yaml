@@ -213,18 +213,19 @@ imagePullSecrets: []
 # -- Pull policy of the operator's image.
 imagePullPolicy: IfNotPresent
 
-# `make images` updates the versions. `sriov-operator images` prints this list. An image without a digest is one whose digest was
+# `make images` adds the digests. `sriov-operator images` prints this list. An image without a digest is one whose digest was
 # not known when its version was set.
 images:
   # -- The operator. Empty: `sriov-operator` with the `appVersion` of the chart, which is the name that `make image` uses.
   operator: ""
-  # -- The config daemon. This is a build of the main branch, because release v1.6.0 has no command `wait-for-config`. If
-  # the tag shows such a version, the chart turns off the feature gate `blockDevicePluginUntilConfigured` in the config that it creates.
-  sriovConfigDaemon: ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:249e20012faf17b4f38057f29608bde2b21c5c9a
+  # -- The config daemon. If the tag shows a release up to v1.6.0, which has no command `wait-for-config`, the chart turns off
+  # the feature gate `blockDevicePluginUntilConfigured` in the config that it creates.
+  sriovConfigDaemon: ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:v1.7.0
   # -- The SR-IOV CNI plugin.
   sriovCni: ghcr.io/k8snetworkplumbingwg/sriov-cni:v2.10.0@sha256:0f225c399f080445c70ff6ca5c8439c607f515688a24c7a65b733cf758e76376
   # -- The InfiniBand SR-IOV CNI plugin.
   ibSriovCni: ghcr.io/k8snetworkplumbingwg/ib-sriov-cni:v1.3.0
+  # v0.40.0 reads no VFs, so it fails for each pod with one.
   # -- The OVS CNI plugin. Empty: it is not installed.
   ovsCni: ghcr.io/k8snetworkplumbingwg/ovs-cni-plugin:v0.39.0@sha256:435f374b434b3bc70a5cfaba0011fdcf5f433d96b98b06d29306cbd8db3a8c21
   # -- The RDMA CNI plugin. Empty: it is not installed.
@@ -238,7 +239,7 @@ images:
   # -- The metrics exporter.
   metricsExporter: ghcr.io/k8snetworkplumbingwg/sriov-network-metrics-exporter:v1.2.0
   # -- The proxy in front of the metrics exporter.
-  metricsExporterKubeRbacProxy: quay.io/brancz/kube-rbac-proxy:v0.21.2
+  metricsExporterKubeRbacProxy: quay.io/brancz/kube-rbac-proxy:v0.23.0
 
 dra:
   # -- Experimental: let pools choose Dynamic Resource Allocation. Grants the permissions for the DRA driver, and sets the feature gate

@@ -126,28 +126,28 @@ impl CipherSuite {
 }
 
 /// The known key exchange groups.
-const CURVES: [&str; 7] = [
-    "X25519",
-    "secp256r1",
-    "secp384r1",
-    "secp521r1",
-    "X25519MLKEM768",
-    "SecP256r1MLKEM768",
-    "SecP384r1MLKEM1024",
+const CURVES: [(&str, u16); 7] = [
+    ("X25519", 29),
+    ("secp256r1", 23),
+    ("secp384r1", 24),
+    ("secp521r1", 25),
+    ("X25519MLKEM768", 4588),
+    ("SecP256r1MLKEM768", 4587),
+    ("SecP384r1MLKEM1024", 4589),
 ];
 
-/// A known key exchange group, by its name.
+/// A known key exchange group, with its name and its number in the TLS protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Curve(&'static str);
+pub(crate) struct Curve(&'static str, u16);
 
 impl Curve {
     /// Returns the group with this name.
     pub(crate) fn from_name(name: &str) -> Result<Self, String> {
         CURVES
             .into_iter()
-            .find(|known| *known == name)
-            .map(Self)
-            .ok_or_else(|| format!("must be one of {}", CURVES.join(", ")))
+            .find(|known| known.0 == name)
+            .map(|(name, number)| Self(name, number))
+            .ok_or_else(|| format!("must be one of {}", CURVES.map(|it| it.0).join(", ")))
     }
 
     fn from_setting(name: &str) -> Result<Self, String> {
@@ -155,7 +155,8 @@ impl Curve {
         if curve.is_forbidden() {
             let allowed: Vec<_> = CURVES
                 .into_iter()
-                .filter(|name| !Self(name).is_forbidden())
+                .filter(|(name, number)| !Self(name, *number).is_forbidden())
+                .map(|(name, _)| name)
                 .collect();
             return Err(format!(
                 "must be one of {} in FIPS mode",
@@ -197,9 +198,10 @@ pub struct TlsOptions {
     #[arg(long = "tls-min-version", env = "TLS_MIN_VERSION")]
     #[arg(value_name = "VERSION", value_enum)]
     pub(crate) min_version: Option<TlsVersion>,
-    /// Key exchange groups of the webhook server, in order of preference, separated by commas:
-    /// X25519, secp256r1, secp384r1, X25519MLKEM768, SecP256r1MLKEM768 or SecP384r1MLKEM1024. The
-    /// operator ignores secp521r1, which rustls does not support, and reports it.
+    /// Key exchange groups of the webhook server and the exporter's proxy, in order of preference,
+    /// separated by commas: X25519, secp256r1, secp384r1, X25519MLKEM768, SecP256r1MLKEM768 or
+    /// SecP384r1MLKEM1024. The operator ignores secp521r1, which rustls does not support, and
+    /// reports it.
     #[arg(long = "tls-curve-preferences", env = "TLS_CURVE_PREFERENCES")]
     #[arg(value_name = "NAMES", default_value = "", value_parser = list(Curve::from_setting))]
     pub(crate) curves: List<Curve>,
@@ -311,7 +313,7 @@ impl TlsOptions {
     }
 
     /// Returns the arguments for kube-rbac-proxy, and what they leave out. The proxy is a Go
-    /// program without a flag for groups.
+    /// program, and takes the groups by their numbers.
     pub(crate) fn proxy_arguments(&self) -> (Vec<String>, Vec<TlsWarning>) {
         let suites = self.cipher_suites.iter().copied();
         let (secure, unsupported): (Vec<CipherSuite>, Vec<CipherSuite>) =
@@ -319,7 +321,12 @@ impl TlsOptions {
         let suites: Vec<&str> = secure.iter().map(|suite| suite.0).collect();
         let min_version = self.min_version.map(|v| v.max(TlsVersion::Tls12));
         let unsupported = unsupported.iter().map(|suite| suite.0).collect();
-        (arguments(&suites, min_version), self.warnings(unsupported))
+        let curves: Vec<String> = self.curves.iter().map(|it| it.1.to_string()).collect();
+        let mut arguments = arguments(&suites, min_version);
+        if !curves.is_empty() {
+            arguments.push(format!("--tls-curve-preferences={}", curves.join(",")));
+        }
+        (arguments, self.warnings(unsupported))
     }
 
     fn warnings(&self, unsupported: Vec<&'static str>) -> Vec<TlsWarning> {
@@ -388,7 +395,7 @@ mod tests {
             CipherSuite::from_name(name).unwrap().to_rustls().is_some()
         });
         assert_eq!(suites.count(), aws_lc_rs::ALL_CIPHER_SUITES.len());
-        let groups = CURVES.map(|name| Curve(name).to_rustls().is_some());
+        let groups = CURVES.map(|(name, number)| Curve(name, number).to_rustls().is_some());
         assert_eq!(groups, [true, true, true, false, true, true, true]);
     }
 
@@ -464,7 +471,8 @@ mod tests {
             proxy,
             [
                 "--tls-cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA",
-                "--tls-min-version=VersionTLS12"
+                "--tls-min-version=VersionTLS12",
+                "--tls-curve-preferences=29,25",
             ]
         );
         assert_eq!(warnings.len(), 2);
