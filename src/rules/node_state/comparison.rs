@@ -13,10 +13,8 @@ const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
 /// default of `ovsConfig`, and the order of interfaces, groups and bridges. The operator keeps the
 /// hash and not the spec, which saves memory.
 pub(crate) fn hash_spec(spec: &SriovNetworkNodeStateSpec) -> u64 {
-    let spec = spec.without_default_offload();
-    let value = serde_json::to_value(&spec).unwrap_or_default();
-    // An empty `ovsConfig` differs from the default, and an empty value from a missing key.
-    fingerprint((hash_settings("", &value), spec.ovs_config()))
+    let value = serde_json::to_value(spec.without_default_offload()).unwrap_or_default();
+    fingerprint(hash_settings("", &value))
 }
 
 /// Returns whether two configurations of a device plugin have the same settings. Invalid JSON is

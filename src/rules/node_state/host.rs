@@ -23,6 +23,12 @@ pub(crate) struct StoredHost {
     pub(crate) defers_default: Option<u64>,
 }
 
+impl StoredHost {
+    pub(crate) fn lacks_default(&self) -> bool {
+        self.has_switchdev && self.settings.ovs_config().is_none() && self.defers_default.is_none()
+    }
+}
+
 /// The desired host settings of a node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HostPlan {
@@ -68,11 +74,7 @@ impl HostPlan {
     /// Returns true if the stored spec needs the default of `ovsConfig` now. No hold delays it,
     /// because the config daemon 1.7 would otherwise reboot the node without hardware offload.
     pub(crate) fn lacks_default(&self) -> bool {
-        let stored = &self.stored;
-        self.sets_ovs_config
-            && stored.has_switchdev
-            && stored.settings.ovs_config().is_none()
-            && stored.defers_default.is_none()
+        self.sets_ovs_config && self.stored.lacks_default()
     }
 
     /// Adds the default of `ovsConfig` to the stored spec, and returns true, if the spec needs it.

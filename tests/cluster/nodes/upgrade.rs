@@ -87,6 +87,14 @@ async fn an_upgrade_waits_for_the_crd_and_gives_a_paused_switchdev_node_only_its
     }
 
     let old_image = daemon_image(admin).await?;
+    let flag = format!("--sriov-network-config-daemon-image={old_image}");
+    let diff = cli::run(&kubeconfig, &["diff", &flag, "--use-external-drainer=true"]).await?;
+    for said in [
+        "loss: the default of ovsConfig may reboot w-0 (",
+        "cannot hold",
+    ] {
+        ensure!(diff.out.contains(said), "{said}: {diff:?}");
+    }
     rollout.scene.operator.set(IMAGE, NEW_IMAGE);
     rollout.restart().await?;
     rollout.scene.is_quiet("with the old CRD").await?;

@@ -1,4 +1,5 @@
-//! The drains and reboots that a new image of the config daemon causes.
+//! The drains and reboots that a new image of the config daemon causes, or the default of
+//! `ovsConfig` under the same image.
 
 use std::collections::BTreeMap;
 
@@ -14,17 +15,23 @@ use crate::{
 pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     let state = &cluster.state;
     let new = &state.settings.components.images.config_daemon;
-    let old = live_image(cluster).filter(|old| old != new && cluster.config().is_some());
+    let old = live_image(cluster).filter(|_| cluster.config().is_some());
     let Some(old) = old else {
         return;
     };
-    let image_change = ImageChange::new(old, new);
+    let of_image = (old != new).then(|| ImageChange::new(old, new));
     let settings = state.cluster.daemon_settings();
     let mut groups: BTreeMap<(&str, String), Vec<String>> = BTreeMap::new();
     for name in state.node_state_names() {
-        let is_stale = state.node_state(name).is_some_and(|it| it.view().is_stale);
-        let known = state.reported(name).zip(state.node_state_spec(name));
-        let Some((reported, spec)) = known.filter(|_| !is_stale) else {
+        let summary = state.node_state(name).filter(|it| !it.view().is_stale);
+        let (Some(summary), Some(reported), Some(spec)) =
+            (summary, state.reported(name), state.node_state_spec(name))
+        else {
+            continue;
+        };
+        let gets_default = !settings.is_openshift && summary.stored_host().lacks_default();
+        let of_default = gets_default.then(|| ImageChange::for_ovs_config(new));
+        let Some(image_change) = of_image.max(of_default) else {
             continue;
         };
         // The changes of a node that is not in sync have another cause.
@@ -47,17 +54,22 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
                 .push(name.to_owned());
         }
     }
-    let remedy = if settings.disables_drain {
-        "With spec.disableDrain, nothing holds or limits this"
+    let remedy = match state.cluster.drainer().cause_without_limits() {
+        Some(cause) => format!("The operator cannot hold or limit this, because {cause}"),
+        None => "Canaries do not limit this, but `kubectl sriov rollout pause` holds it".to_owned(),
+    };
+    let (subject, alternative) = if old == new {
+        ("the default of ovsConfig", "")
     } else {
-        "Canaries do not limit this, but `kubectl sriov rollout pause` holds it"
+        (
+            "the new image of the config daemon",
+            ". To keep the old image, set images.sriovConfigDaemon",
+        )
     };
     for ((verb, cause), nodes) in groups {
-        report.losses.push(format!(
-            "the new image of the config daemon {verb} {} ({cause}). {remedy}. To keep the old \
-             image, set images.sriovConfigDaemon",
-            join_names(&nodes, false)
-        ));
+        let nodes = join_names(&nodes, false);
+        let loss = format!("{subject} {verb} {nodes} ({cause}). {remedy}{alternative}");
+        report.losses.push(loss);
     }
 }
 

@@ -21,25 +21,30 @@ const RELEASES: [(&str, bool); 4] = [
 ];
 
 /// The difference between the files that two images write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ImageChange {
     SameFiles,
-    OtherFiles,
     /// A tag is unknown, or the table does not compare the two releases.
     Unknown,
+    OtherFiles,
 }
 
 impl ImageChange {
     /// Compares two images. A mirror or a digest does not change the release of a tag.
     pub(crate) fn new(old: &str, new: &str) -> Self {
-        let (Some(old), Some(new)) = (tag(old), tag(new)) else {
-            return Self::Unknown;
-        };
-        let release = |tag| RELEASES.into_iter().find(|(known, _)| *known == tag);
         match release(old).zip(release(new)) {
             Some((old, new)) if old == new => Self::SameFiles,
             Some(((_, old), (_, new))) if old != new => Self::OtherFiles,
             _ => Self::Unknown,
+        }
+    }
+
+    /// Returns what a new `ovsConfig` does to the files that an image writes.
+    pub(crate) fn for_ovs_config(image: &str) -> Self {
+        match release(image) {
+            Some((_, false)) => Self::SameFiles,
+            Some((_, true)) => Self::OtherFiles,
+            None => Self::Unknown,
         }
     }
 
@@ -67,18 +72,17 @@ impl ImageChange {
         match self {
             Self::SameFiles => {}
             Self::OtherFiles if settings.uses_systemd => {
-                changes.push(reboot("it writes another file for systemd mode"));
+                changes.push(reboot("the file of systemd mode changes"));
             }
             Self::Unknown if settings.uses_systemd => {
-                changes.push(reboot("if it writes another file for systemd mode").uncertain());
+                changes.push(reboot("if the file of systemd mode changes").uncertain());
             }
             _ if !writes_ovs_unit(&view) => {}
             Self::OtherFiles => {
                 changes.push(reboot("switchdev, if they have Open vSwitch").uncertain())
             }
             Self::Unknown => {
-                changes
-                    .push(reboot("switchdev, if it changes the unit of Open vSwitch").uncertain());
+                changes.push(reboot("switchdev, if the unit of Open vSwitch changes").uncertain());
             }
         }
         let disruptive = changes
@@ -88,9 +92,10 @@ impl ImageChange {
     }
 }
 
-fn tag(image: &str) -> Option<&str> {
+fn release(image: &str) -> Option<(&'static str, bool)> {
     let name = image.split('@').next()?.rsplit('/').next()?;
-    Some(name.split_once(':')?.1)
+    let (_, tag) = name.split_once(':')?;
+    RELEASES.into_iter().find(|(known, _)| *known == tag)
 }
 
 #[cfg(test)]
@@ -116,6 +121,12 @@ mod tests {
         ] {
             assert_eq!(ImageChange::new(old, new), expected, "{old} -> {new}");
         }
+    }
+
+    #[test]
+    fn only_a_config_daemon_since_1_7_writes_ovs_config() {
+        let changes = ["b:v1.6.0", "b:v1.7.0", "b:main"].map(ImageChange::for_ovs_config);
+        assert_eq!(changes, [SameFiles, OtherFiles, Unknown]);
     }
 
     #[test]

@@ -101,13 +101,7 @@ fn a_switchdev_node_gets_the_default_without_a_change_that_holds_see() {
 #[test]
 fn a_switchdev_node_has_exactly_the_entries_of_its_pool() {
     let mut host = Host::new("switchdev");
-    for entries in [
-        custom(),
-        json!({"tc-policy": "skip_sw"}),
-        json!({"tc-policy": ""}),
-        json!({}),
-        default(),
-    ] {
+    for entries in [custom(), json!({"tc-policy": "skip_sw"}), default()] {
         let before = host.hash();
         assert!(host.reconcile(std::slice::from_ref(&entries)), "{entries}");
         assert_eq!(*host.ovs_config(), entries);
@@ -121,7 +115,8 @@ fn two_pools_or_invalid_entries_change_nothing() {
     let mut host = Host::new("switchdev");
     host.reconcile(&[custom()]);
     for pools in [
-        vec![default(), json!({})],
+        vec![default(), default()],
+        vec![json!({})],
         vec![json!({"a": "'"})],
         vec![json!({"a b": "c"})],
     ] {

@@ -35,16 +35,15 @@ pub(super) fn wanted(custom: Option<&OtherConfig>, live: Option<&str>) -> String
 /// Returns the commands that record and set the entries.
 fn settings(config: &OtherConfig) -> String {
     let keys: Vec<&str> = config.keys().map(String::as_str).collect();
-    let mut words = vec![format!(
-        "ExecStartPre=:/bin/ovs-vsctl --no-wait -t 5 set Open_vSwitch . \"{OWNED_KEYS}={}\"",
-        keys.join(" ")
-    )];
-    if !config.is_empty() {
-        words[0].push_str("\nExecStartPre=:/bin/ovs-vsctl --no-wait set Open_vSwitch .");
-    }
     // systemd reads the escapes of a JSON string, and replaces the specifiers that begin with `%`.
-    words.extend(config.iter().map(|(key, value)| {
+    let quote = |(key, value): (&String, &String)| {
         Value::from(format!("other_config:{key}={}", value.replace('%', "%%"))).to_string()
-    }));
-    words.join(" ")
+    };
+    let entries: Vec<String> = config.iter().map(quote).collect();
+    format!(
+        "ExecStartPre=:/bin/ovs-vsctl --no-wait -t 5 set Open_vSwitch . \"{OWNED_KEYS}={}\"\n\
+         ExecStartPre=:/bin/ovs-vsctl --no-wait set Open_vSwitch . {}",
+        keys.join(" "),
+        entries.join(" ")
+    )
 }

@@ -221,7 +221,6 @@ fn only_other_entries_change_a_machine_config() {
         json!({"hw-offload": "true", "tc-policy": "skip_sw"}),
         json!({"hw-offload": "true", "tc-policy": "none"}),
         json!({"tc-policy": "skip_sw"}),
-        json!({}),
         Value::Null,
     ];
     let mut live = RELEASED.to_owned();

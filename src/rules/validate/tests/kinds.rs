@@ -160,9 +160,15 @@ fn the_entries_for_open_vswitch_are_checked() {
         &with(json!({"hw-offload": "true", "max_idle-2": "5 \"s\""})),
         &[reboot],
     );
-    assert_allowed(&with(json!({})), &["hardware offload is off", reboot]);
+    assert_allowed(
+        &with(json!({"a": "\"b\""})),
+        &["hardware offload is off", reboot],
+    );
     for (entries, said) in [
         (json!({"a.b": "c"}), r#"otherConfig: Invalid value: "a.b""#),
+        (json!({}), "must have an entry"),
+        (json!({"a": ""}), "must not be empty"),
+        (json!({"a": "\"b"}), "must be a JSON string"),
         (json!({"": "c"}), "a key must consist of"),
         (json!({"a": "it's"}), "otherConfig[a]"),
     ] {
