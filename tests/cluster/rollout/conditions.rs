@@ -15,7 +15,7 @@ use crate::support::cli;
 use crate::support::kinds::{CONFIG_MAP, NODE, NODE_STATE, POLICY, POOL, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::wait::eventually;
-use crate::support::world::{self, custom};
+use crate::support::world::custom;
 
 fn kubectl(scene: &Scene, arguments: &str) -> Result<Command> {
     let mut command = Command::new(assets::binary("kubectl")?);

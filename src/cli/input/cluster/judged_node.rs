@@ -24,7 +24,7 @@ use crate::{
             checks::{CheckedNode, CommandFacts, Finding, lost_pods::LostPod},
             conditions::StoredVerdict,
             progress::judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
-            stored::{MAX_ERROR_BYTES, NodeStateSummary},
+            stored::NodeStateSummary,
             terms::{DaemonReport, NodePhase, NodeWait, PHASE},
         },
     },

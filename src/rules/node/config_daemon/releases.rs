@@ -79,7 +79,7 @@ impl ImageChange {
             }
             _ if !writes_ovs_unit(&view) => {}
             Self::OtherFiles => {
-                changes.push(reboot("switchdev, if they have Open vSwitch").uncertain())
+                changes.push(reboot("switchdev, if they have Open vSwitch").uncertain());
             }
             Self::Unknown => {
                 changes.push(reboot("switchdev, if the unit of Open vSwitch changes").uncertain());

@@ -7,7 +7,10 @@ use crate::{
     api::SriovNetworkNodeStateSpec,
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
-        node_state::{NodePlan, NodePlanInput, hash_spec, plan, spec_resources::spec_resources},
+        node_state::{
+            NodePlan, NodePlanInput, hash_spec, host::HostPlan, plan,
+            spec_resources::spec_resources,
+        },
     },
 };
 

@@ -756,13 +756,18 @@ fn the_drain_after_the_success_for_an_earlier_spec_is_no_part_of_a_loop() {
 
 #[test]
 fn a_success_counts_until_the_next_spec() {
+    use crate::rules::rollout::terms::SeenSuccess;
     let mut node = Followed::working();
-    assert!(!node.history.was_applied());
+    assert_eq!(node.history.success(), SeenSuccess::None);
     node.report(20, "Succeeded");
     node.boot(100);
     node.report(110, "InProgress");
-    assert!(node.history.was_applied());
+    assert_eq!(node.history.success(), SeenSuccess::StoredSpec);
     node.change(115, &json!({"metadata": {"generation": 3}}));
     node.report(140, "Succeeded");
-    assert!(!node.history.was_applied(), "the spec is unread");
+    assert_eq!(
+        node.history.success(),
+        SeenSuccess::PreviousSpec,
+        "the spec is unread"
+    );
 }
