@@ -581,7 +581,8 @@ rules:
     resources: [configmaps]
     resourceNames: [supported-nic-ids]
     verbs: [get]
-  - apiGroups: [""]
+  # The config daemon 1.7 uses the second group, and earlier ones use the first.
+  - apiGroups: ["", events.k8s.io]
     resources: [events]
     verbs: [create, patch]
 ---
@@ -1022,7 +1023,7 @@ spec:
             - name: "METRICS_EXPORTER_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/sriov-network-metrics-exporter:v1.2.0"
             - name: "METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE"
-              value: "quay.io/brancz/kube-rbac-proxy:v0.21.2"
+              value: "quay.io/brancz/kube-rbac-proxy:v0.23.0"
             - name: "METRICS_EXPORTER_PORT"
               value: "9110"
             - name: "METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED"
@@ -1056,7 +1057,7 @@ spec:
             - name: "SRIOV_INFINIBAND_CNI_IMAGE"
               value: "ghcr.io/k8snetworkplumbingwg/ib-sriov-cni:v1.3.0"
             - name: "SRIOV_NETWORK_CONFIG_DAEMON_IMAGE"
-              value: "ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:249e20012faf17b4f38057f29608bde2b21c5c9a"
+              value: "ghcr.io/k8snetworkplumbingwg/sriov-network-operator-config-daemon:v1.7.0"
             - name: "STALE_NODE_STATE_CLEANUP_DELAY_MINUTES"
               value: "30"
             - name: "USE_EXTERNAL_DRAINER"

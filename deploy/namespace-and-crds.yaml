@@ -659,18 +659,21 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Degraded")].status
       name: Degraded
       type: string
-    - jsonPath: .status.conditions[?(@.type=="DrainProgressing")].status
-      name: DrainProgress
+    - jsonPath: .status.conditions[?(@.type=="Draining")].status
+      name: Draining
       type: string
-    - jsonPath: .status.conditions[?(@.type=="DrainDegraded")].status
-      name: DrainDegraded
+    - jsonPath: .status.conditions[?(@.type=="Phase")].reason
+      name: Phase
       type: string
-    - jsonPath: .status.conditions[?(@.type=="DrainComplete")].status
-      name: DrainComplete
+    - jsonPath: .status.conditions[?(@.type=="Progressing")].reason
+      name: Reason
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Impaired")].reason
+      name: Impaired
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -827,6 +830,13 @@ spec:
               system:
                 description: Settings of the whole node.
                 properties:
+                  ovsConfig:
+                    additionalProperties:
+                      type: string
+                    description: >-
+                      Entries of `other_config` in Open vSwitch, for a node with a NIC in switchdev
+                      mode.
+                    type: object
                   rdmaMode:
                     description: Network namespace mode of the RDMA subsystem.
                     enum:
@@ -869,6 +879,7 @@ spec:
                               description: Column `other_config` of the bridge's row.
                               type: object
                           type: object
+                          x-kubernetes-preserve-unknown-fields: true
                         name:
                           description: Name of the bridge.
                           type: string
@@ -902,6 +913,7 @@ spec:
                                     description: Column `type` of the interface's row.
                                     type: string
                                 type: object
+                                x-kubernetes-preserve-unknown-fields: true
                               name:
                                 description: Name of the physical function.
                                 type: string
@@ -911,16 +923,17 @@ spec:
                             required:
                             - pciAddress
                             type: object
+                            x-kubernetes-preserve-unknown-fields: true
                           type: array
                       required:
                       - name
                       type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     type: array
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
-                description: >-
-                  The latest observations of the node's state. The config daemon writes them in
-                  newer versions.
+                description: The latest observations of the node's state.
                 items:
                   description: One aspect of the state of an object.
                   properties:
@@ -963,6 +976,7 @@ spec:
                   - message
                   - lastTransitionTime
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -980,6 +994,9 @@ spec:
                           Vlan:
                             description: VLAN id.
                             type: integer
+                          adminMac:
+                            description: MAC address that the physical function has for the virtual function.
+                            type: string
                           assigned:
                             description: User of the virtual function.
                             type: string
@@ -1020,6 +1037,7 @@ spec:
                         - pciAddress
                         - vfID
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       type: array
                     altNames:
                       description: Alternative names of the physical function.
@@ -1074,6 +1092,7 @@ spec:
                   required:
                   - pciAddress
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 type: array
               lastSyncError:
                 description: Error of the last synchronization.
@@ -1084,6 +1103,13 @@ spec:
               system:
                 description: Settings of the whole node.
                 properties:
+                  ovsConfig:
+                    additionalProperties:
+                      type: string
+                    description: >-
+                      Entries of `other_config` in Open vSwitch, for a node with a NIC in switchdev
+                      mode.
+                    type: object
                   rdmaMode:
                     description: Network namespace mode of the RDMA subsystem.
                     enum:
@@ -1091,7 +1117,9 @@ spec:
                     - exclusive
                     type: string
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
             type: object
+            x-kubernetes-preserve-unknown-fields: true
         type: object
     served: true
     storage: true
@@ -1192,11 +1220,20 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               ovsHardwareOffloadConfig:
-                description: OVS hardware offload of a MachineConfigPool, on OpenShift.
+                description: Hardware offload of Open vSwitch.
                 properties:
                   name:
-                    description: Name of the MachineConfigPool.
+                    description: Name of the MachineConfigPool, on OpenShift.
                     type: string
+                  otherConfig:
+                    additionalProperties:
+                      type: string
+                    default:
+                      hw-offload: "true"
+                    description: >-
+                      Entries of `other_config` in Open vSwitch. They replace the default, and a
+                      change reboots the nodes.
+                    type: object
                 type: object
               rdmaMode:
                 description: Network namespace mode of the RDMA subsystem.

@@ -93,11 +93,20 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               ovsHardwareOffloadConfig:
-                description: OVS hardware offload of a MachineConfigPool, on OpenShift.
+                description: Hardware offload of Open vSwitch.
                 properties:
                   name:
-                    description: Name of the MachineConfigPool.
+                    description: Name of the MachineConfigPool, on OpenShift.
                     type: string
+                  otherConfig:
+                    additionalProperties:
+                      type: string
+                    default:
+                      hw-offload: "true"
+                    description: >-
+                      Entries of `other_config` in Open vSwitch. They replace the default, and a
+                      change reboots the nodes.
+                    type: object
                 type: object
               rdmaMode:
                 description: Network namespace mode of the RDMA subsystem.

@@ -998,8 +998,10 @@ spec:
             cp /usr/share/hwdata/pci.ids /host/usr/share/hwdata/pci.ids
           fi
           mkdir -p /host/var/lib/sriov/
-          cp /usr/bin/sriov-network-config-daemon /host/var/lib/sriov/
-          chcon -t bin_t /host/var/lib/sriov/sriov-network-config-daemon || true
+          binary=/host/var/lib/sriov/sriov-network-config-daemon
+          cp /usr/bin/sriov-network-config-daemon "$binary.new"
+          chcon -t bin_t "$binary.new" || true
+          mv -f "$binary.new" "$binary"
         image: example.com/config-daemon
         name: sriov-service-copy
         resources:

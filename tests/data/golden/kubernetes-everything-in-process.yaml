@@ -932,6 +932,7 @@ spec:
         - >-
           --tls-cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA
         - --tls-min-version=VersionTLS12
+        - --tls-curve-preferences=29,23
         - --upstream=http://127.0.0.1:9110/
         - --allow-paths=/metrics
         - --config-file=/etc/kube-rbac-proxy/config.yaml

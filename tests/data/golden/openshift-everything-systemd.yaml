@@ -624,8 +624,10 @@ spec:
             cp /usr/share/hwdata/pci.ids /host/usr/share/hwdata/pci.ids
           fi
           mkdir -p /host/var/lib/sriov/
-          cp /usr/bin/sriov-network-config-daemon /host/var/lib/sriov/
-          chcon -t bin_t /host/var/lib/sriov/sriov-network-config-daemon || true
+          binary=/host/var/lib/sriov/sriov-network-config-daemon
+          cp /usr/bin/sriov-network-config-daemon "$binary.new"
+          chcon -t bin_t "$binary.new" || true
+          mv -f "$binary.new" "$binary"
         image: example.com/config-daemon
         name: sriov-service-copy
         resources:
@@ -979,6 +981,7 @@ spec:
         - >-
           --tls-cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA
         - --tls-min-version=VersionTLS12
+        - --tls-curve-preferences=29,23
         - --upstream=http://127.0.0.1:9110/
         - --allow-paths=/metrics
         - --config-file=/etc/kube-rbac-proxy/config.yaml
