@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::rollout::WORKER;
+use crate::support::config_daemons::apply_report;
 use crate::support::kinds::{Kind, NODE_STATE, text};
 use crate::support::scene::{PATIENCE, Scene};
 use crate::support::user::User;
@@ -85,4 +86,21 @@ pub(crate) async fn has(
         Ok(object)
     })
     .await
+}
+
+/// Reports the stored NICs with this `syncStatus`, as the config daemon 1.7 does.
+pub(crate) async fn apply_status(admin: &User, node: &str, sync_status: &str) -> Result<()> {
+    let state = admin.must_get(NODE_STATE, node).await?;
+    let nics = &state["status"]["interfaces"];
+    let status = json!({ "syncStatus": sync_status, "interfaces": nics });
+    apply_report(admin, &state, status).await
+}
+
+/// Returns true if the config daemon owns a part of a condition.
+pub(crate) fn has_daemon_condition(state: &Value) -> bool {
+    let managers = state["metadata"]["managedFields"].as_array().into_iter();
+    managers.flatten().any(|it| {
+        let conditions = it["fieldsV1"]["f:status"]["f:conditions"].to_string();
+        it["manager"] == "sriov-network-config-daemon" && conditions.contains("k:")
+    })
 }

@@ -15,6 +15,7 @@ mod private_path;
 mod real_cert_manager;
 mod release;
 mod restore;
+mod rollback;
 mod servers;
 mod teams;
 mod toggles;

@@ -4,36 +4,15 @@ use anyhow::{Result, ensure};
 use http::Method;
 use serde_json::{Value, json};
 
-use crate::offline::docs::pages::commands;
-use crate::steps::reports::{has, report, scene};
+use crate::steps::reports::{apply_status, has, has_daemon_condition, report, scene};
 use crate::steps::rollout::policy;
 use crate::support::config_daemons::{DAEMON_MESSAGE, apply_report, offer, set_ready};
-use crate::support::helm::Helm;
 use crate::support::kinds::{Kind, NODE_STATE, POLICY};
 use crate::support::scene::PATIENCE;
-use crate::support::shell::Shell;
-use crate::support::user::User;
 use crate::support::wait::eventually;
 use crate::support::world;
 
 const NODE: (Kind, &str) = (NODE_STATE, "w-1");
-
-/// Reports the stored NICs with this `syncStatus`.
-async fn apply_status(admin: &User, sync_status: &str) -> Result<()> {
-    let state = admin.must_get(NODE_STATE, "w-1").await?;
-    let nics = &state["status"]["interfaces"];
-    let status = json!({ "syncStatus": sync_status, "interfaces": nics });
-    apply_report(admin, &state, status).await
-}
-
-/// Returns true if the config daemon owns a part of a condition.
-fn has_daemon_condition(state: &Value) -> bool {
-    let managers = state["metadata"]["managedFields"].as_array().into_iter();
-    managers.flatten().any(|it| {
-        let conditions = it["fieldsV1"]["f:status"]["f:conditions"].to_string();
-        it["manager"] == "sriov-network-config-daemon" && conditions.contains("k:")
-    })
-}
 
 #[tokio::test]
 async fn the_conditions_of_the_config_daemon_stand_only_while_it_works() -> Result<()> {
@@ -56,7 +35,7 @@ async fn the_conditions_of_the_config_daemon_stand_only_while_it_works() -> Resu
     let answer = admin.call(Method::PATCH, &path, content_type, Some(&applied));
     answer.await?.object()?;
 
-    apply_status(admin, "InProgress").await?;
+    apply_status(admin, "w-1", "InProgress").await?;
     eventually(PATIENCE, "the phase", async || {
         let phase = world::condition(&admin.must_get(NODE_STATE, "w-1").await?, "Phase")?;
         ensure!(phase["reason"] == "Configuring", "{phase}");
@@ -78,7 +57,7 @@ async fn the_conditions_of_the_config_daemon_stand_only_while_it_works() -> Resu
         .await?;
     has(admin, NODE, ("Ready", "False"), DAEMON_MESSAGE).await?;
 
-    apply_status(admin, "Succeeded").await?;
+    apply_status(admin, "w-1", "Succeeded").await?;
     set_ready(admin, "w-1", false).await?;
     let state = has(admin, NODE, ("Ready", "False"), "").await?;
     ensure!(!has_daemon_condition(&state), "{state}");
@@ -122,24 +101,4 @@ async fn a_report_with_unknown_fields_is_judged_as_without_them() -> Result<()> 
     json_patch::merge(&mut stored, &json!({ "conditions": null }));
     ensure!(stored == status, "{stored}");
     Ok(())
-}
-
-#[tokio::test]
-async fn the_last_step_of_a_rollback_removes_the_conditions_of_the_config_daemon() -> Result<()> {
-    let mut scene = scene(&["w-1", "w-2"]).await?;
-    let admin = &scene.admin().clone();
-    has(admin, NODE, ("Ready", "True"), "").await?;
-    scene.operator.stop().await?;
-    apply_status(admin, "Succeeded").await?;
-    ensure!(has_daemon_condition(
-        &admin.must_get(NODE_STATE, "w-1").await?
-    ));
-
-    let shell = Shell::new(&scene.cluster, Helm::BOTH[0])?;
-    shell
-        .run(&commands("e2e:remove-daemon-conditions")?)
-        .await?;
-    let state = admin.must_get(NODE_STATE, "w-1").await?;
-    ensure!(!has_daemon_condition(&state), "{state}");
-    world::condition(&state, "Phase").map(drop)
 }

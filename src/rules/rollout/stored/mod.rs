@@ -14,5 +14,4 @@ mod write_times;
 pub(crate) use node_state::{AWAY_UNTIL, KEEP_UNTIL, NodeStateSummary, WrittenState};
 pub(crate) use policy::StoredPolicy;
 pub(crate) use pool::{StoredPool, to_offload_pool};
-pub(crate) use reported_status::MAX_ERROR_BYTES;
 pub(crate) use status::StoredStatus;

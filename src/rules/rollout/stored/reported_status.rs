@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The longest error of a config daemon that the operator keeps.
-pub(crate) const MAX_ERROR_BYTES: usize = 300;
+const MAX_ERROR_BYTES: usize = 300;
 
 /// The results of the comparison of a node with its spec that explain why the node is not ready.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -252,19 +252,23 @@ fn the_event_of_a_drain_names_its_cause() {
 fn a_policy_changes_again_while_a_node_waits_for_the_canary_of_its_removal() {
     let add_canary =
         |it: &mut Intent| it.pools.get_mut(POOL).unwrap().holds.canaries = Some((1, "10m"));
-    run(add_canary, async |world, _| {
-        sleep(minutes(15)).await;
-        act(world, "select other nodes", |_, intent| {
-            intent.policies.get_mut(&0).unwrap().nodes = NodeChoice::Zone("b");
-        });
-        sleep(minutes(3)).await;
-        let trials = || world.api.read(CONFIG_MAPS, TRIALS).unwrap()["data"].clone();
-        let before = trials();
-        edit(world, |it| it.num_vfs = 8);
-        sleep(minutes(1)).await;
-        // The new version is another change, which needs its own canary.
-        assert_ne!(trials(), before);
-    });
+    run(
+        |_| {},
+        async |world, _| {
+            act(world, "use a canary", |_, intent| add_canary(intent));
+            sleep(minutes(15)).await;
+            act(world, "select other nodes", |_, intent| {
+                intent.policies.get_mut(&0).unwrap().nodes = NodeChoice::Zone("b");
+            });
+            sleep(minutes(3)).await;
+            let trials = || world.api.read(CONFIG_MAPS, TRIALS).unwrap()["data"].clone();
+            let before = trials();
+            edit(world, |it| it.num_vfs = 8);
+            sleep(minutes(1)).await;
+            // The new version is another change, which needs its own canary.
+            assert_ne!(trials(), before);
+        },
+    );
 }
 
 #[test]

@@ -128,11 +128,11 @@ fn a_renamed_nic_blocks_the_other_nic_for_five_minutes_and_the_messages_have_bot
         let world = ready_cluster(1, add_second_policy).await;
         let server = &world.servers[0];
         let assert_names = async || {
-            assert!(has_message(
-                &world.state(server),
-                "Ready",
-                "ens1 is now ens1np0"
-            ));
+            // While the config daemon keeps trying, it owns `Ready`.
+            let state = world.state(server);
+            let is_in_progress = state["status"]["syncStatus"] == "InProgress";
+            let own = if is_in_progress { "Degraded" } else { "Ready" };
+            assert!(has_message(&state, own, "ens1 is now ens1np0"));
             let report = commands(&world).explain_node("n0").await.to_string();
             assert!(report.contains("pfNames of the policy p0"), "{report}");
             assert!(!report.contains("supported-nic-ids"), "{report}");

@@ -188,6 +188,9 @@ mod tests {
             state["status"]["conditions"] = json!([{
                 "type": "DrainDegraded", "status": "True", "reason": "DrainFailed", "message": "pod a/b is not evicted",
                 "lastTransitionTime": "2027-01-15T06:00:00Z",
+            }, {
+                "type": "Phase", "status": "True", "reason": "Draining", "message": "",
+                "lastTransitionTime": "2027-01-15T06:00:00Z", "observedGeneration": state["metadata"]["generation"],
             }]);
         });
         let said = [

@@ -248,8 +248,10 @@ fn each_wait_for_something_missing_is_named() {
         facts.policies = Readable::Read(Vec::new());
         change_state(&mut facts, |state| {
             state["metadata"]["generation"] = json!(1);
-            state["status"]["conditions"] =
-                json!([condition("Progressing", "False", reason, "x is missing")]);
+            state["status"]["conditions"] = json!([
+                condition("Progressing", "False", reason, "x is missing"),
+                condition("Phase", "True", "Ready", "")
+            ]);
         });
         facts.held = facts.judged.clone().unwrap().hold;
         assert_eq!(

@@ -278,7 +278,7 @@ fn the_plan_shows_a_deletion_that_the_config_daemon_has_not_finished() {
     let state = &mut moment["nodeState"];
     state["spec"] = recording["after"]["nodeState"]["spec"].clone();
     state["status"]["conditions"] =
-        json!([{"type": "Progressing", "status": "True", "reason": "Working"}]);
+        json!([{"type": "Phase", "status": "True", "reason": "Reading"}]);
     assert_eq!(
         Prediction::new(&moment, &[]).node["possibleEffect"],
         "drain"

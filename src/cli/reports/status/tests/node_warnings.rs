@@ -83,7 +83,11 @@ fn each_timed_wait_has_its_deadline() {
             &json!({"reason": "Paused"}),
         );
         it["metadata"]["generation"] = 3.into();
-        it["status"]["conditions"] = json!([wait]);
+        let phase = merged(
+            condition("Phase", "True", ""),
+            &json!({"reason": "Incomplete"}),
+        );
+        it["status"]["conditions"] = json!([wait, phase]);
         it["status"]["interfaces"][0]["name"] = "ens4f0".into();
     });
     assert!(

@@ -20,17 +20,20 @@ fn a_remedy_names_the_node_that_has_the_problem() {
     for (quoted, of_node) in [
         (
             with_reason("Draining", "True", "DrainBlocked"),
-            with_reason("DrainDegraded", "True", "DrainFailed"),
+            vec![
+                with_reason("DrainDegraded", "True", "DrainFailed"),
+                with_reason("Phase", "True", "Draining"),
+            ],
         ),
         (
             with_reason("NodesStalled", "True", "R"),
-            with_reason("Phase", "True", "Stalled"),
+            vec![with_reason("Phase", "True", "Stalled")],
         ),
     ] {
         one_problem(&[message, "explain node/bm-1"], |world| {
             set_state(
                 world,
-                json!([with_reason("Ready", "False", "NotReady"), of_node]),
+                json!([vec![with_reason("Ready", "False", "NotReady")], of_node].concat()),
             );
             let conditions = [condition("Ready", "True", ""), quoted];
             world.config = Readable::Read(Some(object(config(&conditions))));

@@ -248,7 +248,7 @@ fn an_edit_of_each_field_of_a_node_state_is_written() {
             (&first, &renamed),
         ] {
             let patch = state_patch("uid", &written(before), Some(after), &written(after));
-            let stored = merged(json!(before), &patch.unwrap_or_default()["spec"]);
+            let stored = merged(json!(before), &patch.unwrap_or(json!({"spec": {}}))["spec"]);
             assert_eq!(hash_spec(&object(stored)), hash_spec(after), "{path}");
         }
     }

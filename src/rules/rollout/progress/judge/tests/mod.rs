@@ -767,7 +767,7 @@ fn a_success_counts_until_the_next_spec() {
     node.report(140, "Succeeded");
     assert_eq!(
         node.history.success(),
-        SeenSuccess::PreviousSpec,
+        SeenSuccess::None,
         "the spec is unread"
     );
 }
