@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
+use sriov_operator::api::annotations::PAUSED;
 
 use crate::steps::rollout::{Rollout, policy};
 use crate::support::cli;
@@ -62,9 +63,7 @@ async fn an_upgrade_waits_for_the_crd_and_gives_a_paused_switchdev_node_only_its
     );
     admin.create(&switchdev).await?;
     rollout.until(&[6, 4]).await?;
-    rollout
-        .annotate(&json!({ "sriovnetwork.openshift.io/paused": "true" }))
-        .await?;
+    rollout.annotate(&json!({ PAUSED: "true" })).await?;
     // Both nodes have a held change.
     rollout.change(8).await?;
     switchdev["spec"]["numVfs"] = 10.into();
