@@ -92,6 +92,18 @@ fn the_plan_names_the_pods_of_unusual_drains() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn a_held_node_follows_the_edits_of_a_policy_that_it_loses() {
+    assert_passed(pinned::EDITED_REMOVAL);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn late_results_of_a_config_daemon_harm_no_node() {
+    assert_passed(pinned::LATE_RESULTS);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);

@@ -23,9 +23,7 @@ use crate::{
         },
         checks::specs::is_for_other_hardware,
         intent::{Intent, NicSettings, NodeChoice, Window},
-        objects::{
-            CANARY_SINCE, CONFIG_MAPS, DEVICE_PLUGIN, NAMESPACE, ObjectFields, PODS, TRIALS,
-        },
+        objects::{CANARY_SINCE, DEVICE_PLUGIN, NAMESPACE, ObjectFields, PODS},
         seeds::{
             cluster::in_virtual_time,
             seed::{settle_and_repair, start_with_checks},
@@ -244,29 +242,6 @@ fn the_event_of_a_drain_names_its_cause() {
             sleep(minutes(5)).await;
             act(world, "delete the policy", |_, it| it.policies.clear());
             wait_for_event(world, server, started, "the spec lacks the 4 VFs of ens1").await;
-        },
-    );
-}
-
-#[test]
-fn a_policy_changes_again_while_a_node_waits_for_the_canary_of_its_removal() {
-    let add_canary =
-        |it: &mut Intent| it.pools.get_mut(POOL).unwrap().holds.canaries = Some((1, "10m"));
-    run(
-        |_| {},
-        async |world, _| {
-            act(world, "use a canary", |_, intent| add_canary(intent));
-            sleep(minutes(15)).await;
-            act(world, "select other nodes", |_, intent| {
-                intent.policies.get_mut(&0).unwrap().nodes = NodeChoice::Zone("b");
-            });
-            sleep(minutes(3)).await;
-            let trials = || world.api.read(CONFIG_MAPS, TRIALS).unwrap()["data"].clone();
-            let before = trials();
-            edit(world, |it| it.num_vfs = 8);
-            sleep(minutes(1)).await;
-            // The new version is another change, which needs its own canary.
-            assert_ne!(trials(), before);
         },
     );
 }

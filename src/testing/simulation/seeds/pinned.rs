@@ -14,6 +14,11 @@ pub(crate) const RESTORES: &[u64] = &[2_701_050_906];
 /// Only the node state records the former resource of a pod, and an old config daemon requests a
 /// reboot while the same files disable its plugin.
 pub(crate) const UNUSUAL_DRAINS: &[u64] = &[2_701_051_084, 2_701_051_096];
+/// A policy changes again while a node waits for the canary of its removal, and a new leader starts.
+pub(crate) const EDITED_REMOVAL: &[u64] = &[1_799_529_041_217];
+/// A second edit reopens a drain, two nodes return to an earlier spec during a hold, and a held
+/// node without its VFs registers again.
+pub(crate) const LATE_RESULTS: &[u64] = &[1_799_528_619_741, 1_799_529_041_281, 820_013, 910_240];
 
 pub(super) fn is_pinned(seed: u64) -> bool {
     let lists = [
@@ -22,6 +27,8 @@ pub(super) fn is_pinned(seed: u64) -> bool {
         TRUE_FAILURES,
         RESTORES,
         UNUSUAL_DRAINS,
+        EDITED_REMOVAL,
+        LATE_RESULTS,
     ];
     lists.concat().contains(&seed) || SITUATIONS.iter().any(|it| it.0 == seed)
 }

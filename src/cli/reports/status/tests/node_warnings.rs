@@ -108,6 +108,7 @@ fn each_timed_wait_has_its_deadline() {
             it["metadata"]["generation"] = 3.into();
             it["status"]["conditions"] = json!([
                 wait,
+                merged(condition("Phase", "True", ""), &json!({"reason": "Ready"})),
                 causes(&json!([{"reason": "LabelMissing", "end": end}]))
             ]);
         });
