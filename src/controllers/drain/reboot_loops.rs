@@ -88,7 +88,8 @@ impl DrainController {
     }
 }
 
-/// Returns another node that reboots in a loop with one of the policies or host settings of this one.
+/// Returns another node that reboots in a loop with one of the policies or host settings of this
+/// one.
 pub(super) fn find_looping_node(
     table: &NodeTable,
     node: &str,

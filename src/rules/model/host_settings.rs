@@ -84,7 +84,7 @@ impl HostSettings {
     }
 }
 
-/// Sets each key to null that only `before` has, because a merge patch keeps the keys that it omits.
+/// Sets each key to null that only `before` has, because a merge patch keeps each omitted key.
 fn add_removals(before: &Value, patch: &mut Value) {
     if let (Value::Object(before), Value::Object(patch)) = (before, patch) {
         for (key, old) in before {

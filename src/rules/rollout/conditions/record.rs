@@ -1,5 +1,5 @@
 //! The operator's record of a node: the conditions `Phase`, `Offered` and `Causes` of its node
-//! state. No other program writes them. The other conditions are output, and no decision reads them.
+//! state. No other program writes them. The other conditions are output, which no decision reads.
 
 use std::sync::Arc;
 

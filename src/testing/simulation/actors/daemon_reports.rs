@@ -45,7 +45,7 @@ impl ConfigDaemon {
             repeat(false);
             repeat(true);
         }
-        pending().await
+        pending::<()>().await;
     }
 
     fn apply_status(&self, read: &Value, mut status: Value, is_waiting: bool) {

@@ -14,7 +14,7 @@ pub(crate) const RESTORES: &[u64] = &[2_701_050_906];
 /// Only the node state records the former resource of a pod, and an old config daemon requests a
 /// reboot while the same files disable its plugin.
 pub(crate) const UNUSUAL_DRAINS: &[u64] = &[2_701_051_084, 2_701_051_096];
-/// A policy changes again while a node waits for the canary of its removal, and a new leader starts.
+/// A policy changes again while a node waits for the canary of its removal.
 pub(crate) const EDITED_REMOVAL: &[u64] = &[1_799_529_041_217];
 /// A second edit reopens a drain, two nodes return to an earlier spec during a hold, and a held
 /// node without its VFs registers again.
