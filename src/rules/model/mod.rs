@@ -14,6 +14,7 @@ pub(crate) mod drainer;
 pub(crate) mod host_report;
 pub(crate) mod host_settings;
 mod ignored_object;
+pub(crate) mod image_name;
 pub(crate) mod installation;
 pub(crate) mod label_selector;
 mod labels;

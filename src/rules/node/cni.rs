@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 use crate::{
     api::{OVSNetworkSpec, SriovNetworkSpec, ovs_network::Trunk},
     base::field_error::FieldError,
+    rules::model::image_name::ImageName,
 };
 
 /// The highest VLAN id of sriov-cni. The CRD has the same limit, but older CRDs allow more.
@@ -60,15 +61,8 @@ pub(crate) fn infiniband_error(ipam: &Map<String, Value>) -> Option<FieldError> 
 /// Returns true if the tag of an image shows an ib-sriov-cni that fails for a VF without a network
 /// interface (`LoadDeviceInfo`). An empty image means the default one.
 pub(crate) fn infiniband_lacks_vfio(image: &str) -> bool {
-    let tagged = image.split('@').next().unwrap_or_default();
-    let Some((_, tag)) = tagged.rsplit_once(':') else {
-        return image.is_empty();
-    };
-    tag.trim_start_matches('v')
-        .split('.')
-        .map(str::parse)
-        .collect::<Result<Vec<u32>, _>>()
-        .is_ok_and(|version| version <= vec![1, 3, 0])
+    let version = ImageName::parse(image).version();
+    image.is_empty() || version.is_some_and(|version| version <= vec![1, 3, 0])
 }
 
 /// The setting of a network that moves the RDMA device into the pod. A node with

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-use crate::settings::Images;
+use crate::{rules::model::image_name::ImageName, settings::Images};
 
 /// The values of the chart.
 const VALUES: &str = include_str!("../../../../deploy/chart/values.yaml");
@@ -68,20 +68,12 @@ impl DeployedImage {
     }
 
     fn new(name: &'static str, image: String) -> Self {
-        let (tagged, digest) = match image.split_once('@') {
-            Some((tagged, digest)) => (tagged, Some(digest.to_owned())),
-            None => (image.as_str(), None),
-        };
-        // A colon before the last slash belongs to the port of the registry.
-        let (repository, tag) = match tagged.rsplit_once(':') {
-            Some((repository, tag)) if !tag.contains('/') => (repository, Some(tag.to_owned())),
-            _ => (tagged, None),
-        };
+        let parts = ImageName::parse(&image);
         Self {
             name,
-            repository: repository.to_owned(),
-            tag,
-            digest,
+            repository: parts.repository.to_owned(),
+            tag: parts.tag.map(str::to_owned),
+            digest: parts.digest.map(str::to_owned),
             image,
         }
     }

@@ -10,7 +10,10 @@ use super::{
     reported::ReportedNode,
     view::RolloutView,
 };
-use crate::{api::SriovNetworkNodeStateSpec, rules::model::daemon_settings::DaemonSettings};
+use crate::{
+    api::SriovNetworkNodeStateSpec,
+    rules::model::{daemon_settings::DaemonSettings, image_name::ImageName},
+};
 
 /// The tags of the known releases, each with true if it writes the files of version 1.7.
 const RELEASES: [(&str, bool); 4] = [
@@ -93,8 +96,7 @@ impl ImageChange {
 }
 
 fn release(image: &str) -> Option<(&'static str, bool)> {
-    let name = image.split('@').next()?.rsplit('/').next()?;
-    let (_, tag) = name.split_once(':')?;
+    let tag = ImageName::parse(image).tag?;
     RELEASES.into_iter().find(|(known, _)| *known == tag)
 }
 
