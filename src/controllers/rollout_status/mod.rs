@@ -283,7 +283,7 @@ impl RolloutStatusController {
         }
         let version = self
             .writer
-            .remove_conditions(name, &state, &outdated)
+            .remove_conditions(&NODE_STATE, name, &state, &outdated)
             .await?;
         let body = state.with_conditions(state.conditions.without(&outdated));
         Ok(version.map(|version| Arc::new(state.with(version, body))))

@@ -61,15 +61,16 @@ impl RolloutStatusController {
         name: &str,
     ) -> Result<ReconcileOutcome, Error> {
         let policies = &self.selecting.policies;
-        let policy = if name == DEFAULT_POLICY_NAME {
-            None
-        } else {
-            policies.get(&self.namespace, name)
-        };
-        let Some(policy) = policy else {
+        let Some(policy) = policies.get(&self.namespace, name) else {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };
+        if !policy.status.of_upstream.is_empty() {
+            return self.adopt(&POLICY, name, &policy, &policy.status).await;
+        }
+        if name == DEFAULT_POLICY_NAME {
+            return Ok(ReconcileOutcome::Done);
+        }
         if let Some(left) = self.count_times.time_left(&policy.uid, &policy.status) {
             return Ok(ReconcileOutcome::RequeueAfter(left));
         }
@@ -105,6 +106,9 @@ impl RolloutStatusController {
             self.pending_since.lock().remove(key);
             return Ok(ReconcileOutcome::Done);
         };
+        if !pool.status.of_upstream.is_empty() {
+            return self.adopt(&POOL, name, &pool, &pool.status).await;
+        }
         // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their
         // progress.
         let Some(nodes) = &pool.nodes else {
@@ -139,6 +143,21 @@ impl RolloutStatusController {
             pools.record(&self.object(name), pool.with(version, body));
         }
         Ok(outcome)
+    }
+
+    /// Removes the conditions of the upstream operator, which nobody updates any more. The watch
+    /// triggers the reconcile that writes the operator's own.
+    async fn adopt<T>(
+        &self,
+        kind: &Kind,
+        name: &str,
+        object: &Cached<T>,
+        stored: &StoredStatus,
+    ) -> Result<ReconcileOutcome, Error> {
+        self.writer
+            .remove_conditions(kind, name, object, &stored.of_upstream)
+            .await?;
+        Ok(ReconcileOutcome::Done)
     }
 
     fn selected_by_policy(&self, policy: &ParsedPolicy, cluster: &Cluster) -> StatusSelection {

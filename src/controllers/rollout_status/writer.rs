@@ -8,9 +8,7 @@ use serde_json::Value;
 use crate::{
     base::object::Cached,
     controllers::{
-        ControllerContext,
-        shared::reboot_events::read_reboot_events,
-        writes::calls::{NODE_STATE, ResourceRef},
+        ControllerContext, shared::reboot_events::read_reboot_events, writes::calls::ResourceRef,
     },
     k8s::{
         apply::Kind,
@@ -47,15 +45,16 @@ impl RolloutStatusWriter {
         read_reboot_events(&self.client, &self.namespace, node).await
     }
 
-    /// Removes conditions of other field managers from a node state, and returns its new version.
+    /// Removes conditions of other field managers from an object, and returns its new version.
     /// A forced apply would leave them the fields with equal values, and a later apply would fail.
     pub(super) async fn remove_conditions<T>(
         &self,
+        kind: &Kind,
         name: &str,
-        state: &Cached<T>,
+        object: &Cached<T>,
         conditions: &[(ConditionKind, usize)],
     ) -> Result<Option<u64>, Error> {
-        let resource = ResourceRef::new(NODE_STATE, &self.namespace, name, &state.uid);
+        let resource = ResourceRef::new(*kind, &self.namespace, name, &object.uid);
         let conditions = conditions.iter().map(|(kind, index)| (kind.name(), *index));
         resource
             .remove_conditions(
@@ -63,7 +62,7 @@ impl RolloutStatusWriter {
                 &self.slots,
                 STATUS_MANAGER,
                 conditions,
-                state.version,
+                object.version,
             )
             .await
     }

@@ -21,6 +21,7 @@
 //! - The config daemon 1.7 applies `Ready` and `Progressing` of its node state. They stand while it
 //!   reports `InProgress`. At each other time, the operator removes them, and applies its own.
 //! - On a policy or a pool, a condition that another field manager applies belongs to that manager.
+//!   The operator removes only those of the upstream operator.
 
 mod changed_at;
 mod condition;

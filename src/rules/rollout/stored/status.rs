@@ -4,8 +4,10 @@ use kube::core::ObjectMeta;
 use serde::Deserialize;
 
 use crate::{
-    api::{Condition, condition::MatchedNodesStatus},
-    rules::rollout::conditions::{ObjectHealth, OwnedFields, SelectedNodes, StoredConditions},
+    api::{Condition, UPSTREAM_FIELD_MANAGER, condition::MatchedNodesStatus},
+    rules::rollout::conditions::{
+        ConditionKind, ObjectHealth, OwnedFields, SelectedNodes, StoredConditions,
+    },
 };
 
 /// The stored status of a policy or a pool.
@@ -16,6 +18,8 @@ pub(crate) struct StoredStatus {
     pub(crate) matched_nodes: Option<i64>,
     pub(crate) ready_nodes: Option<i64>,
     pub conditions: StoredConditions,
+    /// The conditions that the upstream operator has left, each with its index.
+    pub(crate) of_upstream: Vec<(ConditionKind, usize)>,
 }
 
 impl StoredStatus {
@@ -32,7 +36,11 @@ impl StoredStatus {
             .collect();
         let conditions = status.map_or([].as_slice(), |status| &status.conditions);
         let applied = applied.iter().map(|(manager, fields)| (*manager, fields));
+        let upstream = applied
+            .clone()
+            .filter(|(manager, _)| *manager == UPSTREAM_FIELD_MANAGER);
         Self {
+            of_upstream: StoredConditions::new(conditions, upstream).outdated(false),
             generation: metadata.generation,
             matched_nodes: status.and_then(|status| status.matched_node_count),
             ready_nodes: status.and_then(|status| status.ready_node_count),
@@ -53,6 +61,7 @@ impl StoredStatus {
             matched_nodes: count(nodes.matched()),
             ready_nodes: count(nodes.ready()),
             conditions: self.conditions.written(conditions),
+            of_upstream: Vec::new(),
         }
     }
 }
