@@ -147,3 +147,5 @@ pub const INSTALLATION_ANNOTATION: &str = "sriovnetwork.openshift.io/operator-na
 pub(crate) const INJECT_SERVICE_CA: &str = "service.beta.openshift.io/inject-cabundle";
 /// On a node state: the policies in a spec that the upstream operator 1.7 has written.
 pub(crate) const POLICY_REVISIONS: &str = "sriovnetwork.openshift.io/policy-revisions";
+/// On a node state: the pool in such a spec.
+pub(crate) const POOL_REVISION: &str = "sriovnetwork.openshift.io/pool-revision";

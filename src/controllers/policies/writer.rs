@@ -15,7 +15,7 @@ use super::reboot_guard::RebootGuard;
 use crate::{
     api::{
         SriovNetworkNodeState, SriovNetworkNodeStateSpec,
-        annotations::{DRAIN_DOUBT, SPEC_ORIGIN},
+        annotations::{DRAIN_DOUBT, POLICY_REVISIONS, POOL_REVISION, SPEC_ORIGIN},
     },
     base::{json_scan::member, object::Cached, text::json_error, time::annotation_text},
     controllers::{
@@ -168,8 +168,12 @@ impl NodeWriter {
         let spec = write.map(|write| write.spec);
         let mut patch = state_patch(&state.uid, &state.written, spec, &written);
         let mut records = Map::new();
-        if *state.origin != *origin {
+        if *state.origin != *origin || state.has_revisions {
             records.insert(SPEC_ORIGIN.to_owned(), origin.annotation().into());
+        }
+        // The origin replaces them in the same write, because they show who has written the spec.
+        if state.has_revisions {
+            records.extend([POLICY_REVISIONS, POOL_REVISION].map(|key| (key.into(), Value::Null)));
         }
         if let (Some(patch), Some(write)) = (&mut patch, write)
             && patch.get("spec").is_some()

@@ -10,7 +10,10 @@ use super::{
     drain_annotations::DrainAnnotations, reported_status::NodeDetails, write_times::WriteTimes,
 };
 use crate::{
-    api::{SriovNetworkNodeStateSpec, annotations::SPEC_ORIGIN},
+    api::{
+        SriovNetworkNodeStateSpec,
+        annotations::{POLICY_REVISIONS, SPEC_ORIGIN},
+    },
     rules::{
         drain::{
             DOUBTFUL, DRAIN_COMPLETE, DRAIN_REQUIRED, DRAINING, IDLE, NodeResult, REBOOT_REQUIRED,
@@ -64,6 +67,8 @@ pub(crate) struct NodeStateSummary {
     /// The annotation `spec-origin`. If it is missing or invalid, the origin is derived from the
     /// spec.
     pub(crate) origin: Arc<SpecOrigin>,
+    /// The node state has the annotations with which the upstream operator 1.7 describes its spec.
+    pub(crate) has_revisions: bool,
     pub(super) drain: DrainAnnotations,
 }
 
@@ -148,6 +153,7 @@ impl NodeStateSummary {
         Self {
             nics: Arc::default(),
             origin: Arc::default(),
+            has_revisions: false,
             is_in_progress: false,
             error: None,
             changed_at: None,
@@ -177,6 +183,7 @@ impl NodeStateSummary {
         let origin = annotations.and_then(|all| SpecOrigin::parse(all.get(SPEC_ORIGIN)?));
         Self {
             origin: origin.map_or_else(|| Arc::clone(&self.origin), Arc::new),
+            has_revisions: annotations.is_some_and(|all| all.contains_key(POLICY_REVISIONS)),
             written,
             generation: answer.generation,
             changed_at: changed_at(answer).or(self.changed_at),

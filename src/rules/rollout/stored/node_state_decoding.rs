@@ -48,13 +48,12 @@ impl NodeStateSummary {
         let (report, mut details) = status.compare(&spec, status_text);
         let mut ignored_nics = retain_usable(&mut status.interfaces);
         details.host = status.host(&spec, status_text);
+        let has_revisions = metadata.annotations.contains_key(POLICY_REVISIONS);
         let origin = metadata
             .annotations
             .get(SPEC_ORIGIN)
             .and_then(|text| SpecOrigin::parse(text))
-            .unwrap_or_else(|| {
-                SpecOrigin::of_spec(&spec, metadata.annotations.contains_key(POLICY_REVISIONS))
-            });
+            .unwrap_or_else(|| SpecOrigin::of_spec(&spec, has_revisions));
         details.renames = origin.nics.add_old_names(&spec, &mut status.interfaces);
         if !details.renames.is_empty() {
             // The node can write the old names too.
@@ -62,6 +61,7 @@ impl NodeStateSummary {
         }
         Ok(Self {
             origin: Arc::new(origin),
+            has_revisions,
             is_in_progress: matches!(report, DaemonReport::InProgress(_)),
             error: status.error(),
             changed_at: metadata.last_change(),
