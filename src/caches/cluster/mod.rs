@@ -316,8 +316,8 @@ fn follow_nics(nics: &Cache<SupportedNics>, cluster: SharedIndex<Cluster>) -> Su
 /// Follows the pools. No review waits for their first list, because they only affect warnings.
 fn follow_pools(pools: &Cache<StoredPool>, cluster: SharedIndex<Cluster>) -> Subscription {
     pools.subscribe(move |change| {
-        if change.has_changed(|pool| &pool.nodes) {
-            let pool = change.after.and_then(|pool| pool.nodes.clone());
+        if change.has_changed(StoredPool::parsed) {
+            let pool = change.after.and_then(|pool| pool.parsed().cloned());
             cluster.update(|cluster| cluster.set_pool(&change.key.name, pool));
         }
     })

@@ -53,7 +53,7 @@ pub(super) fn on_pool(
     queue: &PolicyQueue,
     waits: &WaitTimes,
 ) {
-    if change.has_changed(|pool| &pool.nodes) {
+    if change.has_changed(StoredPool::parsed) {
         waits.record_edit();
         queue.add(PolicyKey::All);
         queue.record(RolloutEvent::HoldsChanged);

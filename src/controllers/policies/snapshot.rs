@@ -81,6 +81,8 @@ impl PolicyController {
         let config = self.config().ok_or(NoSnapshot::NoConfig)?;
         let installation = self.crds.installation(&config.uid);
         let pools = self.pools.selecting_nodes();
+        // The named pools come from the cluster, which must not be behind these pools.
+        self.pools.wait_for_subscribers();
         let node = self.nodes.get("", name);
         let host = state.map(NodeStateSummary::stored_host);
         let daemon = self.daemon_sets.get(&self.namespace, CONFIG_DAEMON);

@@ -181,8 +181,19 @@ impl RolloutStatusController {
                 }
             }
         });
-        inputs.watch(caches.pools(), |change, queue| {
-            queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
+        inputs.watch(caches.pools(), {
+            let cluster = Arc::clone(&context.cluster);
+            move |change, queue| {
+                queue.add_after(StatusKey::Pool(change.key.name.clone()), BATCH_DELAY);
+                // A named pool has the nodes that the other pools leave.
+                if change.has_changed(|pool| &pool.nodes) {
+                    cluster.read(|cluster| {
+                        for pool in cluster.named_pools() {
+                            queue.add_after(StatusKey::Pool((**pool.name()).into()), BATCH_DELAY);
+                        }
+                    });
+                }
+            }
         });
         let config = inputs.watch(caches.config(), {
             let selecting = selecting.clone();
@@ -384,6 +395,7 @@ impl SelectingObjects {
                 .map(|policy| StatusKey::Policy(policy.name().into()));
             let pools = pools
                 .iter()
+                .chain(cluster.named_pools())
                 .filter(|pool| pool.is_match(|key| node.label(key)))
                 .map(|pool| StatusKey::Pool((**pool.name()).into()));
             policies.chain(pools).collect()

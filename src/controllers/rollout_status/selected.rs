@@ -109,9 +109,14 @@ impl RolloutStatusController {
         if !pool.status.of_upstream.is_empty() {
             return self.adopt(&POOL, name, &pool, &pool.status).await;
         }
-        // A MachineConfigPool selects the nodes of a pool with hardware offload, and reports their
-        // progress.
-        let Some(nodes) = &pool.nodes else {
+        // On OpenShift, a MachineConfigPool selects the nodes of a pool with hardware offload, and
+        // reports their progress.
+        let is_openshift = self
+            .selecting
+            .cluster
+            .read(Cluster::daemon_settings)
+            .is_openshift;
+        let Some(nodes) = pool.parsed().filter(|it| !(it.is_named() && is_openshift)) else {
             if !pool.status.conditions.is_empty() {
                 // The pool had a node selector before.
                 let empty = json!({ "conditions": [] });
@@ -124,7 +129,9 @@ impl RolloutStatusController {
         }
         pools.wait_for_subscribers();
         let selection = self.selecting.cluster.read(|cluster| {
-            let selected = nodes.selected_nodes(cluster.nodes());
+            let selected = nodes
+                .selected_nodes(cluster.nodes())
+                .filter(|node| !nodes.is_named() || cluster.pools_of(node).is_empty());
             let kept = self.kept_nodes(|selected_by| selected_by.pools.contains(name));
             let names = selected
                 .map(Node::name)

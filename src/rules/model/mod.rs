@@ -104,6 +104,7 @@ pub struct Cluster {
     invalid_policies: BTreeMap<Box<str>, FieldError>,
     nic_searches: NicSearches,
     pools: Pools,
+    named_pools: BTreeMap<Arc<str>, Pool>,
     nic_ids: NicIds,
     daemon_settings: DaemonSettings,
     installation: Installation,
@@ -295,12 +296,16 @@ impl Cluster {
         self.policies = Policies::default();
     }
 
-    /// Adds or replaces a pool, or removes it. A pool with OVS hardware offload is `None`, because
-    /// it selects no nodes.
+    /// Adds or replaces a pool, or removes it.
     pub(crate) fn set_pool(&mut self, name: &str, pool: Option<Pool>) {
+        self.pools.remove(name);
+        self.named_pools.remove(name);
         match pool {
+            Some(pool) if pool.is_named() => {
+                self.named_pools.insert(name.into(), pool);
+            }
             Some(pool) => self.pools.insert(name, pool),
-            None => self.pools.remove(name),
+            None => {}
         }
     }
 
@@ -471,6 +476,13 @@ impl Cluster {
         let mut pools = self.pool_candidates(&[node]);
         pools.retain(|pool| pool.is_match(|key| node.label(key)));
         pools
+    }
+
+    /// Returns the pools that give their host settings to the nodes without a pool, sorted by name.
+    /// No other function returns these pools.
+    pub(crate) fn named_pools(&self) -> impl Iterator<Item = &Pool> {
+        let is_openshift = self.daemon_settings().is_openshift;
+        self.named_pools.values().filter(move |_| !is_openshift)
     }
 
     /// Returns the nodes of a pool that have a node state, sorted by name.

@@ -29,17 +29,20 @@ pub struct Pool {
     host_error: Option<Box<FieldError>>,
     rollout: Arc<RolloutSettings>,
     allocation: Result<AllocationMode, FieldError>,
+    is_named: bool,
 }
 
 impl Pool {
     /// Parses a pool. Returns `None` for a pool with OVS hardware offload, because its
     /// MachineConfigPool selects the nodes.
     pub fn new(name: &str, spec: &SriovNetworkPoolConfigSpec) -> Option<Self> {
-        if spec.offload_pool().is_some() {
-            return None;
-        }
+        Some(Self::parse(name, spec)).filter(|pool| !pool.is_named)
+    }
+
+    /// Parses any pool. See [`Self::is_named`] for those that [`Self::new`] omits.
+    pub(crate) fn parse(name: &str, spec: &SriovNetworkPoolConfigSpec) -> Self {
         let max_unavailable = spec.max_unavailable.as_ref().map(MaxUnavailable::parse);
-        Some(Self {
+        Self {
             name: name.into(),
             selector: ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
             max_unavailable: max_unavailable.transpose(),
@@ -50,7 +53,14 @@ impl Pool {
                 .map(Box::new),
             rollout: RolloutSettings::of_pool(name, |_| None).into(),
             allocation: Ok(AllocationMode::default()),
-        })
+            is_named: spec.offload_pool().is_some(),
+        }
+    }
+
+    /// Returns true if the pool names a MachineConfigPool. Outside OpenShift, such a pool gives only
+    /// its host settings, to the nodes without another pool.
+    pub(crate) fn is_named(&self) -> bool {
+        self.is_named
     }
 
     /// Adds the annotations of the pool.

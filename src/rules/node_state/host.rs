@@ -95,38 +95,51 @@ pub(crate) enum PoolSettings<'a> {
     Unchanged(String),
 }
 
-/// Returns the host settings of a node with these labels. If no valid pool selects the node and
-/// another pool has an invalid selector, the node keeps its settings, because that pool may be
-/// meant for the node.
-pub(crate) fn find_settings<'a, 'l>(
+/// Returns the host settings of a node. `pools` contains its candidates.
+pub(crate) fn find_settings<'a>(
     pools: impl IntoIterator<Item = &'a Pool>,
-    label: impl Fn(&str) -> Option<&'l str>,
+    cluster: &'a Cluster,
+    node: &Node,
 ) -> PoolSettings<'a> {
+    let found = match find_pool(pools, node) {
+        Ok(None) => find_pool(named_pools_with_settings(cluster), node),
+        found => found,
+    };
+    match found {
+        Ok(Some(pool)) => match pool.host_error() {
+            Some(error) => PoolSettings::Unchanged(format!("pool {}: {error}", pool.name())),
+            None => PoolSettings::Desired(pool.host()),
+        },
+        Ok(None) => PoolSettings::Desired(HostSettings::none()),
+        Err(why) => PoolSettings::Unchanged(why),
+    }
+}
+
+pub(crate) fn named_pools_with_settings(cluster: &Cluster) -> impl Iterator<Item = &Pool> {
+    cluster.named_pools().filter(|pool| !pool.host().is_empty())
+}
+
+/// Returns the one pool that selects a node, or why that is unclear. If no valid pool selects the
+/// node, a pool with an invalid selector may be meant for it.
+fn find_pool<'a>(
+    pools: impl IntoIterator<Item = &'a Pool>,
+    node: &Node,
+) -> Result<Option<&'a Pool>, String> {
     let mut selecting: Option<&Pool> = None;
     let mut invalid = None;
     for pool in pools {
         if pool.selector_error().is_some() {
             invalid = Some(pool);
-        } else if pool.is_match(&label) {
-            if let Some(other) = selecting {
-                return PoolSettings::Unchanged(format!(
-                    "pools {} and {} both select the node",
-                    other.name(),
-                    pool.name()
-                ));
-            }
-            selecting = Some(pool);
+        } else if pool.is_match(|key| node.label(key))
+            && let Some(other) = selecting.replace(pool)
+        {
+            let (first, second) = (other.name(), pool.name());
+            return Err(format!("pools {first} and {second} both select the node"));
         }
     }
     match (selecting, invalid) {
-        (Some(pool), _) => match pool.host_error() {
-            Some(error) => PoolSettings::Unchanged(format!("pool {}: {error}", pool.name())),
-            None => PoolSettings::Desired(pool.host()),
-        },
-        (None, None) => PoolSettings::Desired(HostSettings::none()),
-        (None, Some(pool)) => {
-            PoolSettings::Unchanged(format!("pool {} has an invalid selector", pool.name()))
-        }
+        (None, Some(pool)) => Err(format!("pool {} has an invalid selector", pool.name())),
+        _ => Ok(selecting),
     }
 }
 
@@ -138,7 +151,7 @@ pub(crate) fn is_exclusive(cluster: &Cluster, node: &Node) -> Option<bool> {
     if is_virtual_machine(nics) {
         return host?.is_exclusive;
     }
-    match find_settings(cluster.pool_candidates(&[node]), |key| node.label(key)) {
+    match find_settings(cluster.pool_candidates(&[node]), cluster, node) {
         PoolSettings::Desired(settings) => match settings.rdma_mode() {
             Some(mode) => Some(mode == "exclusive"),
             // The node loses the mode of its former pool, and the default of its host is unknown.
@@ -154,18 +167,62 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::{rules::model::installation::Installation, settings::ClusterType};
 
-    fn pool(name: &str, spec: Value) -> Option<Pool> {
-        Pool::new(name, &serde_json::from_value(spec).unwrap())
+    fn pool(name: &str, spec: Value) -> Pool {
+        Pool::parse(name, &serde_json::from_value(spec).unwrap())
     }
 
-    fn rdma_mode(pools: &[Option<Pool>]) -> Result<Option<&str>, String> {
-        match find_settings(pools.iter().flatten(), |key| {
-            (key == "role").then_some("bm")
-        }) {
-            PoolSettings::Desired(settings) => Ok(settings.rdma_mode()),
+    fn rdma_mode_on(platform: ClusterType, pools: &[Pool]) -> Result<Option<&'static str>, String> {
+        let mut cluster = Cluster::default();
+        cluster.set_installation(Installation {
+            cluster_type: Some(platform),
+            ..Installation::default()
+        });
+        cluster.insert_node("a", [("role", "bm")], "");
+        for pool in pools {
+            cluster.set_pool(pool.name(), Some(pool.clone()));
+        }
+        match find_settings(cluster.pools(), &cluster, cluster.nodes().get("a").unwrap()) {
+            PoolSettings::Desired(settings) => {
+                let mut modes = ["shared", "exclusive"].into_iter();
+                Ok(modes.find(|mode| settings.rdma_mode() == Some(mode)))
+            }
             PoolSettings::Unchanged(why) => Err(why),
         }
+    }
+
+    fn rdma_mode(pools: &[Pool]) -> Result<Option<&'static str>, String> {
+        rdma_mode_on(ClusterType::Kubernetes, pools)
+    }
+
+    #[test]
+    fn a_named_pool_decides_only_for_a_node_without_a_pool_outside_openshift() {
+        let named = |name: &str, mode: Option<&str>| {
+            pool(
+                name,
+                json!({"ovsHardwareOffloadConfig": {"name": "w"}, "rdmaMode": mode}),
+            )
+        };
+        let of_role = |role: &str| {
+            pool(
+                "own",
+                json!({"nodeSelector": {"matchLabels": {"role": role}}}),
+            )
+        };
+        let shared = || named("a", Some("shared"));
+        for (other, expected) in [
+            (of_role("vm"), Ok(Some("shared"))),
+            (of_role("bm"), Ok(None)),
+            (named("b", None), Ok(Some("shared"))),
+            (
+                named("b", Some("exclusive")),
+                Err("pools a and b both select the node".to_owned()),
+            ),
+        ] {
+            assert_eq!(rdma_mode(&[shared(), other]), expected);
+        }
+        assert_eq!(rdma_mode_on(ClusterType::OpenShift, &[shared()]), Ok(None));
     }
 
     #[test]
@@ -191,13 +248,6 @@ mod tests {
                     pool("b", of(bm(), "exclusive")),
                 ],
                 Ok(Some("exclusive")),
-            ),
-            (
-                vec![pool(
-                    "a",
-                    json!({"ovsHardwareOffloadConfig": {"name": "w"}, "rdmaMode": "shared"}),
-                )],
-                Ok(None),
             ),
         ] {
             assert_eq!(rdma_mode(&pools), expected, "{pools:?}");
@@ -225,7 +275,6 @@ mod tests {
         assert_eq!(rdma_mode(&[broken(), any()]), Ok(Some("shared")));
         assert!(
             broken()
-                .unwrap()
                 .selector_error()
                 .unwrap()
                 .to_string()

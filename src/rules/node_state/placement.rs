@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     desired_state::{NodePlan, NodePlanInput},
-    host::{HostPlan, PoolSettings, StoredHost, find_settings},
+    host::{HostPlan, PoolSettings, StoredHost, find_settings, named_pools_with_settings},
     incomplete_report::ConfiguredNics,
     plan,
     plugin::Resource,
@@ -46,6 +46,8 @@ pub(crate) struct SelectedNode {
     pub label: Option<Box<str>>,
     /// The reason why the host settings do not change.
     pub(crate) host_note: Option<String>,
+    /// The pool whose host settings the node gets unless it has another pool.
+    pub(crate) named_pool: Option<Box<str>>,
     /// The uid of the config.
     pub owner: Box<str>,
     nics: Arc<[Nic]>,
@@ -138,7 +140,7 @@ impl SelectedNode {
 /// state. `deployed` is the node selector of the DaemonSet of the config daemon.
 pub(crate) fn find_placement<'a>(
     name: &str,
-    cluster: &Cluster,
+    cluster: &'a Cluster,
     config: Option<&SriovOperatorConfig>,
     pools: impl IntoIterator<Item = &'a Pool>,
     stored: Option<StoredHost>,
@@ -160,7 +162,7 @@ pub(crate) fn find_placement<'a>(
         return DaemonPlacement::Unselected { has_label };
     };
     let stored = stored.unwrap_or_default();
-    let (wanted, host_note) = match find_settings(pools, |key| node.label(key)) {
+    let (wanted, host_note) = match find_settings(pools, cluster, node) {
         PoolSettings::Desired(settings) => (settings.clone(), None),
         PoolSettings::Unchanged(why) => (stored.settings.clone(), Some(why)),
     };
@@ -183,6 +185,9 @@ pub(crate) fn find_placement<'a>(
         resource_prefix: cluster.installation().resource_prefix.clone(),
         label: label.map(Box::from),
         host_note,
+        named_pool: named_pools_with_settings(cluster)
+            .find(|pool| pool.is_match(|key| node.label(key)))
+            .map(|pool| Box::from(&**pool.name())),
         owner: owner.into(),
     }))
 }

@@ -26,6 +26,7 @@ use crate::{
         model::{
             Cluster, ClusterView, Node,
             drainer::Drainer,
+            host_settings::HostSettings,
             label_selector::ParsedLabelSelector,
             max_unavailable::{self, MaxUnavailable},
             other_config,
@@ -33,7 +34,7 @@ use crate::{
             virtual_nic::is_virtual_machine,
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
-        node_state::host::{PoolSettings, find_settings},
+        node_state::host::{PoolSettings, find_settings, named_pools_with_settings},
         rollout::drains::drain_request::allows_cancellation,
         validate::affected_nodes::AffectedNodes,
     },
@@ -61,11 +62,13 @@ pub(crate) fn validate(
     }
     if let Some(name) = spec.offload_pool() {
         check_offload_pool(name, validation);
-        warn_about_ignored_mode(&spec, validation);
         if view.cluster.installation().cluster_type == Some(ClusterType::Kubernetes) {
             validation.add_warning(
-                "spec.ovsHardwareOffloadConfig: has no effect, because only OpenShift has MachineConfigPools",
+                "spec.ovsHardwareOffloadConfig.name: only OpenShift has MachineConfigPools, so the \
+                pool gives only its rdmaMode and otherConfig, to all nodes without another pool",
             );
+        } else {
+            warn_about_ignored_mode(&spec, validation);
         }
         let excluded = [
             ("spec.maxUnavailable", spec.max_unavailable.is_some()),
@@ -83,15 +86,21 @@ pub(crate) fn validate(
     let selector = ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref());
     validation.add_errors(selector.err().into_iter().flatten());
     if validation.is_allowed() && subject.namespace == settings.namespace {
-        let pool = Pool::new(subject.name, &spec);
+        let pool = with_nodes(subject.name, &spec, view.cluster);
         warn_about_restarts(subject, pool.as_ref(), view, former, validation);
-        if let Some(pool) = &pool {
+        if let Some(pool) = pool.as_ref().filter(|pool| !pool.is_named()) {
             warn_about_nodes(pool, view, validation);
             for gap in Protections::new(view).of_pool(pool, subject.annotations) {
                 validation.add_warning_of(WarningKind::Protection, gap.to_string());
             }
         }
     }
+}
+
+/// Parses a pool, unless a MachineConfigPool selects its nodes.
+fn with_nodes(name: &str, spec: &SriovNetworkPoolConfigSpec, cluster: &Cluster) -> Option<Pool> {
+    let is_openshift = cluster.daemon_settings().is_openshift;
+    Some(Pool::parse(name, spec)).filter(|pool| !(pool.is_named() && is_openshift))
 }
 
 /// Warns about the selected nodes on which a setting of the pool has no effect.
@@ -147,8 +156,14 @@ pub(super) fn warn_about_restarts(
         .map(SriovNetworkPoolConfigSpec::deserialize);
     let old = old
         .and_then(Result::ok)
-        .and_then(|old| Pool::new(subject.name, &old));
-    if old.iter().chain(new).all(|pool| pool.host().is_empty()) {
+        .and_then(|old| with_nodes(subject.name, &old, view.cluster));
+    let named = named_pools_with_settings(view.cluster).find(|it| **it.name() != *subject.name);
+    if old
+        .iter()
+        .chain(new)
+        .chain(named)
+        .all(|pool| pool.host().is_empty())
+    {
         return;
     }
     let mut affected = AffectedNodes::default();
@@ -167,12 +182,10 @@ pub(super) fn warn_about_restarts(
             affected.set_partial();
             break;
         }
-        let own = [mode(old.as_ref(), node), mode(new, node)];
+        let hosts = [old.as_ref(), new].map(|it| host_of(subject.name, [it, named], node, view));
+        let own = hosts.map(|host| host.rdma_mode().unwrap_or(NO_MODE));
         if own[0] == own[1] {
-            affected.add(
-                1,
-                offload_change([old.as_ref(), new], node, view.cluster).as_slice(),
-            );
+            affected.add(1, offload_change(hosts, node, view.cluster).as_slice());
             continue;
         }
         let modes = former.map_or(Some(own), |it| previewed_modes(own, node, it, view.cluster));
@@ -206,16 +219,30 @@ pub(super) fn warn_about_restarts(
     affected.set_limit(view.cluster.drainer().pace(|| {
         let mut pools = view.cluster.pool_candidates(&drained);
         pools.retain(|pool| **pool.name() != *subject.name);
-        pools.extend(new);
+        pools.extend(new.filter(|pool| !pool.is_named()));
         common_drain_limit(&pools, view.cluster.nodes(), &drained)
     }));
     validation.warn_about_nodes(&affected);
 }
 
-/// Returns the RDMA mode that a pool sets on a node.
-fn mode<'a>(pool: Option<&'a Pool>, node: &Node) -> &'a str {
-    let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
-    pool.and_then(|it| it.host().rdma_mode()).unwrap_or(NO_MODE)
+/// Returns the host settings of the first of these pools that gives them to a node. `edited` is the
+/// name of the pool whose stored version does not count.
+fn host_of<'a>(
+    edited: &str,
+    pools: [Option<&'a Pool>; 2],
+    node: &Node,
+    view: ClusterView<'_>,
+) -> &'a HostSettings {
+    let has_other_pool = || {
+        view.cluster
+            .pools_of(node)
+            .iter()
+            .any(|it| **it.name() != *edited)
+    };
+    let pool = pools.into_iter().flatten().find(|pool| {
+        pool.is_match(|key| node.label(key)) && !(pool.is_named() && has_other_pool())
+    });
+    pool.map_or(HostSettings::none(), Pool::host)
 }
 
 /// Returns the RDMA mode of a node before and after all files of a preview. `own` has the modes
@@ -227,9 +254,8 @@ fn previewed_modes<'a>(
     cluster: &'a Cluster,
 ) -> Option<[&'a str; 2]> {
     let desired =
-        |cluster: &'a Cluster| match find_settings(cluster.pool_candidates(&[node]), |key| {
-            node.label(key)
-        }) {
+        |cluster: &'a Cluster| match find_settings(cluster.pool_candidates(&[node]), cluster, node)
+        {
             PoolSettings::Desired(host) => Some(host.rdma_mode().unwrap_or(NO_MODE)),
             PoolSettings::Unchanged(_) => None,
         };
@@ -268,11 +294,8 @@ fn check_other_config(
 
 /// Returns the reboot of a node with a NIC in switchdev mode, if the edit of a pool changes its
 /// `ovsConfig`.
-fn offload_change(pools: [Option<&Pool>; 2], node: &Node, cluster: &Cluster) -> Option<NodeChange> {
-    let [old, new] = pools.map(|pool| {
-        let pool = pool.filter(|pool| pool.is_match(|key| node.label(key)));
-        pool?.host().ovs_config()
-    });
+fn offload_change(hosts: [&HostSettings; 2], node: &Node, cluster: &Cluster) -> Option<NodeChange> {
+    let [old, new] = hosts.map(HostSettings::ovs_config);
     let mut nics = cluster.nics(node.name())?.iter();
     let has_effect = old != new
         && !cluster.daemon_settings().is_openshift
@@ -302,13 +325,13 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
     }
 }
 
-/// Warns if a pool with OVS hardware offload sets an RDMA mode. Such a pool selects no node itself,
-/// so no node gets the mode.
+/// Warns if a pool with OVS hardware offload sets an RDMA mode. On OpenShift, such a pool selects no
+/// node itself, so no node gets the mode.
 fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
     if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
         validation.add_warning(format!(
-            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig; set it in \
-             another pool that selects the nodes",
+            "spec.rdmaMode: {} has no effect together with ovsHardwareOffloadConfig on OpenShift; \
+             set it in another pool that selects the nodes",
             quote(mode)
         ));
     }

@@ -10,5 +10,5 @@ spec:
 
 # Output:
 # -: SriovNetworkPoolConfig sriov-network-operator/workers: ok
-#   warning: spec.rdmaMode: "exclusive" has no effect together with ovsHardwareOffloadConfig; set it in another pool that selects the nodes
+#   warning: spec.rdmaMode: "exclusive" has no effect together with ovsHardwareOffloadConfig on OpenShift; set it in another pool that selects the nodes
 # 1 checked, 0 denied, 0 skipped

@@ -297,7 +297,7 @@ impl RolloutReport {
 
     fn add_pool(&mut self, pool: &SriovNetworkPoolConfig) {
         self.pools.extend(StoredPool::from(pool.clone()).nodes);
-        // A pool with hardware offload has no conditions.
+        // The other objects have the nodes of a pool with hardware offload.
         if pool.spec.offload_pool().is_none() {
             let object = format!("pool/{}", pool.name_any());
             let current = |type_: &str| pool.current(type_);

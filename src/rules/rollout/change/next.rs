@@ -327,6 +327,9 @@ impl ComparedNode<'_> {
             .collect();
         let installation = installation.or(origin.selected_by.installation);
         let mut selected_by = SelectedBy::new(installation, &self.node.labels, &policies, pools);
+        if selected_by.pools.is_empty() {
+            selected_by.named_pool.clone_from(&self.selected.named_pool);
+        }
         // The correction of an invalid policy can come as a replacement too.
         let invalid = self.selected.invalid_policies.iter();
         selected_by

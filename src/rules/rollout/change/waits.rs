@@ -87,9 +87,23 @@ pub(crate) fn find_wait_for_policy(
         return None;
     }
     let policies = stored.policies.iter().map(|name| (POLICY, &**name));
-    let pools = stored.missing_pools(pools).map(|name| (POOL, name));
+    let pools = missing_pools(stored, cluster, pools).map(|name| (POOL, name));
     let (kind, name) = policies.chain(pools).max()?;
     Some(Absence::without_policy(kind, name).wait)
+}
+
+/// Returns the missing pools of a node, including one that has given it only host settings.
+fn missing_pools<'a>(
+    stored: &'a SelectedBy,
+    cluster: &Cluster,
+    pools: &'a [Pool],
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let is_missing = |name: &&str| {
+        let mut all = pools.iter().chain(cluster.named_pools());
+        all.all(|pool| **pool.name() != **name)
+    };
+    let named = stored.named_pool.as_deref().filter(is_missing);
+    stored.missing_pools(pools).chain(named)
 }
 
 /// The current objects with which [`SelectedBy`] is compared.
@@ -110,7 +124,7 @@ impl CurrentObjects<'_> {
                 absences.push(self.missing_object(stored, POLICY, name));
             }
         }
-        for name in stored.missing_pools(self.pools) {
+        for name in missing_pools(stored, self.cluster, self.pools) {
             absences.push(self.missing_object(stored, POOL, name));
         }
         let delay = self.cluster.installation().missing_label_delay;

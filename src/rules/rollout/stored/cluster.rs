@@ -60,7 +60,7 @@ impl Cluster {
             }
             "SriovNetworkPoolConfig" => {
                 let pool = StoredPool::deserialize(object).ok();
-                self.set_pool(name, pool.and_then(|pool| pool.nodes));
+                self.set_pool(name, pool.and_then(|pool| pool.parsed().cloned()));
                 Ok(())
             }
             "SriovOperatorConfig" if name == DEFAULT_CONFIG_NAME => {

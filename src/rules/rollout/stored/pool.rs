@@ -18,6 +18,8 @@ use crate::{
 pub(crate) struct StoredPool {
     /// The pool, if it selects nodes. A pool with OVS hardware offload selects none.
     pub nodes: Option<Pool>,
+    /// The pool, if it has OVS hardware offload.
+    pub(crate) named: Option<Pool>,
     /// The MachineConfigPool whose nodes get OVS hardware offload.
     pub(crate) offload: Option<Box<str>>,
     /// `otherConfig`, unless it has its default.
@@ -39,10 +41,16 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
         let drain_timeout = DrainTimeoutSettings::parse(annotation);
         let status = StoredStatus::new(&pool.metadata, pool.status.as_ref());
         let metadata = pool.metadata;
-        let nodes = Pool::new(metadata.name.as_deref().unwrap_or_default(), &pool.spec);
+        let parsed = Pool::parse(metadata.name.as_deref().unwrap_or_default(), &pool.spec);
+        let (nodes, named) = if parsed.is_named() {
+            (None, Some(parsed))
+        } else {
+            let annotations = metadata.annotations.unwrap_or_default();
+            (Some(parsed.with_annotations(&annotations)), None)
+        };
         Self {
-            nodes: nodes
-                .map(|nodes| nodes.with_annotations(&metadata.annotations.unwrap_or_default())),
+            nodes,
+            named,
             offload: pool.spec.offload_pool().map(Box::from),
             custom_offload: pool.spec.custom_offload().cloned(),
             finalizers: metadata.finalizers.unwrap_or_default(),
@@ -51,6 +59,13 @@ impl From<SriovNetworkPoolConfig> for StoredPool {
             status,
             warnings: Vec::new(),
         }
+    }
+}
+
+impl StoredPool {
+    /// Returns the pool, with or without OVS hardware offload.
+    pub(crate) fn parsed(&self) -> Option<&Pool> {
+        self.nodes.as_ref().or(self.named.as_ref())
     }
 }
 

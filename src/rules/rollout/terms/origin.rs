@@ -63,6 +63,9 @@ pub(crate) struct SelectedBy {
     pub(crate) installation: Option<u32>,
     pub(crate) policies: BTreeSet<Box<str>>,
     pub(crate) pools: BTreeSet<Box<str>>,
+    /// The pool that gives its host settings to a node without `pools`.
+    #[serde(rename = "namedPool", skip_serializing_if = "Option::is_none")]
+    pub(crate) named_pool: Option<Box<str>>,
     pub(crate) labels: BTreeMap<Box<str>, Box<str>>,
 }
 
@@ -205,6 +208,7 @@ impl SelectedBy {
                 .filter(|pool| pool.is_match(|key| labels.get(key)))
                 .map(|pool| Box::from(&**pool.name()))
                 .collect(),
+            named_pool: None,
             labels: keys
                 .filter_map(|key| Some((key.into(), labels.get(key)?.into())))
                 .collect(),

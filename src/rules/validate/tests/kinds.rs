@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
-use crate::{api::crd, rules::validate::ResourceKind};
+use crate::{api::crd, rules::{model::{Cluster, installation::Installation, pool::Pool}, validate::ResourceKind}, settings::ClusterType, testing::object};
 
 /// Returns a spec that the CRD allows and the webhook denies.
 fn invalid_spec(kind: ResourceKind) -> Value {
@@ -110,12 +110,42 @@ fn pools_without_effect_cause_a_warning() {
     );
 }
 
+fn installed_on(platform: ClusterType) -> Installation {
+    Installation {
+        cluster_type: Some(platform),
+        ..Installation::default()
+    }
+}
+
 #[test]
-fn an_rdma_mode_with_hardware_offload_causes_a_warning() {
+fn on_kubernetes_a_named_pool_reboots_the_nodes_without_another_pool() {
+    let mut cluster = world();
+    cluster.set_installation(installed_on(ClusterType::Kubernetes));
+    let named = json!({"ovsHardwareOffloadConfig": {"name": "worker"}, "rdmaMode": "exclusive"});
+    let warnings = |cluster: &Cluster, name: &str, spec: &Value| {
+        let pool = TestObject::create(ResourceKind::PoolConfig, name, spec.clone());
+        format!("{:?}", pool.validation(cluster, &rules()).warnings())
+    };
+    let said = warnings(&cluster, "named", &named);
+    assert!(said.contains("to all nodes without another pool"), "{said}");
+    assert!(said.contains("rdmaMode: none -> exclusive"), "{said}");
+
+    // The nodes of a new pool lose the mode, and the named pool then changes nothing for them.
+    cluster.set_pool("named", Some(Pool::parse("named", &object(named.clone()))));
+    let said = warnings(&cluster, "all", &json!({}));
+    assert!(said.contains("rdmaMode: exclusive -> none"), "{said}");
+    cluster.set_pool("named", None);
+    cluster.set_pool("all", Pool::new("all", &object(json!({}))));
+    assert!(!warnings(&cluster, "named", &named).contains("rdmaMode: "));
+}
+
+#[test]
+fn on_openshift_an_rdma_mode_with_hardware_offload_causes_a_warning() {
     // A virtual machine causes its own warning.
     let mut bare_metal = world();
     bare_metal.remove_state("os-0");
     bare_metal.remove_state("aws-0");
+    bare_metal.set_installation(installed_on(ClusterType::OpenShift));
     let with = |spec: Value| {
         TestObject::create(ResourceKind::PoolConfig, "p", spec).validation(&bare_metal, &rules())
     };
