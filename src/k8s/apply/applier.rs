@@ -16,6 +16,7 @@ use super::{
     immutable::{is_immutable_change, with_live_selector},
     known::{KnownObject, KnownObjects},
     ownership::{AdoptedFields, ObjectOwner, OwnInstallation, full_adoption, last_other_manager},
+    units::with_live_units,
     webhook_configuration::removal_of_entries,
 };
 use crate::k8s::{
@@ -184,7 +185,7 @@ impl Applier {
             self.adopt(object, live, rendering, AdoptedFields::OfUpstream)
                 .await?;
         }
-        let mut guarded = rendering.clone();
+        let mut guarded = with_live_units(rendering, live.as_ref());
         if let Some(version) = version {
             guarded["metadata"]["resourceVersion"] = version.into();
         }

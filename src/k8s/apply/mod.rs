@@ -30,6 +30,7 @@ mod repairs;
 pub(crate) mod teardown;
 #[cfg(test)]
 mod tests;
+mod units;
 mod webhook_configuration;
 
 pub(crate) use applier::{Applier, ApplyOutcome, RepairReason};

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{
     AdoptedFields, Applier, Error, ObjectRef, applier::metadata_of, defaults::complete,
-    merge::after_apply,
+    merge::after_apply, units::with_live_units,
 };
 use crate::base::finalizers::FinalizerChange;
 
@@ -67,7 +67,8 @@ impl Applier {
     pub(crate) async fn preview(&self, rendering: &Value) -> Result<Preview, Error> {
         let live = self.read_own(rendering).await?;
         let adopted = AdoptedFields::OfUpstream;
-        Ok(Preview::of_apply(live.as_ref(), rendering, adopted))
+        let rendering = with_live_units(rendering, live.as_ref());
+        Ok(Preview::of_apply(live.as_ref(), &rendering, adopted))
     }
 
     /// Returns an object before and after [`Self::create_once`].
