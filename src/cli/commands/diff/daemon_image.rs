@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
-    cli::output::join_names,
+    cli::{output::join_names, preview::operator::cluster_preview::ClusterPreview},
     rules::{
         node::config_daemon::{ImageChange, NodeEffect},
         render::CONFIG_DAEMON,
     },
 };
 
-pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
+pub(super) fn compare(cluster: &DiffCluster, preview: &ClusterPreview, report: &mut DiffReport) {
     let state = &cluster.state;
     let new = &state.settings.components.images.config_daemon;
     let old = live_image(cluster).filter(|_| cluster.config().is_some());
@@ -24,12 +24,15 @@ pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
     let mut groups: BTreeMap<(&str, String), Vec<String>> = BTreeMap::new();
     for name in state.node_state_names() {
         let summary = state.node_state(name).filter(|it| !it.view().is_stale);
-        let (Some(summary), Some(reported), Some(spec)) =
+        let (Some(_), Some(reported), Some(spec)) =
             (summary, state.reported(name), state.node_state_spec(name))
         else {
             continue;
         };
-        let gets_default = !settings.is_openshift && summary.stored_host().lacks_default();
+        let gets_default = preview
+            .nodes
+            .get(name)
+            .is_some_and(|it| it.repaired.is_some());
         let of_default = gets_default.then(|| ImageChange::for_ovs_config(new));
         let Some(image_change) = of_image.max(of_default) else {
             continue;

@@ -11,6 +11,9 @@
 mod cluster;
 mod components;
 mod daemon_image;
+mod downgrades;
+mod host_settings;
+mod machine_configs;
 mod networks;
 mod nodes;
 mod pools;
@@ -29,6 +32,7 @@ use self::{
     report::{DiffFormat, DiffReport},
 };
 use crate::{
+    base::time,
     cli::{
         input::{
             cluster::{
@@ -37,7 +41,10 @@ use crate::{
             files::{DirectoryArgs, Document},
         },
         output::{self, ColorArgs},
-        preview::api_server::{ApplyArgs, DeletionArgs, FileFindings, kubectl_apply::use_context},
+        preview::{
+            api_server::{ApplyArgs, DeletionArgs, FileFindings, kubectl_apply::use_context},
+            operator::cluster_preview::ClusterPreview,
+        },
     },
     process,
     settings::GivenSettings,
@@ -51,8 +58,8 @@ use crate::{
 /// the operator's flags.
 ///
 /// Breaking changes come first, in lines that begin with `loss:`. They name the fields that your
-/// objects would lose with the new CRDs, the nodes that a new image of the config daemon drains or
-/// reboots, and the workloads whose new pods would get no VF. If your files change the list of
+/// objects would lose with the new CRDs, the nodes and MachineConfigPools that would drain or
+/// reboot, and the workloads whose new pods would get no VF. If your files change the list of
 /// supported NICs, they also name each NIC in use that the new list lacks. Run the command before
 /// you apply CRDs.
 ///
@@ -154,12 +161,16 @@ impl DiffCommand {
             let change = DeploymentChange::new(stored.as_ref(), &documents);
             report.losses.extend(change.lost_resources);
         }
-        daemon_image::compare(&cluster, &mut report);
+        let preview = ClusterPreview::new(&cluster.state, time::now());
+        daemon_image::compare(&cluster, &preview, &mut report);
+        host_settings::compare(&cluster, &preview, &mut report);
         workloads::compare(&cluster, &mut report).await;
         components::compare(&cluster, &mut report).await?;
-        nodes::compare(&cluster, &mut report);
+        nodes::compare(&cluster, &preview, &mut report);
         networks::compare(&cluster, &mut report)?;
         pools::compare(&cluster, &mut report).await?;
+        machine_configs::add_reboots(&mut report);
+        downgrades::add_warnings(&mut report)?;
         Ok((report, cluster.findings))
     }
 }

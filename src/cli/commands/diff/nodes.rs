@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, SriovNetworkNodeStateSpec, SriovOperatorConfig},
-    base::{object::ObjectTexts as _, time},
+    base::object::ObjectTexts as _,
     cli::{
         output::join_names,
         preview::operator::{
@@ -31,12 +31,11 @@ use crate::{
 const NODE_STATE: &str = "SriovNetworkNodeState";
 
 /// Adds the writes of the operator for all nodes.
-pub(super) fn compare(cluster: &DiffCluster, report: &mut DiffReport) {
+pub(super) fn compare(cluster: &DiffCluster, preview: &ClusterPreview, report: &mut DiffReport) {
     let config = cluster.config();
     if let Some(Err(error)) = config.as_ref().map(daemon_selector) {
         report.warnings.push(format!("SriovOperatorConfig {error}"));
     }
-    let preview = ClusterPreview::new(&cluster.state, time::now());
     for group in HeldGroup::all(preview.holds()) {
         let nodes = join_names(&group.nodes, false);
         let warning = format!("these nodes keep their settings: {nodes}: {}", group.text);

@@ -42,18 +42,28 @@ pub(crate) enum DiffFormat {
 /// The change of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-enum DiffAction {
+pub(super) enum DiffAction {
     Create,
     Change,
     Delete,
 }
 
+impl DiffAction {
+    pub(super) fn verb(self) -> &'static str {
+        match self {
+            Self::Create => "create",
+            Self::Change => "change",
+            Self::Delete => "delete",
+        }
+    }
+}
+
 /// An object that the operator would create, change or delete.
 #[derive(Debug, PartialEq, Serialize)]
 pub(crate) struct ObjectChange {
-    action: DiffAction,
-    before: Option<Value>,
-    after: Option<Value>,
+    pub(super) action: DiffAction,
+    pub(super) before: Option<Value>,
+    pub(super) after: Option<Value>,
 }
 
 /// All differences.
@@ -118,12 +128,7 @@ impl ObjectChange {
     }
 
     fn line(&self) -> String {
-        let action = match self.action {
-            DiffAction::Create => "create",
-            DiffAction::Change => "change",
-            DiffAction::Delete => "delete",
-        };
-        format!("{action} {}\n", self.name())
+        format!("{} {}\n", self.action.verb(), self.name())
     }
 
     /// Returns a unified diff. A missing object has the name `/dev/null`, as other diff programs

@@ -60,7 +60,7 @@ pub(crate) use change::{NodeChange, NodeEffect, certain_effect, possible_effect}
 pub(crate) use drain_request::{DrainCause, find_unusable_vfs};
 pub(crate) use firmware::{firmware_writes, writes_card_with_vfio};
 pub(crate) use reboots::{PendingReboot, RebootCauses, adds_reboot};
-pub(crate) use releases::ImageChange;
+pub(crate) use releases::{ImageChange, is_older_release};
 pub(crate) use reported::{ReportedNode, ReportedPf, VFIO, VHOST, can_be_open};
 pub(crate) use timing::settle_time;
 pub(crate) use unlisted::unlisted_models;

@@ -15,7 +15,8 @@ use crate::{
     rules::model::{daemon_settings::DaemonSettings, image_name::ImageName},
 };
 
-/// The tags of the known releases, each with true if it writes the files of version 1.7.
+/// The tags of the known releases from the oldest, each with true if it writes the files of version
+/// 1.7.
 const RELEASES: [(&str, bool); 4] = [
     ("v1.5.0", false),
     ("v1.6.0", false),
@@ -93,6 +94,14 @@ impl ImageChange {
             .filter(|it| matches!(it.effect, NodeEffect::Drain | NodeEffect::Restart));
         disruptive.max_by_key(|it| (it.effect, it.is_certain))
     }
+}
+
+/// Returns true if both tags are known, and the first one is older. A tag can be a commit.
+pub(crate) fn is_older_release(image: &str, other: &str) -> bool {
+    let position = |image| RELEASES.iter().position(|it| Some(*it) == release(image));
+    position(image)
+        .zip(position(other))
+        .is_some_and(|(own, other)| own < other)
 }
 
 fn release(image: &str) -> Option<(&'static str, bool)> {
