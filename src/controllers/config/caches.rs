@@ -15,6 +15,7 @@ use crate::{
     k8s::cache::Cache,
     rules::{
         model::{NamespaceSummary, Nodes, node_state_crd::NodeStateCrd},
+        node::dra::DRIVER_DAEMON_SET,
         render::plugin_volume::is_marked,
     },
     settings::ClusterType,
@@ -62,8 +63,13 @@ impl ConfigCaches {
                 add_all(queue);
             }
         });
-        // The default nodes of the config daemon depend on the nodes and on its DaemonSet.
-        inputs.read(caches.daemon_sets());
+        // The default nodes of the config daemon also depend on its DaemonSet, and the device plugin
+        // waits for the deletion of upstream's driver.
+        inputs.watch(caches.daemon_sets(), |change, queue| {
+            if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ()) {
+                add_all(queue);
+            }
+        });
         inputs.watch(caches.plugin_config(), |change, queue| {
             let [was_marked, has_mark] = [change.before, change.after].map(|map| {
                 map.and_then(|map| map.as_config_map())

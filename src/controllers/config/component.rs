@@ -27,6 +27,7 @@ use crate::{
     k8s::apply::{Applier, ApplyOutcome, Error, ObjectRef, teardown},
     rules::{
         model::daemon_nodes::default_daemon_nodes,
+        node::dra::describe_upstream_driver,
         render::{
             CONFIG_DAEMON, Component, ComponentError, DesiredComponent, Owners, RenderInput,
             RenderedComponent, inventory,
@@ -148,6 +149,10 @@ impl ComponentDeployer {
         let Some((name, rendering)) = component.daemon_set().zip(daemon_set(rendered)) else {
             return false;
         };
+        if component == Component::DevicePlugin && self.order.has_upstream_driver() {
+            report.add_lasting_error(component, describe_upstream_driver());
+            return true;
+        }
         // The condition `Ready` names the CRD.
         if self.caches.node_state_crd.is_outdated() && self.order.starts_pods(name, rendering) {
             return true;

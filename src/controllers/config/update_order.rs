@@ -19,6 +19,7 @@ use crate::{
         cache::Cache,
     },
     rules::{
+        node::dra::{DRIVER_DAEMON_SET, is_upstream_driver},
         render::{CONFIG_DAEMON, DEVICE_PLUGIN},
         rollout::stored::NodeStateSummary,
         workload::{
@@ -58,6 +59,11 @@ impl UpdateOrder {
             daemon_template: TemplateWait::default(),
             plugin_template: TemplateWait::default(),
         }
+    }
+
+    pub(crate) fn has_upstream_driver(&self) -> bool {
+        let driver = self.daemon_sets.get(&self.namespace, DRIVER_DAEMON_SET);
+        driver.is_some_and(|it| it.as_daemon_set().is_some_and(is_upstream_driver))
     }
 
     /// Returns true if the rendering creates a node program, or gives it a new pod template.

@@ -19,7 +19,7 @@ use crate::{
             NodeSummary,
             allocation::{MoveStep, NodeAllocation},
         },
-        node::dra::DRIVER_DAEMON_SET,
+        node::dra::{DRIVER_DAEMON_SET, is_upstream_driver},
         rollout::{
             change::moves::{
                 ModeChoice, ModeInput, allocation_patch, choose_mode, is_unused, redirect,
@@ -43,6 +43,7 @@ impl PolicyController {
     ) -> Option<ModeChoice> {
         let state = target.state?;
         let driver = self.daemon_sets.get(&self.namespace, DRIVER_DAEMON_SET);
+        let driver = driver.filter(|it| !it.as_daemon_set().is_some_and(is_upstream_driver));
         Some(self.cluster.read(|cluster| {
             choose_mode(&ModeInput {
                 name: target.name,

@@ -20,6 +20,9 @@ use crate::{
     rules::{
         inject::VfNetworks,
         model::daemon_nodes::default_daemon_nodes,
+        node::dra::{
+            DRIVER_DAEMON_SET, UPSTREAM_GATE, describe_upstream_driver, is_upstream_driver,
+        },
         render::{
             self, Component, DesiredComponent, Owners, RenderInput, WebhookRegistration, inventory,
             private_path,
@@ -135,8 +138,12 @@ async fn deployment_steps(
     let volume = &cluster.state.plugin_volume;
     let needs_all_maps = volume.needs_all_maps(cluster.plugins.first());
     let cluster_type = settings.components.cluster_type;
+    let has_upstream_driver = compare_dra(cluster, config, report).await?;
     let mut steps = Vec::new();
     for (component, desired) in render::all(&renderer, &input, &owners) {
+        if component == Component::DevicePlugin && has_upstream_driver {
+            continue;
+        }
         let mut rendered = match desired {
             Ok(DesiredComponent::On(rendered)) => rendered,
             Ok(DesiredComponent::Off) => render::RenderedComponent::default(),
@@ -159,6 +166,24 @@ async fn deployment_steps(
         steps.extend(others.into_iter().map(ObjectAction::Remove));
     }
     Ok(steps)
+}
+
+/// Adds a loss for the DRA mode of the upstream operator. Returns true if its driver exists.
+async fn compare_dra(
+    cluster: &DiffCluster,
+    config: &SriovOperatorConfig,
+    report: &mut DiffReport,
+) -> Result<bool> {
+    let reader = FactReader::new(&cluster.connected);
+    let driver = reader.get_own(DRIVER_DAEMON_SET).await.required()?;
+    let has_driver = driver.as_ref().is_some_and(is_upstream_driver);
+    let gates = config.spec.feature_gates.as_ref();
+    if has_driver || gates.is_some_and(|gates| gates.get(UPSTREAM_GATE) == Some(&true)) {
+        let effect = describe_upstream_driver();
+        let loss = format!("this operator lacks the feature gate {UPSTREAM_GATE}, and {effect}");
+        report.losses.push(loss);
+    }
+    Ok(has_driver)
 }
 
 /// Returns how the operator registers each webhook after all steps of a migration or a rotation.

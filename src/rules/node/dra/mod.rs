@@ -20,6 +20,7 @@ mod selector;
 mod slice;
 #[cfg(test)]
 mod tests;
+mod upstream;
 
 pub(crate) use self::{
     claim::{Allocation, ClaimTemplate, ClaimedVf, DeviceClass, ResourceClaim},
@@ -29,4 +30,5 @@ pub(crate) use self::{
     objects::{ClaimGap, ClaimObjects},
     selector::DRIVER,
     slice::{PublishedSlice, count_published},
+    upstream::{UPSTREAM_GATE, describe_upstream_driver, is_upstream_driver},
 };
