@@ -223,6 +223,16 @@ impl Caches {
         LiveObject::watch_all(&self.reflectors, &Kind::DAEMON_SET, &self.namespace)
     }
 
+    /// The metadata of one `DeviceClass`.
+    pub(crate) fn device_class(&self, name: &str) -> Cache<LiveObject> {
+        LiveObject::watch_named(
+            &self.reflectors,
+            &crate::k8s::claims::DEVICE_CLASS,
+            "",
+            name,
+        )
+    }
+
     /// The Services of the operator's namespace.
     pub(crate) fn services(&self) -> Cache<LiveObject> {
         LiveObject::watch_all(&self.reflectors, &Kind::SERVICE, &self.namespace)

@@ -77,6 +77,8 @@ pub(crate) struct DraController {
     /// True while the new pod template of the driver waits.
     driver_wait: watch::Sender<bool>,
     classes: DriverObjects,
+    /// The base class, whoever has created it.
+    base_class: Cache<LiveObject>,
     attributes: DriverObjects,
     policies: DriverObjects,
     /// The fingerprint of the inputs with which the `SriovResourcePolicy` of each node was compared
@@ -190,6 +192,9 @@ impl DraController {
                 }
             },
         );
+        let base_class = inputs.watch(caches.device_class(DRIVER), |_, queue| {
+            queue.add_after(DraKey::Resources, BATCH_DELAY);
+        });
         let slots = CallSlots::default();
         let mut watch = |kind: Kind, key: fn(&str) -> DraKey| {
             DriverObjects::watch(context, inputs, &slots, kind, key)
@@ -216,6 +221,7 @@ impl DraController {
             daemon_sets,
             slices,
             slice_index,
+            base_class,
         }
     }
 

@@ -1,4 +1,5 @@
-//! Writes the class and the attributes of each resource that a node of the driver has.
+//! Writes the base class, and the class and the attributes of each resource that a node of the
+//! driver has.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,9 @@ use super::{DraController, key::DraKey};
 use crate::{
     api::SriovOperatorConfig,
     k8s::call::CallError as Error,
-    rules::node::dra::{ClassSettings, device_attributes, device_class, object_name},
+    rules::node::dra::{
+        ClassSettings, DRIVER, base_class, device_attributes, device_class, object_name,
+    },
 };
 
 impl DraController {
@@ -19,6 +22,7 @@ impl DraController {
         let mut is_complete = true;
         let mut result = Ok(());
         if let Some(config) = config {
+            result = self.apply_base_class(config).await;
             for node in &nodes {
                 let state = self.states.get(&self.namespace, node);
                 // A node whose node state is deleted keeps its VFs.
@@ -34,13 +38,11 @@ impl DraController {
                 result = result.and(self.apply_resource(resource, config).await);
             }
         }
+        let is_wanted =
+            |name: &str| resources.contains_key(name) || (name == DRIVER && config.is_some());
         if is_complete {
             for objects in [&self.classes, &self.attributes] {
-                for name in objects
-                    .names()
-                    .iter()
-                    .filter(|name| !resources.contains_key(&***name))
-                {
+                for name in objects.names().iter().filter(|name| !is_wanted(name)) {
                     objects.delete(name).await?;
                 }
             }
@@ -50,6 +52,15 @@ impl DraController {
             self.queue.add(DraKey::Offer(node));
         }
         result
+    }
+
+    /// Applies the base class, unless the cluster has no classes, or has that one from others.
+    async fn apply_base_class(&self, config: &SriovOperatorConfig) -> Result<(), Error> {
+        let is_foreign = self.base_class.get("", DRIVER).is_some() && !self.classes.has(DRIVER);
+        if is_foreign || self.base_class.health().is_unknown_kind() {
+            return Ok(());
+        }
+        self.classes.apply(base_class(), config).await
     }
 
     async fn apply_resource(

@@ -8,6 +8,7 @@ use crate::support::kinds::{
 use crate::support::world::condition;
 use crate::support::{assets, chart, cli, cluster::client, helm, operator::pod_kubeconfig};
 
+const BASE_CLASS: &str = "sriovnetwork.k8snetworkplumbingwg.io";
 const PAUSED: &str = "sriovnetwork.openshift.io/rollout-paused";
 const CANARIES: &str = "sriovnetwork.openshift.io/rollout-canary-nodes";
 
@@ -35,9 +36,11 @@ async fn install(admin: &User) -> Result<()> {
     .map(drop)
 }
 
+/// Waits for the objects of the resources. The base class is none of them.
 async fn has_objects(admin: &User, kind: Kind, count: usize) -> Result<Vec<Value>> {
     eventually(PATIENCE, &format!("{count} of {}", kind.name), async || {
-        let objects = admin.list(kind).await?;
+        let mut objects = admin.list(kind).await?;
+        objects.retain(|it| it["metadata"]["name"] != BASE_CLASS);
         ensure!(objects.len() == count, "there are {}", objects.len());
         Ok(objects)
     })
@@ -209,6 +212,39 @@ async fn a_move_can_be_reversed_during_a_pause_and_the_cleanup_removes_the_rest(
     is_at(admin, "two", ["dra", "", ""]).await?;
     let classes = admin.list(DEVICE_CLASS).await?;
     ensure!(classes.len() == 1 && text(&classes[0], "/metadata/name") == "gpu");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_base_class_of_others_stays_and_a_missing_one_is_created() -> Result<()> {
+    if assets::skips_dra()? {
+        return Ok(());
+    }
+    let scene = with_dra(async |admin| {
+        install(admin).await?;
+        let class = json!({ "apiVersion": DEVICE_CLASS.api_version, "kind": DEVICE_CLASS.name, "metadata": { "name": BASE_CLASS }, "spec": {} });
+        admin.create(&class).await.map(drop)
+    })
+    .await?;
+    let admin = scene.admin();
+    set_gate(admin, true).await?;
+    eventually(PATIENCE, "the driver", async || {
+        admin.must_get(DAEMON_SET, "sriov-dra-driver").await
+    })
+    .await?;
+    let operator = scene.operator.account().await?;
+    let mut foreign = admin.must_get(DEVICE_CLASS, BASE_CLASS).await?;
+    ensure!(foreign["spec"] == json!({}), "{foreign}");
+    foreign["metadata"] = json!({ "name": BASE_CLASS, "labels": { "taken": "true" } });
+    chart::ensure_denied(operator.merge(DEVICE_CLASS, BASE_CLASS, &foreign).await, "its own base class")?;
+
+    admin.delete(DEVICE_CLASS, BASE_CLASS).await?;
+    let class = eventually(PATIENCE, "the base class", async || {
+        admin.must_get(DEVICE_CLASS, BASE_CLASS).await
+    })
+    .await?;
+    let expression = text(&class, "/spec/selectors/0/cel/expression");
+    ensure!(expression == format!("device.driver == \"{BASE_CLASS}\""), "{class}");
     Ok(())
 }
 

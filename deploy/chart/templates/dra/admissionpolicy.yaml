@@ -66,8 +66,11 @@ spec:
         request.userInfo.username in
         ['{{ $prefix }}{{ include "sriov-operator.fullname" . }}', '{{ $prefix }}{{ include "sriov-operator.cleanupName" . }}']
   validations:
-    - expression: request.name.startsWith('sriov-operator-')
-      message: the operator can only change the classes whose name begins with sriov-operator-
+    - expression: >-
+        request.name.startsWith('sriov-operator-') ||
+        request.name == 'sriovnetwork.k8snetworkplumbingwg.io' && (request.operation == 'CREATE' ||
+        oldObject.metadata.?labels[?'app.kubernetes.io/managed-by'].orValue('') == 'sriov-operator')
+      message: the operator can only change the classes whose name begins with sriov-operator-, and its own base class
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

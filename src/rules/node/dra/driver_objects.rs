@@ -16,8 +16,8 @@ use crate::{
     base::fingerprint::stable_hash,
 };
 
-/// The beginning of the name of each class of the operator. An admission policy of the chart allows
-/// no other names.
+/// The beginning of the name of the class of each resource. An admission policy of the chart allows
+/// only these names and that of the [`base_class`].
 pub(crate) const CLASS_PREFIX: &str = "sriov-operator-";
 /// The most characters of a resource in a name, which must also be a valid value of a label.
 const MAX_READABLE: usize = 36;
@@ -45,6 +45,12 @@ pub(crate) fn device_attributes(prefix: &str, resource: &str) -> Value {
         "metadata": { "name": name, "labels": { DRA_RESOURCE_LABEL: name } },
         "spec": { "attributes": { RESOURCE_ATTRIBUTE: { "string": format!("{prefix}/{resource}") } } },
     })
+}
+
+/// Returns the class of all VFs, which the examples of the driver and of upstream name in claims.
+pub(crate) fn base_class() -> Value {
+    let selector = json!({ "cel": { "expression": format!("device.driver == \"{DRIVER}\"") } });
+    json!({ "metadata": { "name": DRIVER }, "spec": { "selectors": [selector] } })
 }
 
 /// Returns the class with which pods request VFs by the name of the resource, as they do with the

@@ -24,7 +24,9 @@ mod upstream;
 
 pub(crate) use self::{
     claim::{Allocation, ClaimTemplate, ClaimedVf, DeviceClass, ResourceClaim},
-    driver_objects::{CLASS_PREFIX, device_attributes, device_class, object_name, resource_policy},
+    driver_objects::{
+        CLASS_PREFIX, base_class, device_attributes, device_class, object_name, resource_policy,
+    },
     driver_pod::{DRIVER_DAEMON_SET, driver_daemon_set},
     limits::{CLASS_IGNORED_FROM, ClassSettings, find_unserved},
     objects::{ClaimGap, ClaimObjects},
