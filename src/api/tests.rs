@@ -39,12 +39,7 @@ fn normalized(schema: &Value) -> Value {
                     };
                     (key.clone(), value)
                 })
-                .filter(|(key, _)| {
-                    !matches!(
-                        key.as_str(),
-                        "format" | "x-kubernetes-map-type" | "x-kubernetes-preserve-unknown-fields"
-                    )
-                })
+                .filter(|(key, _)| !matches!(key.as_str(), "format" | "x-kubernetes-map-type"))
                 .collect(),
         ),
         Value::Array(items) => Value::Array(items.iter().map(normalized).collect()),
@@ -88,6 +83,13 @@ fn remove_additions(crd: &str, part: &str, schema: &mut Value) {
     }
 }
 
+fn make_strict(schema: &mut Value) {
+    if let Value::Object(fields) = schema {
+        fields.remove("x-kubernetes-preserve-unknown-fields");
+        fields.values_mut().for_each(make_strict);
+    }
+}
+
 /// Removes a field from a schema. Dots separate the parts of a path, such as `interfaces.mtu`.
 fn remove_field(schema: &mut Value, path: &str) {
     if let Some(items) = schema.get_mut("items") {
@@ -128,6 +130,9 @@ fn the_crds_are_equivalent_to_those_of_the_upstream_operator() {
         for part in ["spec", "status"] {
             let mut schema = schema["properties"][part].clone();
             remove_additions(name, part, &mut schema);
+            if name.starts_with("sriovnetworknodestates.") && part == "status" {
+                make_strict(&mut schema);
+            }
             assert_eq!(
                 serde_json::to_string_pretty(&normalized(&schema)).unwrap(),
                 serde_json::to_string_pretty(&normalized(&expected[part])).unwrap(),
