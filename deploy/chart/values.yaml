@@ -73,6 +73,8 @@ operator:
   metricsExporter:
     # -- Port of the metrics exporter, which the feature gate `metricsExporter` enables.
     port: "9110"
+    # -- SELinux type of the exporter's container, such as `spc_t`. Empty: the default of the runtime.
+    seLinuxType: ""
     certificates:
       # -- Secret with the serving certificate of the metrics exporter.
       secretName: metrics-exporter-cert

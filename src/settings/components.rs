@@ -283,6 +283,13 @@ pub(crate) struct MetricsExporterSettings {
     #[command(flatten)]
     #[serde(flatten)]
     pub secret: ExporterSecret,
+    /// SELinux type of the exporter's container, such as spc_t.
+    #[arg(
+        long = "metrics-exporter-selinux-type",
+        env = "METRICS_EXPORTER_SELINUX_TYPE"
+    )]
+    #[arg(value_name = "TYPE")]
+    pub(crate) selinux_type: Option<String>,
     /// Create a ServiceMonitor for the Prometheus operator.
     #[arg(long = "metrics-exporter-prometheus-operator-enabled")]
     #[arg(env = "METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED")]

@@ -33,7 +33,7 @@ spec:
       # The exporter runs on all nodes of the config daemon, even if they have taints.
       tolerations: {{ pods.tolerations | default([{"operator": "Exists"}]) }}
       serviceAccountName: metrics-exporter-sa
-      priorityClassName: {{ pods.priorityClassName | default(none) }}
+      priorityClassName: {{ pods.priorityClassName | default("system-node-critical") }}
       imagePullSecrets: {{ image_pull_secrets }}
       containers:
         - name: metrics-exporter
@@ -49,6 +49,10 @@ spec:
             - --collector.kubepoddevice=true
             - --collector.vfstatspriority=netlink,sysfs
           securityContext:
+            {% if settings.metrics_exporter.selinux_type %}
+            seLinuxOptions:
+              type: {{ settings.metrics_exporter.selinux_type }}
+            {% endif %}
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:

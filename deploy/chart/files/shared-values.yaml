@@ -26,6 +26,7 @@ shared:
   operator.tls.minVersion: { type: text }
   operator.tls.curvePreferences: { type: text }
   operator.metricsExporter.port: { type: text }
+  operator.metricsExporter.seLinuxType: { type: text }
   operator.metricsExporter.certificates.secretName: { type: text, default: metrics-exporter-cert }
   operator.metricsExporter.prometheusOperator.enabled: { type: switch, pattern: "(?i)^true$" }
   operator.metricsExporter.prometheusOperator.serviceAccount: { type: text }

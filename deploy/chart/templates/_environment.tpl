@@ -70,6 +70,7 @@ ADMISSION_CONTROLLERS_CERTIFICATES_INJECTOR_CA_CRT:
 METRICS_EXPORTER_IMAGE: {{ $images.metricsExporter | quote }}
 METRICS_EXPORTER_KUBE_RBAC_PROXY_IMAGE: {{ $images.metricsExporterKubeRbacProxy | quote }}
 METRICS_EXPORTER_PORT: {{ $exporter.port | quote }}
+METRICS_EXPORTER_SELINUX_TYPE: {{ $exporter.seLinuxType | quote }}
 METRICS_EXPORTER_SECRET_NAME: {{ $exporter.certificates.secretName | quote }}
 METRICS_EXPORTER_PROMETHEUS_OPERATOR_ENABLED: {{ $exporter.prometheusOperator.enabled | quote }}
 {{- with $exporter.prometheusOperator }}

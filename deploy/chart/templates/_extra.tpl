@@ -27,7 +27,7 @@ true
 {{- end -}}
 
 {{- define "sriov-network-operator.name" -}}
-{{- coalesce .Values.nameOverride "sriov-network-operator" | trunc 63 | trimSuffix "-" -}}
+{{- coalesce .Values.operator.nameOverride .Values.nameOverride "sriov-network-operator" | trunc 63 | trimSuffix "-" -}}
 {{- end -}}
 
 {{- define "sriov-network-operator.chart" -}}

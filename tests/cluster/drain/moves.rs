@@ -236,7 +236,10 @@ async fn the_base_class_of_others_stays_and_a_missing_one_is_created() -> Result
     let mut foreign = admin.must_get(DEVICE_CLASS, BASE_CLASS).await?;
     ensure!(foreign["spec"] == json!({}), "{foreign}");
     foreign["metadata"] = json!({ "name": BASE_CLASS, "labels": { "taken": "true" } });
-    chart::ensure_denied(operator.merge(DEVICE_CLASS, BASE_CLASS, &foreign).await, "its own base class")?;
+    chart::ensure_denied(
+        operator.merge(DEVICE_CLASS, BASE_CLASS, &foreign).await,
+        "its own base class",
+    )?;
 
     admin.delete(DEVICE_CLASS, BASE_CLASS).await?;
     let class = eventually(PATIENCE, "the base class", async || {
@@ -244,7 +247,10 @@ async fn the_base_class_of_others_stays_and_a_missing_one_is_created() -> Result
     })
     .await?;
     let expression = text(&class, "/spec/selectors/0/cel/expression");
-    ensure!(expression == format!("device.driver == \"{BASE_CLASS}\""), "{class}");
+    ensure!(
+        expression == format!("device.driver == \"{BASE_CLASS}\""),
+        "{class}"
+    );
     Ok(())
 }
 

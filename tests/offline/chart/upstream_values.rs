@@ -399,6 +399,18 @@ fn config_map(text: &str) -> Value {
 }
 
 #[test]
+fn the_name_helper_prefers_the_override_of_the_operator() -> Result<()> {
+    let extra = [config_map(
+        "{{ include \"sriov-network-operator.name\" . }}",
+    )];
+    let values =
+        json!({ "nameOverride": "a", "operator": { "nameOverride": "b" }, "extraDeploy": extra });
+    let objects = Helm::Four.render(&values)?;
+    ensure!(objects.get("ConfigMap", "extra")?["data"]["text"] == "b");
+    Ok(())
+}
+
+#[test]
 fn extra_objects_are_templates_unless_they_are_those_of_another_program() -> Result<()> {
     let templates = [
         ("{{ .Release.Namespace }}", NAMESPACE),

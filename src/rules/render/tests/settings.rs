@@ -276,6 +276,18 @@ fn the_exporters_port() {
 }
 
 #[test]
+fn only_the_exporter_gets_its_selinux_type() {
+    for (value, expected) in [("spc_t", Some("spc_t")), ("", None)] {
+        let world = world().with("METRICS_EXPORTER_SELINUX_TYPE", value);
+        let daemon_set = world.object(super::Component::MetricsExporter, "DaemonSet");
+        let containers = &super::pod(&daemon_set)["containers"];
+        let types =
+            [0, 1].map(|it| containers[it]["securityContext"]["seLinuxOptions"]["type"].as_str());
+        assert_eq!(types, [expected, None]);
+    }
+}
+
+#[test]
 fn a_webhook_server_keeps_the_tolerations_of_the_control_plane() {
     let world = world().with("DAEMON_SETS", "{injector: {tolerations: [{key: infra}]}}");
     let daemon_set = world.object(super::Component::Injector, "DaemonSet");

@@ -3,7 +3,15 @@
 use serde_json::{Value, json};
 
 use super::support::{TestObject, assert_allowed, assert_denied, assert_no_warnings, rules, world};
-use crate::{api::crd, rules::{model::{Cluster, installation::Installation, pool::Pool}, validate::ResourceKind}, settings::ClusterType, testing::object};
+use crate::{
+    api::crd,
+    rules::{
+        model::{Cluster, installation::Installation, pool::Pool},
+        validate::ResourceKind,
+    },
+    settings::ClusterType,
+    testing::object,
+};
 
 /// Returns a spec that the CRD allows and the webhook denies.
 fn invalid_spec(kind: ResourceKind) -> Value {
