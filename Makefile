@@ -2,7 +2,7 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help site tools install control-plane helm demo test test-all test-newest test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate images image bundle release deploy undeploy
+.PHONY: help site tools install control-plane helm demo test test-all test-newest test-oldest test-alerts test-argocd test-cert-manager e2e bench fuzz simulate soak long lint deny generate upstream images image bundle release deploy undeploy
 
 CARGO ?= cargo
 # A recipe escapes each blank of a path, because the shell does not expand ~ inside quotes.
@@ -118,6 +118,9 @@ generate: tools ## write all generated files: the CRDs, the expected objects of 
 
 site: tools ## build the documentation site in target/site
 	@docs/site.sh
+
+upstream: ## list what the newest release of the upstream operator has and this project lacks; UPSTREAM=directory reads that checkout
+	@tests/upstream/run.sh $(subst $(blank),\$(blank),$(strip $(UPSTREAM)))
 
 images: ## update the images of the chart and the base images of the Dockerfile; KEEP_VERSIONS=1 only adds the missing digests
 	@deploy/update-images.sh $(if $(filter-out 0,$(KEEP_VERSIONS)),--keep-versions)
