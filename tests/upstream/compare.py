@@ -123,13 +123,21 @@ def read_facts(upstream: Path, project: Path) -> dict[str, Facts]:
     }
 
 
+def outermost(facts: set[str]) -> list[str]:
+    """Omits the facts about the content of a field that is missing itself."""
+    inner = tuple(
+        fact.partition(" (")[0] + separator for fact in facts if " (" in fact for separator in (".", "[]", " allows", " defaults")
+    )
+    return sorted(fact for fact in facts if not fact.startswith(inner))
+
+
 def differences(facts: dict[str, Facts], explained: dict[str, dict[str, list[str]]]) -> Iterator[str]:
     for subject, (theirs, ours) in facts.items():
         # If upstream moves a file or a constant, an empty set must not count as agreement.
         if not theirs:
             yield f"{subject}: none found in the checkout, so adapt tests/upstream/compare.py"
         excused = {fact for group in explained.get(subject, {}).values() for fact in group}
-        yield from (f"{subject}: {fact}" for fact in sorted(theirs - ours - excused))
+        yield from (f"{subject}: {fact}" for fact in outermost(theirs - ours - excused))
 
 
 def main(upstream: Path) -> int:

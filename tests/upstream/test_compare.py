@@ -39,6 +39,10 @@ class Comparison(unittest.TestCase):
             self.assertIn(fact, found)
         self.assertNotIn("newGate", "\n".join(self.found({"feature gate": {"a reason": ["newGate"]}})))
 
+    def test_a_new_field_is_one_difference(self):
+        self.edit(self.chart / "crds/sriovnetwork.openshift.io_sriovnetworkpoolconfigs.yaml", "otherConfig:", "newConfig:")
+        self.assertEqual(self.found({}), ["field: SriovNetworkPoolConfig v1 spec.ovsHardwareOffloadConfig.newConfig (object)"])
+
     def test_a_subject_without_facts_is_no_agreement(self):
         (self.checkout / "main.go").write_text("")
         self.assertIn("feature gate: none found", self.found({})[0])
