@@ -1019,6 +1019,7 @@ spec:
       - name: "123"
       nodeSelector:
         example.com/sriov: "true"
+      priorityClassName: system-node-critical
       restartPolicy: Always
       serviceAccountName: metrics-exporter-sa
       tolerations:
