@@ -36,7 +36,8 @@ use crate::{
         model::{Cluster, NodeSummary},
         node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
         rollout::{
-            drains::drain_request::has_any_request, stored::NodeStateSummary, terms::DaemonReport,
+            drain_decision::drain_request::has_any_request, stored::NodeStateSummary,
+            terms::DaemonReport,
         },
         workload::{component_pod::ComponentPod, pod::why_not_running},
     },

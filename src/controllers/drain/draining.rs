@@ -17,7 +17,7 @@ use crate::{
         drain::{DrainRequest, VfResources, protocol::has_drain_request},
         model::{NodeSummary, drain_timeout::TimeoutAction},
         rollout::{
-            drains::drain_request::{
+            drain_decision::drain_request::{
                 RequestDecision, RequestObstacles, decide_request, is_before_cordon,
             },
             stored::NodeStateSummary,

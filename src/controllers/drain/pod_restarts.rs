@@ -17,7 +17,7 @@ use crate::{
         },
         model::NodeSummary,
         rollout::{
-            drains::{pod_restart::is_plugin_stopped, restarted_pods::RestartedPods},
+            drain_decision::{pod_restart::is_plugin_stopped, restarted_pods::RestartedPods},
             stored::NodeStateSummary,
             terms::DaemonReport,
         },

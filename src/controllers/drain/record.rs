@@ -10,7 +10,7 @@ use super::evictions::Evictions;
 use crate::rules::{
     drain::drained_pod::DrainedPod,
     model::allocation::NodeAllocation,
-    rollout::drains::{pod_restart::SeenDrain, restarted_pods::RestartedPods},
+    rollout::drain_decision::{pod_restart::SeenDrain, restarted_pods::RestartedPods},
 };
 
 /// The restarts of one drain.

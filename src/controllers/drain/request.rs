@@ -1,5 +1,5 @@
 //! Collects the facts about a drain request, and carries out the decision of
-//! [`crate::rules::rollout::drains::drain_request`].
+//! [`crate::rules::rollout::drain_decision::drain_request`].
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::{
         drain::{DrainDenial, DrainRequest},
         model::{Cluster, NodeSummary},
         rollout::{
-            drains::drain_request::{
+            drain_decision::drain_request::{
                 PendingRequest, RequestDecision, RequestObstacles, RequestWait,
                 cause::describe_start, decide_request,
             },

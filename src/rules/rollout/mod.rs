@@ -7,14 +7,14 @@
 //! | [`stored`] | these objects, cut down to the fields that the rules use |
 //! | [`hold`] | decides which nodes may change now |
 //! | [`change`] | names the next change of a node, and its writes |
-//! | [`drains`] | decides about a requested drain, and about the pods that stay |
+//! | [`drain_decision`] | chooses each step of a drain, and the pods that restart |
 //! | [`progress`] | judges each node, and sums up policies and pools |
 //! | [`checks`] | finds the problems of a node that no phase shows |
 
 pub(crate) mod change;
 pub(crate) mod checks;
 pub(crate) mod conditions;
-pub(crate) mod drains;
+pub(crate) mod drain_decision;
 pub(crate) mod hold;
 pub(crate) mod progress;
 pub(crate) mod stored;

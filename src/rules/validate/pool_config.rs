@@ -35,7 +35,7 @@ use crate::{
         },
         node::config_daemon::{NodeChange, NodeEffect, host},
         node_state::host::{PoolSettings, find_settings, named_pools_with_settings},
-        rollout::drains::drain_request::allows_cancellation,
+        rollout::drain_decision::drain_request::allows_cancellation,
         validate::affected_nodes::AffectedNodes,
     },
     settings::ClusterType,

@@ -28,7 +28,7 @@ use crate::{
             NodeChange, NodeEffect, ReportedNode, RolloutView, certain_effect, predict_changes,
         },
         node_state::{self, refusal::remove_refused, waiting_nics},
-        rollout::drains::drain_request::allows_cancellation,
+        rollout::drain_decision::drain_request::allows_cancellation,
         validate::{affected_nodes::AffectedNodes, firmware_risks::FirmwareRisks},
     },
 };

@@ -10,7 +10,7 @@ use crate::{
         node::config_daemon::{NodeChange, NodeEffect, certain_effect},
         rollout::{
             change::next::NextChange,
-            drains::drain_request::{
+            drain_decision::drain_request::{
                 PendingRequest, RequestDecision, RequestObstacles, RequestWait, decide_request,
                 is_before_cordon,
             },

@@ -15,7 +15,7 @@ use crate::{
         model::{NodeSummary, allocation::AllocationMode},
         node::config_daemon::failures::SETTLING,
         rollout::{
-            drains::drain_request::{HIGHER_LIMIT, UNREACHABLE},
+            drain_decision::drain_request::{HIGHER_LIMIT, UNREACHABLE},
             terms::NodePhase,
         },
     },

@@ -13,7 +13,7 @@ use crate::{
     rules::{
         drain::protocol::has_drain_request,
         rollout::{
-            drains::drain_request::UNREACHABLE,
+            drain_decision::drain_request::UNREACHABLE,
             terms::{DrainPhase, WaitReason},
         },
     },

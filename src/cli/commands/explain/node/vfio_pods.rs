@@ -23,7 +23,7 @@ use crate::{
         },
         model::{daemon_settings::DaemonSettings, pod_fields::PodFields, vf_use::HOLDING_PODS},
         rollout::{
-            drains::{
+            drain_decision::{
                 pod_restart::{SeenDrain, is_resource_gone},
                 restarted_pods::is_deleted_early,
             },
