@@ -29,14 +29,14 @@ use crate::{
     controllers::ReconcileOutcome,
     k8s::call::{CallError as Error, found},
     rules::{
-        drain::{
-            DRAIN_COMPLETE, DRAIN_REQUIRED,
-            protocol::{has_drain_request, is_draining_or_drained},
-        },
         model::{Cluster, NodeSummary},
-        node::config_daemon::{DrainCause, ReportedNode, find_drain_cause, settle_time},
+        node::config_daemon::{ReportedNode, find_drain_cause, settle_time},
         rollout::{
-            drain_decision::drain_request::has_any_request, stored::NodeStateSummary,
+            drain_decision::cancellation::{
+                CancellationStep, NeedlessDrain, OldDaemon, canceled_daemon, find_needless_drain,
+                next_cancellation_step,
+            },
+            stored::NodeStateSummary,
             terms::DaemonReport,
         },
         workload::{component_pod::ComponentPod, pod::why_not_running},
@@ -57,27 +57,39 @@ impl DrainController {
             self.records.with(name, std::mem::take);
             return Ok(None);
         };
-        let progress = state.drain_progress();
-        if let Some(daemon) = state.canceled_daemon()
-            && progress != Some(DRAIN_COMPLETE)
-        {
+        let mut pod = None;
+        if let Some(uid) = canceled_daemon(&state) {
+            if !self.component_pods.health().is_filled() {
+                return Ok(Some(LIST_CHECK));
+            }
+            pod = self.find_daemon(|pod| *pod.uid == *uid);
+        }
+        // The end of the pod triggers the next reconcile.
+        let old_daemon = match &pod {
+            Some((_, pod)) if pod.is_deleted => OldDaemon::Stopping,
+            Some(_) => OldDaemon::Running,
+            None => OldDaemon::Gone,
+        };
+        let disables_drain = self.cluster.read(Cluster::daemon_settings).disables_drain;
+        let has_applied = self.has_applied(name, &state);
+        let step = next_cancellation_step(&node, &state, old_daemon, disables_drain, has_applied);
+        if step != CancellationStep::CheckCause {
             self.records.with(name, |it| it.history = None);
-            return self
-                .continue_cancellation(name, &node, &state, daemon)
-                .await;
         }
-        if can_lose_cause(&node, &state) {
-            return self.check_begun_drain(name, &node, &state).await;
-        }
-        self.records.with(name, |it| it.history = None);
-        if has_any_request(&node, &state) || !self.has_applied(name, &state) {
-            return Ok(None);
-        }
-        // A later request has another cause, unless a VF has stayed without its driver.
-        if state.has_doubt() {
-            self.writer.end_doubt(name, &state).await?;
-        } else if state.has_canceled_request() && !state.details.has_only_unbound_vfs {
-            self.writer.forget_cancellation(name, &state).await?;
+        match step {
+            CancellationStep::Nothing => {}
+            CancellationStep::StopDaemon(uid) => {
+                let pod = pod.map_or_default(|(name, _)| name);
+                self.restart_daemon(name, &state, &pod, uid).await?;
+            }
+            CancellationStep::ResetRequest => self.reset_request(name, &node, &state).await?,
+            CancellationStep::CheckCause => {
+                return self.check_begun_drain(name, &node, &state).await;
+            }
+            CancellationStep::EndDoubt => self.writer.end_doubt(name, &state).await?,
+            CancellationStep::ForgetCancellation => {
+                self.writer.forget_cancellation(name, &state).await?
+            }
         }
         Ok(None)
     }
@@ -111,6 +123,7 @@ impl DrainController {
         name: &str,
         state: &Cached<NodeStateSummary>,
     ) -> Result<ReconcileOutcome, Error> {
+        self.postpone(name);
         if !self.component_pods.health().is_filled() {
             return Ok(ReconcileOutcome::RequeueAfter(LIST_CHECK));
         }
@@ -121,42 +134,26 @@ impl DrainController {
         Ok(ReconcileOutcome::Done)
     }
 
-    /// Records that a request is no longer doubtful, and lets the controller decide again.
+    /// Records that a request is no longer doubtful.
     pub(super) async fn end_doubt(
         &self,
         name: &str,
         state: &Cached<NodeStateSummary>,
-    ) -> Result<ReconcileOutcome, Error> {
+    ) -> Result<(), Error> {
+        self.postpone(name);
         if state.has_doubt() {
             self.writer.end_doubt(name, state).await?;
         }
         self.caches.reconfigured.lock().remove(name);
-        Ok(ReconcileOutcome::RequeueAfter(Duration::ZERO))
+        Ok(())
     }
 
-    /// Restarts the config daemon, and resets its request after the old pod has stopped. That pod
-    /// would repeat a request for a reboot, and can mistake a new spec for an applied one.
-    async fn continue_cancellation(
+    async fn reset_request(
         &self,
         name: &str,
         node: &Cached<NodeSummary>,
         state: &Cached<NodeStateSummary>,
-        daemon: &str,
-    ) -> Result<Option<Duration>, Error> {
-        if !self.component_pods.health().is_filled() {
-            return Ok(Some(LIST_CHECK));
-        }
-        // The end of the pod triggers the next reconcile.
-        if let Some((pod_name, pod)) = self.find_daemon(|pod| *pod.uid == *daemon) {
-            if pod.is_deleted {
-                return Ok(None);
-            }
-            // If drains were just turned off, the config daemon can be changing the NICs.
-            if !self.cluster.read(Cluster::daemon_settings).disables_drain {
-                self.restart_daemon(name, state, &pod_name, daemon).await?;
-                return Ok(None);
-            }
-        }
+    ) -> Result<(), Error> {
         self.records
             .with(name, |it| it.canceled_boot = Some(node.boot));
         self.writer.reset_request(name, node, state).await?;
@@ -164,7 +161,7 @@ impl DrainController {
             unless the NICs have the settings of the spec or can get them without a drain";
         self.events
             .record_step(name, state, Reason::DrainCanceled, note);
-        Ok(None)
+        Ok(())
     }
 
     /// Returns a pod of the config daemon with its name, if possible one that is not deleted. One
@@ -254,54 +251,38 @@ impl DrainController {
         // The report does not show that a VF has its driver again.
         let reported = reported_node(read).without_unbound_vfs();
         let settings = self.cluster.read(Cluster::daemon_settings);
-        let is_drained = state.drain_progress() == Some(DRAIN_COMPLETE);
-        let may_end = match find_drain_cause(&reported, &read.spec, settings) {
-            DrainCause::Present => false,
-            // A restart must not interrupt slow hardware.
-            DrainCause::Possible => {
-                is_drained && history.stable_since.elapsed() >= self.progress_timeout
-            }
-            // If the config daemon has repeated a canceled request, it knows a cause that the node
-            // state does not show.
-            DrainCause::Gone => is_drained || !state.has_canceled_generation(),
-        };
-        if !may_end || read.metadata.generation != state.generation {
+        let cause = find_drain_cause(&reported, &read.spec, settings);
+        let is_stalled = history.stable_since.elapsed() >= self.progress_timeout;
+        let needless = find_needless_drain(state, cause, is_stalled);
+        let Some(needless) = needless.filter(|_| read.metadata.generation == state.generation)
+        else {
             return Ok(());
-        }
+        };
         let pod = self.stalled_nodes.pod(name).await?;
         let Some((since, pod)) = pod.and_then(|pod| Some((running_since(&pod)?, pod))) else {
             return Ok(());
         };
         let daemon = pod.uid().unwrap_or_default();
-        if !is_drained {
-            return self.writer.start_cancellation(name, state, &daemon).await;
+        match needless {
+            NeedlessDrain::Cancel => self.writer.start_cancellation(name, state, &daemon).await,
+            // A config daemon that started during the drain applies the spec by itself. So each
+            // drain has at most one restart.
+            NeedlessDrain::RestartDaemon
+                if since > state.drain_started().unwrap_or(history.seen) =>
+            {
+                Ok(())
+            }
+            NeedlessDrain::RestartDaemon => {
+                self.restart_daemon(name, state, &pod.name_any(), &daemon)
+                    .await
+            }
         }
-        // A config daemon that started during the drain applies the spec by itself. So each drain
-        // has at most one restart.
-        if since <= state.drain_started().unwrap_or(history.seen) {
-            self.restart_daemon(name, state, &pod.name_any(), &daemon)
-                .await?;
-        }
-        Ok(())
     }
 }
 
 pub(super) fn reported_node(state: &SriovNetworkNodeState) -> ReportedNode {
     let status = state.status.as_ref();
     status.map_or_default(ReportedNode::from)
-}
-
-/// Returns true if a node drains or is drained, and its config daemon can answer. The operator
-/// cannot see all causes of a reboot, so it cancels only the evictions of pods with VFs.
-fn can_lose_cause(node: &NodeSummary, state: &NodeStateSummary) -> bool {
-    let request = node.daemon_request();
-    let progress = state.drain_progress();
-    let is_present = !node.is_down && state.written.keep_until.is_none() && !state.nics.is_empty();
-    let can_cancel = request == Some(DRAIN_REQUIRED) && !state.view().external;
-    is_present
-        && has_drain_request(request)
-        && is_draining_or_drained(progress)
-        && (can_cancel || progress == Some(DRAIN_COMPLETE))
 }
 
 /// Returns when the containers of a pod have started, or `None` if the pod does not run.
@@ -325,44 +306,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::{
-        api::annotations::{CURRENT_STATE, EXTERNAL_DRAINER, STATE},
-        rules::{
-            drain::{DRAINING, IDLE, REBOOT_REQUIRED},
-            rollout::stored::KEEP_UNTIL,
-        },
-    };
-
-    #[test]
-    fn only_a_config_daemon_that_can_answer_is_asked_again() {
-        for (request, current, ready, other, expected) in [
-            (DRAIN_REQUIRED, DRAINING, "True", "none", true),
-            (REBOOT_REQUIRED, DRAIN_COMPLETE, "True", "none", true),
-            (
-                DRAIN_REQUIRED,
-                DRAIN_COMPLETE,
-                "True",
-                EXTERNAL_DRAINER,
-                true,
-            ),
-            (DRAIN_REQUIRED, DRAINING, "True", EXTERNAL_DRAINER, false),
-            (REBOOT_REQUIRED, DRAINING, "True", "none", false),
-            (DRAIN_REQUIRED, IDLE, "True", "none", false),
-            (IDLE, DRAIN_COMPLETE, "True", "none", false),
-            (DRAIN_REQUIRED, DRAIN_COMPLETE, "Unknown", "none", false),
-            (DRAIN_REQUIRED, DRAIN_COMPLETE, "True", KEEP_UNTIL, false),
-        ] {
-            let node = json!({
-                "metadata": {"annotations": {STATE: request}}, "status": {"conditions": [{"type": "Ready", "status": ready}]},
-            });
-            let state = NodeStateSummary::of(&json!({
-                "metadata": {"annotations": {CURRENT_STATE: current, other: "true"}},
-                "status": {"interfaces": [{"pciAddress": "a"}]},
-            }));
-            let found = can_lose_cause(&serde_json::from_value(node).unwrap(), &state.unwrap());
-            assert_eq!(found, expected, "{request} {current} {ready} {other}");
-        }
-    }
 
     #[test]
     fn a_config_daemon_is_as_old_as_its_container() {

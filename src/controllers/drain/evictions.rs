@@ -31,11 +31,12 @@ use crate::{
             replicas::ReplicaStep,
         },
         model::drain_timeout::TimeoutAction,
+        rollout::drain_decision::step::EvictionProgress,
     },
 };
 
 /// The backoff between two attempts to evict a pod.
-pub(super) const RETRY_BACKOFF: Duration = Duration::from_secs(5);
+const RETRY_BACKOFF: Duration = Duration::from_secs(5);
 /// After this time, the operator reports the pods that have not stopped.
 const SLOW: Duration = Duration::from_secs(90);
 /// The time in which one reconcile starts reads of DaemonSets and claims. The pods of a user can
@@ -48,22 +49,6 @@ const EVICTION_TIME: Duration = Duration::from_secs(5);
 pub(super) const PARALLEL: usize = 8;
 /// The number of pods that a message names.
 const LISTED_PODS: usize = 3;
-
-/// The progress of the evictions of one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum EvictionProgress {
-    /// The operator does not know the pods yet.
-    Listing,
-    /// All pods have stopped.
-    Done,
-    /// Some pods are left, or the pods cannot be listed.
-    Waiting {
-        /// The reason why pods do not stop, if a user may have to do something.
-        reason: Option<String>,
-        /// The time until the next attempt.
-        again: Duration,
-    },
-}
 
 /// The evictions of one node.
 pub(crate) struct Evictions {

@@ -19,26 +19,13 @@ use crate::{
     rules::{
         drain::{
             MachinePool,
-            pause::{self, PauseStep},
+            pause::{self, PauseStep, PoolPause},
             protocol::{DrainStep, find_next_step, has_drain_request, is_draining_or_drained},
         },
         model::{NodeSummary, label_selector::ParsedLabelSelector},
         rollout::progress::tracker::RolloutTracker,
     },
 };
-
-/// The state of a node's MachineConfigPool before a drain.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PoolPause {
-    /// The pool is paused, or the node needs no pause.
-    Paused,
-    /// The nodes of the pool are being updated. The node is reconciled when the pool changes.
-    Updating(String),
-    /// The update of the nodes cannot end, because others have paused the pool.
-    Blocked(String),
-    /// The pool of the node cannot be found, for this reason.
-    Unknown(String),
-}
 
 /// Pauses and resumes MachineConfigPools.
 pub(crate) struct MachinePools {

@@ -3,7 +3,8 @@
 //!
 //! ```text
 //! Nodes, node states, pools -> caches -> budget
-//!                                '-> find_next_step -> pause, cordon, evict, write the node state
+//!                                '-> facts -> decide_step <-> inquiries
+//!                                                  '-> actions
 //! pods of a draining node -> evictions
 //! ```
 //!
@@ -18,27 +19,22 @@
 //! A config daemon that makes no progress delays the drains of other nodes. So this controller also
 //! reports such nodes.
 
+mod actions;
 mod caches;
 mod cancellation;
 mod conditions;
 mod config_status;
-mod draining;
 mod early_plugins;
 mod events;
 mod evictions;
-mod foreign_cordons;
-mod holds;
+mod inquiries;
 mod key;
 mod machine_pools;
-mod moves;
 mod node;
 mod pod_calls;
 mod pod_restarts;
-mod reboot_loops;
-mod reboots;
 mod record;
 mod replicas;
-mod request;
 mod stalled;
 mod time_limits;
 mod vf_pods;

@@ -1,166 +1,128 @@
-//! Takes the next step of the drain protocol for one node, and ends its drain.
+//! Gathers the facts of one node, asks for its next step, and carries it out.
 
-use super::{DrainController, moves::can_move};
+use tracing::trace;
+
+use super::DrainController;
 use crate::{
-    api::{annotations::STATE, event_reason::Reason},
-    base::{object::Cached, text::quote},
-    controllers::ReconcileOutcome,
+    base::object::Cached,
+    controllers::{ReconcileOutcome, shared::hold_lists::ListTicket},
     k8s::call::CallError as Error,
     rules::{
-        drain::{CordonAction, DRAIN_COMPLETE, DrainStep, NodeDrainView, find_next_step, protocol},
-        model::NodeSummary,
-        rollout::stored::NodeStateSummary,
+        drain::{DRAINING, protocol::end_of_own_cordon},
+        model::{Cluster, NodeSummary},
+        rollout::{
+            drain_decision::{
+                drain_request::PendingRequest,
+                step::{Answers, DrainFacts, decide_step},
+            },
+            stored::NodeStateSummary,
+            terms::NodePhase,
+        },
     },
 };
+
+/// The node of one reconcile.
+#[derive(Clone, Copy)]
+pub(super) struct DrainTarget<'a> {
+    pub(super) name: &'a str,
+    pub(super) node: &'a Cached<NodeSummary>,
+    pub(super) state: &'a Cached<NodeStateSummary>,
+    pub(super) ticket: ListTicket,
+}
 
 impl DrainController {
     pub(super) async fn reconcile_node(&self, name: &str) -> Result<ReconcileOutcome, Error> {
         let ticket = self.lists.ticket(name);
-        let Some(node) = self.caches.nodes.get("", name) else {
+        let Some(node) = &self.caches.nodes.get("", name) else {
             self.stop(name);
             return Ok(ReconcileOutcome::Done);
         };
-        let state = self.caches.states.get(&self.namespace, name);
-        let wanted = match &state {
-            Some(state) if node.daemon_request().is_some() => state.drain_request(Some(&node)),
-            _ => node.drain_request(),
-        };
-        let view = NodeDrainView {
-            wanted,
-            ..node.view()
-        };
-        let step = find_next_step(view, state.as_ref().map(|state| state.view()));
-        let Some(state) = &state else {
+        // Without a node state, no config daemon can request the end of the drain.
+        let Some(state) = &self.caches.states.get(&self.namespace, name) else {
             self.stop(name);
-            if let DrainStep::End { cordon, .. } = step {
-                self.writer.end_cordon(name, &node, cordon).await?;
-            }
+            self.writer
+                .end_cordon(name, node, end_of_own_cordon(node.view()))
+                .await?;
             return Ok(ReconcileOutcome::Done);
         };
         // This precedes the uncordon, so that the limit of the pool also applies to these pods.
-        self.restart_pods_if_due(name, &node, state).await;
-        if state.view().started_by_operator
-            && state.drain_left_pool().is_none()
-            && let Some(pool) = self.caches.budget(|budget| budget.left_pool(name))
-        {
-            // The change of the node state triggers the next reconcile.
-            self.writer.record_left_pool(name, state, &pool).await?;
-            return Ok(ReconcileOutcome::Done);
+        self.restart_pods_if_due(name, node, state).await;
+        if state.drain_progress() != Some(DRAINING) {
+            self.records.with(name, |it| it.evictions = None);
         }
-        if self.extend_drain(name, &node, state).await? {
-            return Ok(ReconcileOutcome::Done);
-        }
-        match step {
-            DrainStep::Begin(_) => return self.answer_request(name, &node, state, ticket).await,
-            // If a reset has reached only the Node, the node state still has the request.
-            DrainStep::Idle | DrainStep::Unknown(_)
-                if !protocol::is_draining_or_drained(state.drain_progress())
-                    && self.pending_request(name, &node, state).is_doubtful() =>
-            {
-                return self.answer_request(name, &node, state, ticket).await;
-            }
-            DrainStep::Drain(request) => {
-                return self.drain(name, &node, state, request, ticket).await;
-            }
-            DrainStep::Idle if can_move(&node, state) => {
-                return self.continue_move(name, &node, state).await;
-            }
-            DrainStep::Idle => {
-                self.rest(name, &node, state).await?;
-                return self.follow_reboots(name, &node, state).await;
-            }
-            // After an uninstallation, nobody would remove the annotation of the Node.
-            DrainStep::Initialize { .. } if self.has_deleted_owner(state) => self.stop(name),
-            DrainStep::Initialize {
-                wanted,
-                current,
-                desired,
-            } => {
-                self.stop(name);
-                // A new Node has no request. Its config daemon would wait without end for the one
-                // in the node state of the old Node.
-                let has_old_request = wanted && state.drain_request(None).is_some();
-                if has_old_request {
-                    // A late watch of the Nodes makes a new request look like an old one.
-                    self.writer.confirm_node(name, &node).await?;
-                }
-                let desired = desired || has_old_request;
-                if current || desired {
-                    let written = self.writer.initialize_state(name, state, current, desired);
-                    written.await?;
-                }
-                if wanted {
-                    self.writer.initialize_node(name, &node).await?;
+        let target = DrainTarget {
+            name,
+            node,
+            state,
+            ticket,
+        };
+        let mut facts = self.gather(target);
+        let mut failed_lists = None;
+        let (guard, decision) = loop {
+            match decide_step(&facts) {
+                Ok(decided) => break decided,
+                Err(inquiry) => {
+                    let answered =
+                        self.answer(target, inquiry, &mut facts.answers, &mut failed_lists);
+                    answered.await?;
                 }
             }
-            // Take `DrainComplete` back first. If the leader stopped right after the uncordon, the
-            // config daemon would apply the newer spec beside new pods.
-            DrainStep::End { .. }
-                if state.has_doubt() && state.drain_progress() == Some(DRAIN_COMPLETE) =>
-            {
-                self.writer.revoke_completion(name, state).await?;
-            }
-            DrainStep::End { cordon, report } => {
-                self.stop(name);
-                self.writer.end_cordon(name, &node, cordon).await?;
-                self.machine_pools.resume().await?;
-                // This is the last write, so that another replica repeats the others if they are
-                // missing.
-                if report {
-                    let duty = self.open_duty(name, &node);
-                    self.writer.end_drain(name, &node, state, duty).await?;
-                    let note = "the drain of the node has ended";
-                    self.events
-                        .record_step(name, state, Reason::DrainEnded, note);
-                }
-            }
-            DrainStep::Forget => {
-                self.stop(name);
-                self.writer
-                    .end_cordon(name, &node, CordonAction::Forget)
-                    .await?;
-            }
-            DrainStep::Unknown(request) => self.report_unknown_request(name, state, request),
-        }
-        Ok(ReconcileOutcome::Done)
+        };
+        trace!(node = name, guard, action = ?decision.action, "decided the step of the drain");
+        let outcome = self.carry_out(target, decision).await?;
+        failed_lists.map_or(Ok(outcome), Err)
     }
 
-    fn report_unknown_request(&self, name: &str, state: &Cached<NodeStateSummary>, request: &str) {
-        self.stop(name);
-        let note = format!(
-            "the annotation {STATE} of the Node is {}, but must be Idle, Drain_Required or Reboot_Required",
-            quote(request)
-        );
-        self.events
-            .record_cause(name, state, Reason::DrainBlocked, &note);
-    }
-
-    /// Handles a node whose drain has no next step.
-    async fn rest(
-        &self,
-        name: &str,
-        node: &NodeSummary,
-        state: &Cached<NodeStateSummary>,
-    ) -> Result<(), Error> {
-        self.stop(name);
-        if state.is_daemon_away() && !state.view().is_stale {
-            let note = "the node stays drained until its config daemon is back, but \
-                spec.configDaemonNodeSelector of the SriovOperatorConfig does not select the node \
-                now; to end the drain, delete the SriovNetworkNodeState";
-            self.events
-                .record_cause(name, state, Reason::DrainWaiting, note);
-        }
-        if state.drain_given_up().is_some() && !protocol::has_drain_request(node.drain_request()) {
-            self.writer.forget_given_up(name, state).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns true if Kubernetes will delete a node state, because its config is deleted.
-    fn has_deleted_owner(&self, state: &NodeStateSummary) -> bool {
+    /// Returns the facts that the caches have.
+    fn gather<'a>(&'a self, target: DrainTarget<'a>) -> DrainFacts<'a> {
+        let DrainTarget {
+            name, node, state, ..
+        } = target;
+        // The budget must not be behind these objects.
+        self.caches.nodes.wait_for_subscribers();
+        self.caches.states.wait_for_subscribers();
+        let (has_foreign_cordon, forbids_reboot, left_pool) = self.caches.budget(|it| {
+            (
+                it.has_foreign_cordon(name),
+                it.forbids_reboot(name),
+                it.left_pool(name),
+            )
+        });
+        let judged = self.table.get(name);
+        let looping = judged.as_ref().filter(|it| {
+            it.verdict.phase == NodePhase::RebootLoop && it.state.generation == state.generation
+        });
         let config = self.caches.config.installed();
         let owner = state.written.owner.as_deref();
-        owner.is_some() && owner != config.as_ref().map(|config| &*config.uid)
+        let is_outdated = self.caches.reconfigured.lock().contains(name);
+        DrainFacts {
+            name,
+            request: PendingRequest {
+                node,
+                state,
+                settings: self.cluster.read(Cluster::daemon_settings),
+                is_uninstalled: self.caches.is_uninstalled(node),
+                is_outdated,
+                has_lost_vfs: self.has_lost_vfs(name),
+                has_booted: self.has_booted_since_cancellation(name, node, state),
+                evidence: None,
+            },
+            resource_prefix: &self.resource_prefix,
+            phase: judged.as_ref().map(|it| it.verdict.phase),
+            loops_since: looping.map(|it| it.verdict.since),
+            awaits_config_daemon: self.caches.awaits_config_daemon(&self.namespace),
+            has_deleted_owner: owner.is_some() && owner != config.as_ref().map(|it| &*it.uid),
+            is_only_node: self.caches.nodes.read(|nodes| nodes.len() == 1),
+            has_foreign_cordon,
+            forbids_reboot,
+            left_pool,
+            answers: Answers::default(),
+        }
+    }
+
+    pub(super) fn has_lost_vfs(&self, name: &str) -> bool {
+        let judged = self.table.get(name);
+        judged.is_some_and(|judged| judged.verdict.has_lost_vfs)
     }
 
     /// Stops the evictions of a node that does not drain, and lets another node drain instead.

@@ -15,9 +15,11 @@ use crate::{
             DRAIN_COMPLETE, IDLE, drained_pod::DrainedPod, node_vfs::NodeVfs,
             restart_duty::RestartDuty, vfio::can_restart_early,
         },
-        model::NodeSummary,
+        model::{Cluster, NodeSummary},
         rollout::{
-            drain_decision::{pod_restart::is_plugin_stopped, restarted_pods::RestartedPods},
+            drain_decision::{
+                pod_restart::is_plugin_stopped, restarted_pods::RestartedPods, step::expects_reboot,
+            },
             stored::NodeStateSummary,
             terms::DaemonReport,
         },
@@ -257,7 +259,8 @@ impl DrainController {
 
     fn may_restart_pods(&self, node: &NodeSummary, state: &NodeStateSummary) -> bool {
         // A config daemon also ends a drain to request a reboot instead.
-        !self.caches.is_uninstalled(node) && !self.expects_reboot(node, state)
+        let settings = self.cluster.read(Cluster::daemon_settings);
+        !self.caches.is_uninstalled(node) && !expects_reboot(node, state, settings)
     }
 
     /// Returns the restarts of the current drain.

@@ -2,25 +2,13 @@
 
 use super::DrainController;
 use crate::{
-    base::text::ShortList,
     k8s::call::CallError as Error,
     rules::{
         drain::{DrainRequest, drained_pod::DrainedPod, pods::should_evict},
         model::NodeSummary,
-        rollout::stored::NodeStateSummary,
+        rollout::{drain_decision::step::VfPods, stored::NodeStateSummary},
     },
 };
-
-/// The pods that use or offer the VFs of a node.
-#[derive(Default)]
-pub(super) struct VfPods {
-    /// The pods with a VF.
-    pub(super) users: ShortList,
-    /// True if a drain evicts at least one of the pods in `users`.
-    pub(super) can_evict: bool,
-    /// The name of a pod of the device plugin or of the driver.
-    pub(super) program: Option<Box<str>>,
-}
 
 impl DrainController {
     /// Lists the pods from the API server, because a cache could miss a pod that has just got a VF.

@@ -57,6 +57,19 @@ pub(crate) const fn fields_to_write(pause: bool) -> (&'static str, bool) {
     (if pause { PAUSED } else { IDLE }, pause)
 }
 
+/// The state of a node's MachineConfigPool before a drain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum PoolPause {
+    /// The pool is paused, or the node needs no pause.
+    Paused,
+    /// The nodes of the pool are being updated. The node is reconciled when the pool changes.
+    Updating(String),
+    /// The update of the nodes cannot end, because others have paused the pool.
+    Blocked(String),
+    /// The pool of the node cannot be found, for this reason.
+    Unknown(String),
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

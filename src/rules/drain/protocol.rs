@@ -145,8 +145,8 @@ pub(crate) fn find_next_step<'a>(
     }
 }
 
-/// Returns what to do about the cordon of a node if the operator gives up the drain.
-pub(crate) fn cordon_after_giving_up(node: NodeDrainView<'_>) -> CordonAction {
+/// Returns what to do about the cordon of a node whose drain ends without its config daemon.
+pub(crate) fn end_of_own_cordon(node: NodeDrainView<'_>) -> CordonAction {
     if node.cordoned_by_operator {
         recorded(node)
     } else {

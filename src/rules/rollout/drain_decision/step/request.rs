@@ -1,0 +1,183 @@
+//! The guards for a request whose drain has not begun, and the obstacles of such a request.
+
+use std::time::Duration;
+
+use super::{DrainAction, DrainFacts, Guarded, Inquiry};
+use crate::{
+    api::event_reason::Reason,
+    rules::{
+        drain::{
+            DrainRequest, DrainStep, foreign_cordon::describe_reboot_wait, pause::PoolPause,
+            protocol::is_draining_or_drained,
+        },
+        model::drain_timeout::TimeoutAction,
+        rollout::{
+            drain_decision::drain_request::{
+                PendingRequest, RequestDecision, RequestObstacles, RequestWait,
+                cause::describe_start, decide_request,
+            },
+            terms::{NodeWait, WaitReason},
+        },
+    },
+};
+
+/// The interval at which the controller checks if a request is still for an earlier spec.
+const OUTDATED_CHECK: Duration = Duration::from_secs(2);
+/// The interval at which the controller checks if the node is compared with the policies.
+const COMPARISON_CHECK: Duration = Duration::from_millis(250);
+/// The interval at which the controller lists the pods of a held node that has lost its VFs.
+const HELD_POD_CHECK: Duration = Duration::from_secs(30);
+/// The interval at which the controller lists the pods of a node that somebody else may be
+/// draining.
+const CORDONED_POD_CHECK: Duration = Duration::from_secs(15);
+const POOL_UPDATE: &str = "the node is cordoned while its MachineConfigPool is being updated, so \
+    its reboot waits for the end of that update";
+
+fn has_request(facts: &DrainFacts<'_>) -> bool {
+    match facts.protocol_step() {
+        DrainStep::Begin(_) => true,
+        // If a reset has reached only the Node, the node state still has the request.
+        DrainStep::Idle | DrainStep::Unknown(_) => {
+            !is_draining_or_drained(facts.request.state.drain_progress())
+                && facts.request.is_doubtful()
+        }
+        _ => false,
+    }
+}
+
+/// Removes `cordoned-by` from a node whose drain has not begun, unless it hands a cordon over.
+pub(super) fn refused_hand_over(facts: &DrainFacts<'_>) -> Guarded {
+    let (node, _) = facts.objects();
+    if !node.is_cordoned_by_operator() || !has_request(facts) {
+        return Ok(None);
+    }
+    // Without a cordon, the annotation would make the next foreign one look like ours.
+    if !node.is_cordoned() {
+        return Ok(Some(DrainAction::ForgetCordon.into()));
+    }
+    let note = "the operator takes no cordon over while the MachineConfigPool of the node is being \
+        updated";
+    let refusal = || DrainAction::ForgetCordon.because(Reason::DrainWaiting, note);
+    Ok(facts.pool_update()?.is_some().then(refusal))
+}
+
+/// Begins the drain of a node, lets its request wait, or cancels it.
+pub(super) fn answer(facts: &DrainFacts<'_>) -> Guarded {
+    if !has_request(facts) {
+        return Ok(None);
+    }
+    let (mut request, answers) = (facts.request, &facts.answers);
+    if !request.is_doubtful() {
+        if let Some(delay) = answers.new_leader.ok_or(Inquiry::NewLeader)? {
+            return Ok(Some(DrainAction::Nothing.again(delay)));
+        }
+    } else if request.kind() == DrainRequest::Reboot {
+        let Some((reported, spec)) = answers.evidence.as_ref().ok_or(Inquiry::Evidence)? else {
+            return Ok(Some(DrainAction::Nothing.into()));
+        };
+        request.evidence = Some((reported, spec));
+    }
+    let (obstacles, again) = find_obstacles(facts, request.kind())?;
+    let comparison = answers.comparison.as_ref().ok_or(Inquiry::Comparison)?;
+    // A node does not wait after an administrator has chosen another action.
+    let given_up = facts
+        .time_limit(request.state.drain_given_up())?
+        .filter(|(limit, left)| limit.timeout.action == TimeoutAction::GiveUp && !left.is_zero());
+    let obstacles = RequestObstacles {
+        given_up: given_up.map(|(limit, _)| limit.clone()),
+        is_comparing: comparison.is_running,
+        has_unread_spec: comparison.has_unread_spec,
+        looping_node: comparison.looping_node.clone(),
+        ..obstacles
+    };
+    Ok(Some(
+        match decide(facts, &request, obstacles, Inquiry::Claim)? {
+            RequestDecision::Begin => match answers.is_confirmed.ok_or(Inquiry::Lists)? {
+                Some(true) => {
+                    DrainAction::Begin.step(Reason::DrainStarted, describe_start(&request))
+                }
+                _ => DrainAction::Nothing.again(again),
+            },
+            RequestDecision::Cancel => DrainAction::Cancel.into(),
+            RequestDecision::Wait(RequestWait::Confirming) => {
+                DrainAction::EndDoubt.again(Duration::ZERO)
+            }
+            RequestDecision::Wait(wait) => {
+                let again = match wait {
+                    RequestWait::Canceling | RequestWait::Confirming | RequestWait::Incomplete => {
+                        None
+                    }
+                    RequestWait::GivenUp(_) => given_up.map(|(_, left)| *left),
+                    RequestWait::Comparison => Some(COMPARISON_CHECK),
+                    RequestWait::NewSpec => Some(OUTDATED_CHECK),
+                    RequestWait::Held(_) | RequestWait::Pool(_) => again,
+                };
+                DrainAction::Wait(wait).again(again)
+            }
+        },
+    ))
+}
+
+/// Decides about a request. `share` asks the budget, once nothing else delays the drain.
+pub(super) fn decide(
+    facts: &DrainFacts<'_>,
+    request: &PendingRequest<'_>,
+    obstacles: RequestObstacles,
+    share: Inquiry,
+) -> Result<RequestDecision, Inquiry> {
+    let mut is_unknown = false;
+    let decision = decide_request(request, obstacles, || {
+        is_unknown = facts.answers.share.is_none();
+        facts.answers.share.clone().unwrap_or(Ok(()))
+    });
+    if is_unknown { Err(share) } else { Ok(decision) }
+}
+
+/// Returns the hold and the effect of a foreign cordon, and the delay after which one of them can
+/// change without a change of an object.
+pub(super) fn find_obstacles(
+    facts: &DrainFacts<'_>,
+    kind: DrainRequest,
+) -> Result<(RequestObstacles, Option<Duration>), Inquiry> {
+    let (node, _) = facts.objects();
+    let (hold, mut again) = facts.answers.hold.clone().ok_or(Inquiry::Hold)?;
+    let mut check_after = |delay: Duration| again = Some(again.map_or(delay, |it| it.min(delay)));
+    let mut obstacles = RequestObstacles {
+        hold,
+        ..RequestObstacles::default()
+    };
+    let is_partial = kind == DrainRequest::Drain && !facts.expects_reboot();
+    let is_window = |hold: &NodeWait| hold.reason == WaitReason::OutsideMaintenanceWindow;
+    // A window does not hold a repair that harms no pod.
+    if obstacles.hold.as_ref().is_some_and(is_window)
+        && is_partial
+        && !node.is_down
+        && facts.request.has_lost_vfs
+    {
+        if facts.pods()?.can_evict {
+            check_after(HELD_POD_CHECK);
+        } else {
+            obstacles.hold = None;
+        }
+    }
+    if obstacles.hold.is_some() || node.foreign_cordon().is_none() {
+        return Ok((obstacles, again));
+    }
+    let update = facts.pool_update()?;
+    if is_partial {
+        obstacles.needs_no_place = update.is_none() && !facts.pods()?.can_evict;
+        if !obstacles.needs_no_place {
+            check_after(CORDONED_POD_CHECK);
+        }
+    } else if facts.forbids_reboot {
+        obstacles.cordon = Some(match update {
+            None => NodeWait::new(
+                WaitReason::ForeignCordon,
+                describe_reboot_wait(facts.name, facts.name),
+            ),
+            Some(PoolPause::Blocked(note)) => NodeWait::new(WaitReason::DrainBlocked, note.clone()),
+            Some(_) => NodeWait::new(WaitReason::MachinePoolUpdate, POOL_UPDATE),
+        });
+    }
+    Ok((obstacles, again))
+}
