@@ -104,6 +104,12 @@ fn late_results_of_a_config_daemon_harm_no_node() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn repeated_work_of_a_config_daemon_ends_no_hold() {
+    assert_passed(pinned::REPEATED_WORK);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);

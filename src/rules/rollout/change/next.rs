@@ -343,8 +343,11 @@ impl ComparedNode<'_> {
         let mut origin: SpecOrigin = self
             .stored
             .map_or_default(|stored| (*stored.origin).clone());
-        if self.success == SeenSuccess::PreviousSpec {
-            origin.finish_previous_spec();
+        match self.success {
+            SeenSuccess::PreviousSpec => origin.finish_previous_spec(),
+            // The config daemon works again, but it had applied the stored spec before.
+            SeenSuccess::StoredSpec if !self.is_applied() => origin.forget_earlier_spec(),
+            _ => {}
         }
         origin
     }

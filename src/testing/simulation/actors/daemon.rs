@@ -1,7 +1,7 @@
 //! The config daemon of a server. It takes the steps of the upstream program, including those that
 //! lead nowhere.
 
-use std::{future::pending, rc::Rc, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, future::pending, rc::Rc, sync::Arc, time::Duration};
 
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -341,6 +341,7 @@ impl ConfigDaemon {
         self.report(state, "Succeeded", Value::Null);
         self.server.change(|truth| {
             truth.applied_spec = spec.clone();
+            truth.replaced_specs.clear();
             truth.record_idle();
         });
         Requeue::Poll
@@ -406,13 +407,20 @@ impl ConfigDaemon {
         }
         self.note("waits for a pod with an open VF");
         // The operator does not help here, so the administrator follows `explain node`.
-        if self.world.platform.has_old_daemons() || !self.state().is_in_drain() {
+        let needs_help = self.world.platform.has_old_daemons() || !self.state().is_in_drain();
+        let mut deleted = BTreeSet::new();
+        while !holders().is_empty() {
+            // The successor of a pod can take the VF again.
             for pod in holders() {
-                let kubectl = self.world.api.writer("kubectl");
-                kubectl.delete(PODS, &key(&pod), None);
+                if needs_help && deleted.insert(key(&pod)) {
+                    let kubectl = self.world.api.writer("kubectl");
+                    kubectl.delete(PODS, &key(&pod), None);
+                }
+            }
+            if !holders().is_empty() {
+                self.server.next_change().await;
             }
         }
-        self.server.wait_until(|| holders().is_empty()).await;
     }
 
     /// Returns false if version 1.7 has rebooted the node too often for this generation.

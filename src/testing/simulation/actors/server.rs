@@ -145,6 +145,8 @@ pub(crate) struct ServerTruth {
     pub(crate) started_during_change: BTreeSet<String>,
     /// The last spec with which the config daemon has succeeded, or null.
     pub(crate) applied_spec: Value,
+    /// The specs that a newer one has replaced since that success.
+    pub(crate) replaced_specs: Vec<Value>,
     /// The last program that has started to offer the VFs is the DRA driver.
     pub(crate) runs_dra: bool,
     /// The running device plugin or DRA driver offers none of the VFs.

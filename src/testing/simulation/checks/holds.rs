@@ -238,13 +238,16 @@ fn offers_less(world: &World, server: &Server) -> bool {
         .map(|nic| interface(&truth.applied_spec, &nic.address()))
         .collect();
     let before = resources(&json!({ "interfaces": applied }));
-    let stored = resources(&world.state(server)["spec"]);
+    let state = world.state(server);
+    let specs = truth.replaced_specs.iter().chain([&state["spec"]]);
+    let stored: Vec<_> = specs.map(resources).collect();
     let wanted = world.intent().resources(&server.name, &truth.nics);
     let defective = u64::from(truth.fault == Some(ServerFault::OffersTooFew));
     before.iter().any(|(resource, count)| {
         let wanted = wanted.get(resource).unwrap_or(&0);
         // A spec that the node got before the hold can have fewer VFs.
-        let stored = stored.get(resource).unwrap_or(&0);
+        let stored = stored.iter().map(|it| it.get(resource).unwrap_or(&0));
+        let stored = stored.min().unwrap();
         // A config daemon also succeeds without a NIC that it cannot read.
         let most = truth.most_offered.get(resource).unwrap_or(&0) + defective;
         let expected = most.min(*count.min(wanted).min(stored));

@@ -69,6 +69,7 @@ impl WriteChecks {
         self.specs.follow_report(server, change);
         if !before.is_null() && after.generation() > before.generation() {
             holds::check_new_spec(world, activity, server, change);
+            server.change(|truth| truth.replaced_specs.push(before["spec"].clone()));
             self.specs.check_new_spec(world, server, change);
         }
     }

@@ -19,6 +19,9 @@ pub(crate) const EDITED_REMOVAL: &[u64] = &[1_799_529_041_217];
 /// A second edit reopens a drain, two nodes return to an earlier spec during a hold, and a held
 /// node without its VFs registers again.
 pub(crate) const LATE_RESULTS: &[u64] = &[1_799_528_619_741, 1_799_529_041_281, 820_013, 910_240];
+/// A paused node works on its spec again, a held node has had a smaller spec in between, and the
+/// successor of a pod opens its VF again.
+pub(crate) const REPEATED_WORK: &[u64] = &[1_799_610_030, 1_799_610_094, 1_799_610_140];
 
 pub(super) fn is_pinned(seed: u64) -> bool {
     let lists = [
