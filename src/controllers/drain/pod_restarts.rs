@@ -236,7 +236,7 @@ impl DrainController {
             let left: ShortList = restarts.judge(&pods, &read).into_iter().map(key).collect();
             if !left.is_empty() {
                 let note = format!(
-                    "these pods have lost their VFs, so restart them yourself: {}",
+                    "these pods may have lost their VFs, so restart them yourself: {}",
                     left.join(", ")
                 );
                 self.events

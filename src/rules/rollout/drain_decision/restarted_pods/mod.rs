@@ -14,7 +14,7 @@ use crate::{
     rules::{
         drain::{
             drained_pod::{DrainedPod, RestartRule},
-            node_vfs::NodeVfs,
+            node_vfs::{NodeVfs, VfLoss},
             restart_duty::RestartDuty,
         },
         model::NodeSummary,
@@ -33,7 +33,7 @@ pub(crate) struct RestartedPods {
     pub(crate) before: Option<NodeVfs>,
     /// The uids of the pods that are older than the change.
     older: Option<BTreeSet<Box<str>>>,
-    /// The uids of the pods without their VFs. `None` until the report is judged.
+    /// The uids of the pods to delete for a lost VF. `None` until the report is judged.
     lost: Option<BTreeSet<Box<str>>>,
     deleted: Vec<DrainedPod>,
     /// The record of a drain whose end this leader has not seen.
@@ -132,7 +132,7 @@ impl RestartedPods {
     }
 
     /// Records a node state that the operator has read after the pods and after the end of the
-    /// request. Returns the pods that have lost their VFs, and that the operator must not delete.
+    /// request. Returns the pods that may have lost VFs, and that the operator must not delete.
     pub(crate) fn judge<'a>(
         &mut self,
         pods: &'a [DrainedPod],
@@ -153,20 +153,31 @@ impl RestartedPods {
             });
         }
         let before = self.before.clone().unwrap_or_default();
-        let has_lost_vf = before.find_losses(state);
+        let find_loss = before.find_losses(state);
         let after = NodeVfs::new(state);
-        // The record has the new name of a renamed resource.
-        let is_destroyed = |record: &RestartDuty, name: &str| {
-            record.has_resource(name) || !record.resources.is_empty() && !after.has_resource(name)
+        let recorded_loss = |record: &RestartDuty, name: &str| {
+            // The record has the new name of a renamed resource.
+            let is_renamed = !record.resources.is_empty() && !after.has_resource(name);
+            let has_all = || after.resources().all(|it| record.has_resource(it));
+            if record.has_resource(name) || is_renamed && has_all() {
+                return Some(VfLoss::Assumed);
+            }
+            is_renamed.then_some(VfLoss::Doubtful)
         };
-        older.retain(|pod| {
+        let loss = |pod: &DrainedPod| {
             let unnamed = after.unnamed_resources(pod);
-            let mut records = self.records().filter(|it| it.covers(pod));
-            has_lost_vf(pod) || records.any(|it| unnamed.iter().any(|name| is_destroyed(it, name)))
-        });
-        self.lost = Some(uids(older.iter().copied()));
-        older.retain(|pod| pod.restart == RestartRule::Never);
-        older
+            let records = self.records().filter(|it| it.covers(pod));
+            let recorded =
+                records.flat_map(|it| unnamed.iter().map(move |name| recorded_loss(it, name)));
+            recorded.max().flatten().max(find_loss(pod))
+        };
+        older.retain(|pod| loss(pod).is_some());
+        let is_deleted = |pod: &&DrainedPod| {
+            pod.restart != RestartRule::Never && loss(pod) == Some(VfLoss::Assumed)
+        };
+        let (deleted, left): (Vec<_>, Vec<_>) = older.into_iter().partition(is_deleted);
+        self.lost = Some(uids(deleted));
+        left
     }
 
     /// Returns the pods to delete because they have lost their VFs.

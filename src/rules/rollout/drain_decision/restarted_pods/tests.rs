@@ -340,3 +340,89 @@ fn a_leader_that_has_missed_the_change_uses_the_record_of_the_completed_drain() 
     leader.judge(&pods, &state("Succeeded", 4, 4, &json!({"name": "eth0"})));
     assert_eq!(leader.choose_lost(&pods).len(), 2);
 }
+
+/// Returns a successful report of two ports with one VF each, for the resources `fast` and `other`.
+/// Each port has its MTU, its wanted MTU and the interface of its VF on the host.
+fn two_ports(ports: [(u16, u16, Option<&str>); 2]) -> SriovNetworkNodeState {
+    let (mut wanted, mut reported) = (Vec::new(), Vec::new());
+    for (port, (mtu, wanted_mtu, name)) in ports.into_iter().enumerate() {
+        let address = format!("0000:18:00.{port}");
+        let group = json!({"resourceName": (["fast", "other"][port]), "vfRange": "0-0"});
+        wanted.push(
+            json!({"pciAddress": address, "numVfs": 1, "mtu": wanted_mtu, "vfGroups": [group]}),
+        );
+        let vf = json!({"vfID": 0, "pciAddress": format!("0000:19:02.{port}"), "driver": "iavf", "name": name});
+        reported.push(json!({"pciAddress": address, "numVfs": 1, "mtu": mtu, "Vfs": [vf]}));
+    }
+    object(json!({
+        "spec": {"interfaces": wanted},
+        "status": {"syncStatus": "Succeeded", "interfaces": reported},
+    }))
+}
+
+#[test]
+fn an_unnamed_vf_is_lost_if_the_change_of_its_port_returns_a_vf_to_the_host() {
+    let (kept, changing) = ((1500, 1500, None), (1500, 9000, None));
+    let (changed, returned, freed) = (
+        (9000, 9000, None),
+        (9000, 9000, Some("eth0")),
+        (1500, 1500, Some("eth0")),
+    );
+    for (case, resource, before, after, deleted, reported) in [
+        ("its port", "fast", [changing, kept], [returned, kept], 1, 0),
+        ("no return", "fast", [changing, kept], [changed, kept], 0, 0),
+        (
+            "the other port",
+            "fast",
+            [kept, changing],
+            [kept, returned],
+            0,
+            0,
+        ),
+        (
+            "an evicted pod",
+            "fast",
+            [kept, changing],
+            [freed, returned],
+            0,
+            0,
+        ),
+        (
+            "a former name",
+            "old",
+            [kept, changing],
+            [kept, returned],
+            0,
+            1,
+        ),
+        (
+            "each port",
+            "old",
+            [changing, changing],
+            [returned, returned],
+            1,
+            0,
+        ),
+    ] {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "a", "uid": "1", "controller": true});
+        let pod = json!({
+            "metadata": {"uid": "a", "ownerReferences": [owner]},
+            "spec": {"containers": [{"resources": {"requests": {format!("a.io/{resource}"): "1"}}}]},
+            "status": {"phase": "Running"},
+        });
+        let pods = [DrainedPod::new(
+            object(pod),
+            &VfResources::new("a.io", [resource]),
+        )];
+        let mut restarts = RestartedPods {
+            before: Some(NodeVfs::new(&two_ports(before))),
+            ..RestartedPods::default()
+        };
+        assert_eq!(
+            restarts.judge(&pods, &two_ports(after)).len(),
+            reported,
+            "{case}"
+        );
+        assert_eq!(restarts.choose_lost(&pods).len(), deleted, "{case}");
+    }
+}
