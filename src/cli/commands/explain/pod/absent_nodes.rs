@@ -10,7 +10,7 @@ use crate::{
 pub(super) struct AbsentNodes {
     /// The reason, the fields and the next command.
     pub(super) answer: (String, Vec<Evidence>, String),
-    /// True if the missing VFs are what keeps the pod from the first node.
+    /// True if the return of the first node lets the pod start, so that no other pod has to stop.
     pub(super) is_cause: bool,
 }
 
@@ -63,23 +63,29 @@ pub(super) fn find_out_of_service(
     facts: &PodFacts,
     nodes: &[OfferingNode],
     requested: &DeviceCounts,
-) -> Option<(String, Vec<Evidence>, String)> {
-    let mut complete = nodes.iter().filter(|it| it.lacking(requested).is_empty());
-    let (node, obstacle) = complete.find_map(|node| {
+) -> Option<AbsentNodes> {
+    let complete = nodes.iter().filter(|it| it.lacking(requested).is_empty());
+    let with_room = complete.filter_map(|node| {
         let obstacle = node
             .obstacle(&facts.pod)
             .filter(|it| Obstacle::is_passing(*it))?;
         has_room(node, requested, |it| node.offer(it)).then_some((node, obstacle))
-    })?;
+    });
+    let is_cordon = |obstacle| matches!(obstacle, Obstacle::Cordon);
+    let (node, obstacle) = with_room.min_by_key(|(_, obstacle)| !is_cordon(*obstacle))?;
     let (name, reason) = (&node.name, obstacle.describe());
-    Some((
+    let answer = (
         format!(
             "{name} has enough free devices for the pod, but {reason}. {}",
             obstacle.advise(name)
         ),
         vec![node.evidence(requested.keys().next()?, &format!("but {reason}"))],
         format!("kubectl sriov explain node/{name}"),
-    ))
+    );
+    Some(AbsentNodes {
+        answer,
+        is_cause: is_cordon(obstacle),
+    })
 }
 
 /// Returns true if the node has enough free devices with these offers.

@@ -43,7 +43,7 @@ pub(super) fn explain(facts: &PodFacts) -> Vec<Explanation> {
 }
 
 /// Returns the reason, the fields and the next command of each answer. The advice to stop pods or
-/// to drain nodes is left out if the missing VFs of a node are enough.
+/// to drain nodes is left out if an uncordon or the missing VFs of a node are enough.
 fn explain_devices(
     facts: &PodFacts,
     nodes: &[OfferingNode],
@@ -58,11 +58,13 @@ fn explain_devices(
     if answers.is_empty() {
         return answers;
     }
-    if nodes.iter().any(|it| it.can_run(&facts.pod, requested)) {
-        answers.splice(
-            ..0,
-            absent_nodes::find_out_of_service(facts, nodes, requested),
-        );
+    if nodes.iter().any(|it| it.can_run(&facts.pod, requested))
+        && let Some(nodes) = absent_nodes::find_out_of_service(facts, nodes, requested)
+    {
+        if nodes.is_cause {
+            answers.clear();
+        }
+        answers.insert(0, nodes.answer);
     }
     if let Some(nodes) = absent_nodes::find_without_vfs(facts, nodes, requested) {
         if nodes.is_cause {
