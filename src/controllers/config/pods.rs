@@ -38,9 +38,9 @@ use crate::{
         event_time::last_seen,
     },
     rules::{
-        drain::REBOOT_REQUIRED,
         model::NodeSummary,
         render::Component,
+        rollout::progress::excuse::PodExcuse,
         workload::{
             component_pod::{ComponentPod, PodCause, PodHealth, find_failing},
             pod::MAX_CAUSE_BYTES,
@@ -171,20 +171,16 @@ impl ComponentPods {
     /// Returns which components have pods that are not ready. If the condition `Ready` is True for
     /// this generation of the config, each pod has some time to become ready.
     pub(crate) async fn check(&self, was_ready: bool, now: Timestamp) -> PodFindings {
-        let rebooting: BTreeSet<Box<str>> = self
-            .nodes
-            .find_names(|node| node.is_cordoned() && node.drain_request() == Some(REBOOT_REQUIRED))
-            .into_iter()
-            .collect();
-        let down = BTreeSet::from_iter(self.nodes.find_names(|node| node.is_down));
+        let excuses = self.find_excuses(now);
+        let excuse = |pod: &ComponentPod| excuses.get(pod.node.as_ref()?).copied();
         // The conditions of the node state show if a reboot or the start of a device plugin takes
         // too long.
         let is_ignored = |pod: &ComponentPod, health: &PodHealth| {
             let verdict = health.state.judge(now);
-            pod.node.as_ref().is_some_and(|node| match verdict {
+            excuse(pod).is_some_and(|excuse| match verdict {
                 PodVerdict::Ready | PodVerdict::Updating | PodVerdict::Crashing => false,
-                _ if rebooting.contains(node) => true,
-                PodVerdict::Starting => pod.plugin_since.is_some() && self.is_changing(node),
+                _ if excuse == PodExcuse::Reboot => true,
+                PodVerdict::Starting => pod.plugin_since.is_some() && excuse == PodExcuse::Change,
                 PodVerdict::Retrying | PodVerdict::CannotStart => false,
             })
         };
@@ -192,7 +188,7 @@ impl ComponentPods {
         let (failing, changes_at) = self.cache.read(|pods| {
             let pods = pods.iter().filter_map(|(key, pod)| {
                 // A pod keeps its last error while its node is down.
-                let is_down = pod.node.as_ref().is_some_and(|node| down.contains(node));
+                let is_down = excuse(pod) == Some(PodExcuse::Down);
                 let health = pod.health.as_ref().filter(|_| !is_down)?;
                 let is_ignored = is_ignored(pod, health);
                 has_ignored.set(has_ignored.get() || is_ignored);
@@ -230,9 +226,21 @@ impl ComponentPods {
         findings
     }
 
-    fn is_changing(&self, node: &str) -> bool {
-        let node = self.table.get(node);
-        node.is_some_and(|node| node.verdict.phase.is_changing())
+    /// Returns the excuses of the nodes that have a pod which is not ready.
+    fn find_excuses(&self, now: Timestamp) -> BTreeMap<Box<str>, PodExcuse> {
+        let names: BTreeSet<Box<str>> = self.cache.read(|pods| {
+            let is_unready = |it: &PodHealth| it.state.judge(now) != PodVerdict::Ready;
+            let unready = pods
+                .values()
+                .filter(|it| it.health.iter().any(|it| is_unready(it)));
+            unready.filter_map(|it| it.node.clone()).collect()
+        });
+        let with_excuse = |name: Box<str>| {
+            let phase = self.table.get(&name).map(|it| it.verdict.phase);
+            let excuse = PodExcuse::find(self.nodes.get("", &name)?.as_ref(), phase, now)?;
+            Some((name, excuse))
+        };
+        names.into_iter().filter_map(with_excuse).collect()
     }
 
     /// Adds the components whose pods cannot be created. Returns false if a DaemonSet lacks pods

@@ -9,21 +9,18 @@ use k8s_openapi::api::core::v1::Event;
 use super::listed_state::ListedNodeState;
 use crate::{
     api::SriovNetworkNodeState,
-    base::{
-        text::{non_empty, one_line, shorten},
-        time::span,
-    },
+    base::text::{non_empty, one_line, shorten},
     k8s::event_time::occurrences,
     rules::{
         model::NodeSummary,
-        node::config_daemon::{
-            failures::{REBOOT_EVENT, SETTLING},
-            settle_time,
-        },
+        node::config_daemon::failures::{REBOOT_EVENT, SETTLING},
         rollout::{
             checks::{CheckedNode, CommandFacts, Finding, lost_pods::LostPod},
             conditions::StoredVerdict,
-            progress::judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
+            progress::{
+                excuse::PodExcuse,
+                judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
+            },
             stored::NodeStateSummary,
             terms::{DaemonReport, NodePhase, NodeWait, PHASE},
         },
@@ -227,10 +224,10 @@ impl NodeWithVerdict {
     /// Returns true if a change or a boot explains why a pod of the node still starts. The phase
     /// shows if this takes too long.
     pub(crate) fn is_starting(&self) -> bool {
-        let up_for = self.node.ready_changed_at.map(|at| span(at, self.now));
-        self.node.is_down
-            || self.verdict.phase.is_changing()
-            || up_for.is_some_and(|up_for| up_for < settle_time(DEFAULT_TIMEOUT))
+        let phase = self.verdict.phase;
+        // A pod that does not start can be the reason why a reboot has stalled.
+        PodExcuse::find(&self.node, Some(phase), self.now)
+            .is_some_and(|it| it != PodExcuse::Reboot || phase != NodePhase::Stalled)
     }
 
     /// Returns the error that the config daemon reports. The verdict has only its beginning, and

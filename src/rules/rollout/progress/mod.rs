@@ -2,6 +2,7 @@
 //! the nodes of a policy or a pool, and `tracker` remembers what waits.
 
 pub(crate) mod awaited_nodes;
+pub(crate) mod excuse;
 pub(crate) mod judge;
 pub(crate) mod selection;
 pub(crate) mod tracker;
