@@ -23,7 +23,7 @@ use crate::{
             },
             progress::tracker::{ChangeRelease, RolloutEvent},
             stored::NodeStateSummary,
-            terms::{NodeWait, shrunk::ShrunkResources},
+            terms::{NodeWait, moved_names::MovedNames, shrunk::ShrunkResources},
         },
     },
 };
@@ -139,6 +139,7 @@ impl PolicyController {
         if state.is_none() {
             // With the deletion of the node state, a user accepts a loss.
             origin.shrunk = ShrunkResources::default();
+            origin.moved_names = MovedNames::default();
         }
         let writes = NodeWrites {
             origin,

@@ -236,11 +236,12 @@ impl PodCheck {
         let state: Option<SriovNetworkNodeState> = states.get(&self.client, name).await?;
         let summary = state.as_ref().and_then(|it| NodeStateSummary::of(it).ok());
         let report = state.zip(summary.and_then(|it| it.times.report));
-        pods.retain(|pod| {
-            let fault = report
-                .as_ref()
-                .and_then(|(state, at)| pod.find_fault(state, *at, resources));
-            matches!(fault, Some((_, VfFault::Lost)))
+        pods.retain_mut(|pod| {
+            pod.lost_vf = report.as_ref().and_then(|(state, at)| {
+                let (address, fault) = pod.find_fault(state, *at, resources)?;
+                (fault == VfFault::Lost).then(|| pod.describe_vf(address, state))
+            });
+            pod.lost_vf.is_some()
         });
         Ok(())
     }
@@ -255,7 +256,8 @@ impl PodCheck {
             ..ObjectReference::default()
         };
         let note = format!(
-            "the pod has lost its VF on the node {node}, and only a new pod gets another one: {}",
+            "the pod has lost its {} (node {node}), and only a new pod gets another one: {}",
+            pod.lost_vf.as_deref().unwrap_or("VF"),
             pod.key.restart_command()
         );
         self.events.publish_once(&about, Reason::VfLost, &note);

@@ -11,8 +11,11 @@ use serde_json::Value;
 
 use super::resources::resources_by_address;
 use crate::{
-    api::SriovNetworkNodeState,
-    base::{text::non_empty, time::span},
+    api::{SriovNetworkNodeState, node_state::InterfaceStatus},
+    base::{
+        text::{MAX_LINE, ShortList, non_empty, one_line, shorten},
+        time::span,
+    },
     rules::model::vf_use::DeviceCounts,
 };
 
@@ -74,6 +77,44 @@ pub(crate) fn attached_addresses(annotation: &str) -> Box<[Box<str>]> {
         .take(MAX_ADDRESSES)
         .map(Box::from)
         .collect()
+}
+
+/// Describes a VF of a pod, such as `VF 0000:3b:02.0 of the network default/fast on ens1f0`.
+pub(crate) fn describe_vf(
+    address: &str,
+    network: Option<&str>,
+    state: &SriovNetworkNodeState,
+) -> String {
+    let nics = || state.status.iter().flat_map(|it| &it.interfaces).flatten();
+    let has_vf =
+        |nic: &&InterfaceStatus| nic.vfs.iter().flatten().any(|it| it.pci_address == address);
+    let mut owners: Vec<&InterfaceStatus> = nics().filter(has_vf).collect();
+    if owners.is_empty() {
+        // A VF that no longer exists was on the bus of its PF.
+        owners.extend(nics().filter(|it| bus(&it.pci_address) == bus(address)));
+    }
+    let names = owners
+        .iter()
+        .map(|it| non_empty(it.name.as_ref()).unwrap_or(&it.pci_address));
+    let names: ShortList = names.collect();
+    let network = network.map_or_default(|it| format!(" of the network {it}"));
+    let nic = (!names.is_empty()).then(|| format!(" on {}", names.join(" or ")));
+    one_line(&format!("VF {address}{network}{}", nic.unwrap_or_default()))
+}
+
+/// Returns the network for each of these addresses in the annotation of a pod.
+pub(crate) fn attached_networks(
+    annotation: &str,
+    addresses: &[Box<str>],
+) -> Box<[Option<Box<str>>]> {
+    let attached = Attachment::all(annotation);
+    let network = |address: &str| {
+        let own = attached
+            .iter()
+            .find(|it| it.pci_address() == Some(address))?;
+        (!own.name.is_empty()).then(|| shorten(&own.name, MAX_LINE).into())
+    };
+    addresses.iter().map(|it| network(it)).collect()
 }
 
 /// Returns true if a report shows the VFs as they were after a pod got its own. The config daemon

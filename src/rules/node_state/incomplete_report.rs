@@ -6,6 +6,7 @@
 //! PF is back.
 
 use super::{
+    ResourceNames,
     comparison::hash_spec,
     desired_state::{NodePlan, NodePlanInput},
     spec_resources::spec_resources,
@@ -171,6 +172,33 @@ impl ConfiguredNics {
         nics.filter(move |nic| nic.resources.contains(&resource))
     }
 
+    fn gives(&self, resource: &str, address: u64) -> bool {
+        self.of_resource(resource)
+            .any(|it| it.pci_address == address)
+    }
+
+    /// Returns the former and the new port of each name with which a resource moves in the spec
+    /// `next`. The former port must still exist.
+    pub(crate) fn moved_names<'a>(
+        &self,
+        resource: &str,
+        next: &Self,
+        reported: &'a [Nic],
+    ) -> Vec<(&'a Nic, &'a Nic)> {
+        let address = |nic: &Nic| fingerprint(&*nic.pci_address);
+        let moves = self.of_resource(resource).filter_map(|expected| {
+            let from = reported
+                .iter()
+                .find(|it| address(it) == expected.pci_address)?;
+            let to = reported
+                .iter()
+                .find(|it| Some(&it.name) == expected.name.as_ref())?;
+            let follows = !self.gives(resource, address(to)) && next.gives(resource, address(to));
+            (follows && !next.gives(resource, expected.pci_address)).then_some((from, to))
+        });
+        moves.collect()
+    }
+
     /// Returns the NICs of a resource that have a gap in a report.
     pub(crate) fn gaps_of(
         &self,
@@ -244,7 +272,9 @@ impl<'a> IncompleteReport<'a> {
     }
 
     /// Adds the kept settings to the plan for [`Self::nics`].
-    pub(super) fn complete(self, mut plan: NodePlan, view: &NodePlanInput<'_>) -> NodePlan {
+    pub(super) fn complete(mut self, mut plan: NodePlan, view: &NodePlanInput<'_>) -> NodePlan {
+        self.kept
+            .retain(|interface| !is_replaced(interface, self.stored, &plan.spec));
         plan.waiting = waiting_nics(view.nics, view.policies);
         if view.bridges {
             self.keep_bridges(&mut plan.spec);
@@ -316,6 +346,27 @@ fn is_given_up(
         missing.is_omitted_by(&policy.spec().nic_selector)
             && (is_replaced || query.names().all(is_found))
     })
+}
+
+/// Returns true if each resource of a missing NIC has its former size in `planned` thanks to
+/// another NIC, as after a move of the card to another slot.
+fn is_replaced(
+    interface: &Interface,
+    stored: &SriovNetworkNodeStateSpec,
+    planned: &SriovNetworkNodeStateSpec,
+) -> bool {
+    let sizes = [stored, planned].map(ResourceNames::new);
+    let nics = [stored, planned].map(ConfiguredNics::new);
+    let is_whole = |resource: &str| {
+        let is_new = |nic: &ExpectedNic| !nics[0].gives(resource, nic.pci_address);
+        sizes[1].settings(resource).vfs >= sizes[0].settings(resource).vfs
+            && nics[1].of_resource(resource).any(is_new)
+    };
+    let mut resources = interface
+        .groups()
+        .filter_map(|it| it.resource_name.as_deref())
+        .peekable();
+    resources.peek().is_some() && resources.all(is_whole)
 }
 
 fn has_group(interface: &Interface, policy: &ParsedPolicy) -> bool {

@@ -47,13 +47,13 @@ fn explain_attached(
     let key = &pod.key;
     let (text, field, reported) = match &fault {
         Some((address, VfFault::Lost)) => (
-            key.text(),
+            key.text(Some(&pod.describe_vf(address, state))),
             format!("the VF {address}"),
             "on the host, or missing".to_owned(),
         ),
         // An earlier report has shown the loss to the operator.
         _ if LostPod::all(&node.state.conditions.verdict.problems).contains(key) => (
-            key.text(),
+            key.text(None),
             "status.conditions[Impaired]".to_owned(),
             key.to_string(),
         ),

@@ -335,7 +335,7 @@ impl VfTally {
                             vfs: *count,
                             devices: pod.vfs_of(resource),
                             problem: pod.lost.as_ref().map(|it| PodProblem {
-                                what: it.text(),
+                                what: it.text(None),
                                 remedy: it.restart_command(),
                             }),
                         });

@@ -4,9 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::listed_state::ListedNodeState;
-use crate::rules::{
-    model::{ParsedPolicy, nic_selector::Nic},
-    rollout::stored::NodeStateSummary,
+use crate::{
+    base::text::non_empty,
+    rules::{
+        model::{ParsedPolicy, nic_selector::Nic},
+        rollout::stored::NodeStateSummary,
+    },
 };
 
 /// The vendor and the device ID of a NIC.
@@ -48,6 +51,37 @@ impl UsedModels {
         };
         state.nics.iter().filter(is_unused).collect()
     }
+}
+
+/// Returns the name of a NIC that a policy has lost, and the unused NICs that can have replaced it.
+pub(crate) fn find_successors<'a>(
+    policy: &ParsedPolicy,
+    state: &'a NodeStateSummary,
+) -> Option<(&'a str, Vec<&'a Nic>)> {
+    let (resource, selector) = (&policy.spec().resource_name, &policy.spec().nic_selector);
+    let is_gone = |name: &&str| !state.nics.iter().any(|it| *it.name == **name);
+    let awaited = state.written.nics.gaps_of(resource, &state.nics);
+    let awaited = awaited
+        .filter(|it| !it.is_omitted_by(selector))
+        .map(|it| it.label());
+    let missing = awaited
+        .chain(state.origin.shrunk.missing_nics(resource))
+        .find(is_gone)?;
+    let allows =
+        |wanted: &Option<String>, own: &str| non_empty(wanted.as_ref()).is_none_or(|it| it == own);
+    let is_unused = |nic: &&Nic| {
+        !state.written.nics.contains(nic)
+            && !policy.nics().is_match(nic)
+            && allows(&selector.vendor, &nic.vendor)
+            && allows(&selector.device_id, &nic.device_id)
+    };
+    let mut unused: Vec<&Nic> = state.nics.iter().filter(is_unused).collect();
+    // The name of a port ends with its number, in each slot.
+    let is_same_port = |nic: &&Nic| nic.name.chars().last() == missing.chars().last();
+    if unused.iter().any(is_same_port) {
+        unused.retain(is_same_port);
+    }
+    (!unused.is_empty()).then_some((missing, unused))
 }
 
 /// Returns the advice for a policy that overlooks a NIC.

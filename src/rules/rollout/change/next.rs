@@ -226,9 +226,21 @@ impl ComparedNode<'_> {
             &ConfiguredNics::new(self.spec),
             self.wait.is_none(),
         );
+        if self.wait.is_none() && !origin.moved_names.is_empty() {
+            let policies: Vec<&ParsedPolicy> = self.selected.policies().collect();
+            origin
+                .moved_names
+                .forget_edited(&origin.versions, &policies);
+        }
         if self.has_new_spec() {
             let next = ResourceNames::new(self.spec);
             let nics = ConfiguredNics::new(self.spec);
+            if let Some(stored) = self.stored {
+                for resource in stored.written.resources.iter() {
+                    let specs = (&stored.written.nics, &nics);
+                    origin.moved_names.record(resource, specs, &stored.nics);
+                }
+            }
             self.record_shrunk(&mut origin, &nics);
             self.update_shrunk(&mut origin, &next, &nics);
             // The first settings can precede the success for the empty spec, which has no work.

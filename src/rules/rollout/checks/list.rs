@@ -27,6 +27,7 @@ const PROBLEMS: &[NodeCheck] = &[
     (NO_GUIDS, problems::find_missing_guids),
     (SHORT_RESOURCE, problems::find_short_resources),
     ("NotMoved", problems::find_refused_move),
+    ("OtherPort", problems::find_moved_names),
 ];
 
 /// The checks that only advise, so that the operator stores nothing.

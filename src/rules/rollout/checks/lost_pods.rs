@@ -15,7 +15,10 @@ use crate::{
             pod_fields::PodFields,
             vf_use::{DeviceCounts, is_finished},
         },
-        node::multus::{VfFault, attached_addresses, find_vf_fault, is_report_newer},
+        node::multus::{
+            VfFault, attached_addresses, attached_networks, describe_vf, find_vf_fault,
+            is_report_newer,
+        },
     },
 };
 
@@ -57,8 +60,10 @@ impl LostPod {
         }
     }
 
-    pub(crate) fn text(&self) -> String {
-        format!("The pod {self} has lost its VF. Delete the pod.")
+    /// `vf` describes the VF, if it is known.
+    pub(crate) fn text(&self, vf: Option<&str>) -> String {
+        let vf = vf.unwrap_or("VF");
+        format!("The pod {self} has lost its {vf}. Delete the pod.")
     }
 
     pub(crate) fn restart_command(&self) -> String {
@@ -79,6 +84,10 @@ pub(crate) struct AttachedPod {
     pub(crate) key: LostPod,
     pub(crate) uid: Box<str>,
     pub(crate) addresses: Box<[Box<str>]>,
+    /// The network of each address.
+    networks: Box<[Option<Box<str>>]>,
+    /// The description of the VF that a report has shown as lost.
+    pub(crate) lost_vf: Option<String>,
     attached_at: Timestamp,
     /// `None` for a pod with a claim, whose VF need not belong to any of its requests.
     requested: Option<DeviceCounts>,
@@ -95,7 +104,8 @@ impl AttachedPod {
         if is_finished(status.phase.as_deref()) || metadata.deletion_timestamp.is_some() {
             return None;
         }
-        let addresses = attached_addresses(metadata.annotations.as_ref()?.get(NETWORK_STATUS)?);
+        let annotation = metadata.annotations.as_ref()?.get(NETWORK_STATUS)?;
+        let addresses = attached_addresses(annotation);
         let attached_at = status.sandbox_ready_at()?;
         let has_claim = spec.resource_claims.iter().flatten().next().is_some();
         (!addresses.is_empty()).then(|| Self {
@@ -105,10 +115,19 @@ impl AttachedPod {
                 id: stable_hash_of(&(&metadata.uid, attached_at.as_second())),
             },
             uid: metadata.uid.as_str().into(),
+            networks: attached_networks(annotation, &addresses),
+            lost_vf: None,
             addresses,
             attached_at,
             requested: (!has_claim).then(|| spec.requested()),
         })
+    }
+
+    /// Names a VF of the pod with its network and its NIC.
+    pub(crate) fn describe_vf(&self, address: &str, state: &SriovNetworkNodeState) -> String {
+        let mut all = self.addresses.iter().zip(&self.networks);
+        let own = all.find(|(own, _)| ***own == *address);
+        describe_vf(address, own.and_then(|it| it.1.as_deref()), state)
     }
 
     /// Returns the address of a VF that a report shows as lost or moved. `resources` are those that

@@ -16,7 +16,7 @@ use crate::{
         node::config_daemon::failures::SETTLING,
         rollout::{
             drain_decision::drain_request::{HIGHER_LIMIT, UNREACHABLE},
-            terms::NodePhase,
+            terms::{NodePhase, moved_names::MovedName},
         },
     },
 };
@@ -51,7 +51,7 @@ pub(super) fn find_lost_pods(it: &CheckedNode<'_>) -> Vec<Finding> {
     let finding = |pod: &LostPod| Finding {
         headline: "pods run without their VFs:".into(),
         subject: format!("{pod} on {}", it.name),
-        text: pod.text(),
+        text: pod.text(None),
         evidence: (STATE, "status.conditions[Impaired]".into(), pod.to_string()),
         fix: Some(pod.restart_command()),
         ..Finding::default()
@@ -149,6 +149,34 @@ pub(super) fn find_refused_move(it: &CheckedNode<'_>) -> Vec<Finding> {
         inspect: Some("kubectl sriov plan".into()),
         ..Finding::default()
     }))
+}
+
+pub(super) fn find_moved_names(it: &CheckedNode<'_>) -> Vec<Finding> {
+    const REMEDY: &str = "select the port with rootDevices in the policy. To accept the new port, \
+        delete the SriovNetworkNodeState";
+    let findings = it.state.origin.moved_names.iter().map(|moved| {
+        let MovedName {
+            name,
+            resource,
+            from,
+            to,
+        } = moved;
+        let fact = one_line(&format!(
+            "{resource} has followed the name {name} from {from} to {to}"
+        ));
+        Finding {
+            headline: "resources have moved to other ports, so new pods use other cables:".into(),
+            subject: format!("{} ({fact})", it.name),
+            text: format!(
+                "The resource {fact}, so new pods use another cable. To undo that, {REMEDY}."
+            ),
+            evidence: (STATE, "status.interfaces[*].name".into(), name.to_string()),
+            remedy: Some(REMEDY.into()),
+            inspect: Some(format!("kubectl sriov nics {}", it.name)),
+            ..Finding::default()
+        }
+    });
+    findings.collect()
 }
 
 /// Checks a Node that has no node state.

@@ -2,6 +2,7 @@
 //! origin and the versions of a spec.
 
 mod canary_mark;
+pub(crate) mod moved_names;
 mod node;
 mod offer_record;
 pub(crate) mod origin;

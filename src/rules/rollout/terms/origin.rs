@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{shrunk::ShrunkResources, versions::Versions};
+use super::{moved_names::MovedNames, shrunk::ShrunkResources, versions::Versions};
 use crate::{
     api::SriovNetworkNodeStateSpec,
     base::fingerprint::stable_hash_of,
@@ -50,6 +50,8 @@ pub(crate) struct SpecOrigin {
     pub(crate) shrunk: ShrunkResources,
     #[serde(skip_serializing_if = "KnownNics::is_empty")]
     pub(crate) nics: KnownNics,
+    #[serde(skip_serializing_if = "MovedNames::is_empty")]
+    pub(crate) moved_names: MovedNames,
     /// The labels that have left `selected_by` with their keys, while the node keeps its spec.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) lost_labels: BTreeMap<Box<str>, Box<str>>,

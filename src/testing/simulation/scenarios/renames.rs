@@ -16,7 +16,7 @@ use crate::testing::simulation::{
         administrator::act,
         server::{Server, ServerFault},
     },
-    objects::{CONFIG_MAPS, ObjectFields, POLICIES},
+    objects::{CONFIG_MAPS, ObjectFields, POLICIES, STATES},
     seeds::{cluster::in_virtual_time, renames::boot_with_name},
     world::World,
 };
@@ -117,4 +117,72 @@ fn the_wait_for_a_missing_nic_ends_when_the_policy_names_its_successor() {
         wait_for(world, "the rollout", || is_rolled_out(world)).await;
         assert!(reported.elapsed() < minutes(2) && offered(server) == 4);
     });
+}
+
+#[test]
+fn a_card_in_another_slot_ends_the_wait_once_the_policy_lists_the_name_that_explain_gives() {
+    in_virtual_time(async {
+        let world = &ready_cluster(1, |_| {}).await;
+        let server = &world.servers[0];
+        server.cut_power();
+        server.change(|truth| {
+            truth.nics[0].move_to_other_slot();
+            "enp9s1".clone_into(&mut truth.nics[0].name);
+        });
+        let has_report = || world.state(server)["status"].to_string().contains("enp9s1");
+        wait_for(world, "the report", has_report).await;
+        sleep(minutes(2)).await;
+        let explained = commands(world).explain_node("n0").await.to_string();
+        let advice = "add the NIC to pfNames of the policy p0: enp9s1.";
+        assert!(explained.contains(advice), "{explained}");
+        assert!(
+            !explained.contains("supported-nic-ids") && !explained.contains("Restart the"),
+            "{explained}"
+        );
+        let patch = json!({ "spec": { "nicSelector": { "pfNames": ["ens1", "enp9s1"] } } });
+        world.api.writer(ADMIN).merge(POLICIES, POLICY, &patch);
+        let began = Instant::now();
+        wait_for(world, "the rollout", || is_rolled_out(world)).await;
+        assert!(began.elapsed() < minutes(2) && offered(server) == 4);
+        assert_eq!(world.state(server)["spec"]["interfaces"].items().len(), 1);
+    });
+}
+
+#[test]
+fn exchanged_names_are_reported_until_they_return_or_a_person_acts() {
+    fn exchange(_: &World, server: &Server) {
+        server.cut_power();
+        server.change(|truth| {
+            let [first, second] = truth.nics.get_disjoint_mut([0, 1]).unwrap();
+            std::mem::swap(&mut first.name, &mut second.name);
+        });
+    }
+    let ways_out: [fn(&World, &Server); 3] = [
+        exchange,
+        |world, _| edit(world, |it| it.num_vfs = 8),
+        |world, server| {
+            world.api.writer(ADMIN).delete(STATES, &server.name, None);
+        },
+    ];
+    for way_out in ways_out {
+        in_virtual_time(async {
+            let world = &ready_cluster(1, |_| {}).await;
+            let server = &world.servers[0];
+            exchange(world, server);
+            sleep(minutes(10)).await;
+            world.operator.stop();
+            sleep(LONG).await;
+            assert_eq!(world.state(server).reason("Impaired"), "OtherPort");
+            let problems = commands(world).status().await["problems"].to_string();
+            let [from, to] = [0, 1].map(|nic| server.truth().nics[nic].address());
+            let fact = format!("fast has followed the name ens1 from {from} to {to}");
+            assert!(
+                problems.contains(&fact) && problems.contains("rootDevices"),
+                "{problems}"
+            );
+            way_out(world, server);
+            sleep(LONG).await;
+            assert!(!world.state(server).is("Impaired") && is_rolled_out(world));
+        });
+    }
 }

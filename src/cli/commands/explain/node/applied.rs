@@ -1,10 +1,16 @@
 //! Checks that the NICs have the wanted settings after the config daemon has reported success.
 
-use super::facts::{NodeFacts, name_of};
+use super::{
+    facts::{NodeFacts, name_of},
+    policies,
+};
 use crate::{cli::commands::explain::explanation::Explanation, rules::render::CONFIG_DAEMON};
 
 pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
-    let settled = facts.judged().filter(|node| node.is_settled());
+    // The missing NIC has its own answer if the node has a successor for it.
+    let settled = facts
+        .judged()
+        .filter(|node| node.is_settled() && !policies::has_successor(facts));
     let Some((node, difference)) = settled.zip(facts.difference()) else {
         return Vec::new();
     };

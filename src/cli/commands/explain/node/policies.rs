@@ -79,7 +79,8 @@ pub(super) fn explain(facts: &NodeFacts) -> Vec<Explanation> {
         }
     }
     selecting.retain(|policy| {
-        let renamed = explain_renamed(facts, policy, &nics);
+        let renamed =
+            explain_renamed(facts, policy, &nics).or_else(|| explain_other_slot(facts, policy));
         let is_unexplained = renamed.is_none();
         explanations.extend(renamed);
         is_unexplained
@@ -104,6 +105,13 @@ pub(super) fn can_overlook_nic(facts: &NodeFacts) -> bool {
     let nics = || state.nics.iter();
     nics().any(|nic| !state.written.nics.contains(nic))
         && policies.any(|it| is_selected(facts, &it) && !nics().any(|nic| it.nics().is_match(nic)))
+}
+
+/// Returns true if the node has an unused NIC that can replace one which a policy has lost.
+pub(super) fn has_successor(facts: &NodeFacts) -> bool {
+    let policies = facts.policies.read().into_iter().flatten();
+    let mut policies = policies.filter_map(|it| ParsedPolicy::new(it).ok());
+    policies.any(|it| is_selected(facts, &it) && explain_other_slot(facts, &it).is_some())
 }
 
 fn is_selected(facts: &NodeFacts, policy: &ParsedPolicy) -> bool {
@@ -293,6 +301,29 @@ fn explain_renamed(facts: &NodeFacts, policy: &ParsedPolicy, nics: &[Nic]) -> Op
         &format!("The NIC {old} is now {new}. Add that name to pfNames of the policy {name}."),
         vec![Evidence::new(&facts.state_name(), "status.interfaces", new)],
         facts.kubectl(&format!("edit sriovnetworknodepolicy {name}")),
+    ))
+}
+
+/// Explains that a policy has lost a NIC, and overlooks a card that can be the same one.
+fn explain_other_slot(facts: &NodeFacts, policy: &ParsedPolicy) -> Option<Explanation> {
+    let (missing, unused) = unused_nics::find_successors(policy, &facts.judged()?.state)?;
+    let names = unused
+        .iter()
+        .map(|it| it.label())
+        .collect::<ShortList>()
+        .join(" or ");
+    Some(Explanation::problem(
+        &format!(
+            "The NIC {missing} is missing, and no policy uses {names}. If the card is in another \
+             slot now, {}: {names}.",
+            unused_nics::advice(policy)
+        ),
+        vec![Evidence::new(
+            &facts.state_name(),
+            "status.interfaces",
+            &names,
+        )],
+        facts.kubectl(&format!("edit sriovnetworknodepolicy {}", policy.name())),
     ))
 }
 
